@@ -40,11 +40,7 @@ impl Place {
     /// Finds the file. Its path is made absolute, so that neither SQLite takes it for a URI nor a change of directory
     /// leads elsewhere.
     pub(crate) fn find(path: &Path) -> Result<Self, Failure> {
-        if path.as_os_str() == ":memory:" || path.as_os_str().is_empty() {
-            return Err(Failure::Refused(
-                "a database in memory can't be shared between threads: use the store `memory:`",
-            ));
-        }
+        reject_in_memory(path)?;
         let at = |error| Failure::File { path: path.to_owned(), error };
         let path = fs::canonicalize(path).map_err(at)?;
         let metadata = fs::metadata(&path).map_err(at)?;
@@ -54,6 +50,7 @@ impl Place {
     /// Makes the file if there is none, readable by its owner only: it is to hold recorded bodies. SQLite gives the
     /// files beside it the same rights.
     pub(crate) fn make(path: &Path) -> Result<Self, Failure> {
+        reject_in_memory(path)?;
         let made = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
         match made {
             Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => {
@@ -71,6 +68,16 @@ impl Place {
             _ => Err(Failure::Moved(self.path.clone())),
         }
     }
+}
+
+/// Rejects the names that SQLite treats as a private, temporary database instead of a file.
+fn reject_in_memory(path: &Path) -> Result<(), Failure> {
+    if path.as_os_str() == ":memory:" || path.as_os_str().is_empty() {
+        return Err(Failure::Refused(
+            "in-memory SQLite databases are not supported; use a file or the `memory:` store",
+        ));
+    }
+    Ok(())
 }
 
 /// Fails on an SQLite that could damage the database.

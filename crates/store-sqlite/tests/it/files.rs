@@ -145,10 +145,17 @@ fn a_place_that_can_not_be_written_is_named() {
     let options = SqliteOptions::new(place.path().join("no/such/directory.db"));
     let Err(StoreError::Misconfigured(cause)) = migrate(&options) else { panic!("migrated into nowhere") };
     assert!(cause.to_string().contains("no/such/directory.db"), "{cause}");
-    let Err(StoreError::Misconfigured(cause)) = migrate(&SqliteOptions::new(":memory:")) else {
-        panic!("migrated into memory")
-    };
-    assert!(cause.to_string().contains("`memory:`"), "{cause}");
+}
+
+#[test]
+fn in_memory_database_is_rejected_without_creating_a_file() {
+    for name in [":memory:", ""] {
+        let Err(StoreError::Misconfigured(cause)) = migrate(&SqliteOptions::new(name)) else {
+            panic!("{name:?} was accepted")
+        };
+        assert!(cause.to_string().contains("`memory:`"), "{cause}");
+        assert!(!std::path::Path::new(name).exists(), "a file named {name:?} was created");
+    }
 }
 
 #[tokio::test]
