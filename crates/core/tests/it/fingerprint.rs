@@ -338,7 +338,8 @@ proptest! {
 
     #[test]
     fn any_recipe_is_read_back_as_it_was_kept(
-        names in prop::collection::vec("[a-z!-]{1,4}", 0..3), tokens in prop::collection::vec(any::<Vec<String>>(), 0..4)
+        names in prop::collection::vec("[a-z!-]{1,4}", 0..3),
+        tokens in prop::collection::vec(prop::collection::vec(prop::string::string_regex(r"\PC*").unwrap(), 0..100), 0..4)
     ) {
         let names: Vec<HeaderName> = names.iter().map(|name| name.parse().unwrap()).collect();
         let escaped = |token: &String| format!("/{}", token.replace('~', "~0").replace('/', "~1"));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use oncekey_core::{Standing, standing};
 use oncekey_store::Found;
 
@@ -85,14 +86,17 @@ pub async fn an_expired_record_is_still_reported(f: Fixture) {
 
 /// A peek returns the records of the ids that have one, without their answers.
 pub async fn a_peek_reads_many_without_answers(f: Fixture) {
-    let mut ids = vec![samples::identity("acc-1", "absent").id()];
-    for n in 0..300 {
-        let claim = f.claimed("acc-1", &format!("key-{n}")).await;
+    let owners = [f.owner().await, f.owner().await, f.owner().await];
+    let mut ids = join_all((0..300).map(async |n| {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owners[n % owners.len()]);
+        assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
         if n % 2 == 0 {
             crate::written(&f.store.record(claim.identity.id(), claim.token, samples::completed("x")).await);
         }
-        ids.push(claim.identity.id());
-    }
+        claim.identity.id()
+    }))
+    .await;
+    ids.insert(0, samples::identity("acc-1", "absent").id());
     let found = f.other.peek(&ids).await.expect("peeked");
     let mut seen: Vec<_> = found.iter().map(|found| found.record.identity.id()).collect();
     seen.sort();

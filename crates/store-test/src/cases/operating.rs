@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use oncekey_core::State;
 use oncekey_store::{Acted, Deed, Filter, Order, Purged, Replaces, Resolution, Resolved, StoreError, TOGETHER};
 
@@ -163,12 +164,14 @@ pub async fn an_order_spares_what_no_longer_matches(f: Fixture) {
 
 /// More records than one transaction should hold up are refused, and nothing is done to any.
 pub async fn an_order_is_bounded(f: Fixture) {
-    let mut ids = Vec::new();
-    for n in 0..=TOGETHER {
-        let claim = f.claimed("acc-1", &format!("k-{n}")).await;
+    let owner = f.owner().await;
+    let ids = join_all((0..=TOGETHER).map(async |n| {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("k-{n}")), owner);
+        assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
         written(&f.store.record(claim.identity.id(), claim.token, samples::failed()).await);
-        ids.push(claim.identity.id());
-    }
+        claim.identity.id()
+    }))
+    .await;
     let refused = f.store.operate(&ids, &samples::order(Deed::Purge)).await;
     assert!(matches!(refused, Err(StoreError::NotApplied(_))), "{refused:?}");
     let done = f.store.operate(&ids[1..], &samples::order(Deed::Purge)).await.expect("carried out");

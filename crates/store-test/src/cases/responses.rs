@@ -100,7 +100,11 @@ pub async fn a_failed_record_keeps_its_answer(f: Fixture) {
 
 /// Ten megabytes.
 pub async fn a_large_body_is_kept(f: Fixture) {
-    let body: Vec<u8> = (0..10 * 1024 * 1024_u32).map(|n| n.to_le_bytes()[usize::from(n % 7 == 0)]).collect();
+    const LENGTH: usize = 10 * 1024 * 1024;
+    // The period is not a power of two, so a misplaced chunk changes the contents.
+    let period: Vec<u8> = (0..7 * 65_536_u32).map(|n| n.to_le_bytes()[usize::from(n % 7 == 0)]).collect();
+    let mut body = period.repeat(LENGTH.div_ceil(period.len()));
+    body.truncate(LENGTH);
     round_trip(&f, "large", Event::Complete, samples::with_body(body.into())).await;
 }
 

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use oncekey_core::{Standing, State, standing};
 use oncekey_store::{Claimed, Replaces, Swept};
 use tokio::task::JoinSet;
@@ -111,13 +112,13 @@ pub async fn a_step_is_bounded(f: Fixture) {
 /// Claims on records that expire while two sweepers run: each key has one claim in the end, and no new claim is swept.
 pub async fn claims_and_sweeps_get_along(f: Fixture) {
     let owner = f.owner().await;
-    let mut expired = Vec::new();
-    for n in 0..200 {
+    let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
         written(&f.store.record(claim.identity.id(), claim.token, samples::completed("old")).await);
-        expired.push(claim);
-    }
+        claim
+    }))
+    .await;
     f.clock.advance(samples::LIFETIMES.ttl);
     let owner = f.owner().await;
     let mut sweepers = JoinSet::new();
