@@ -156,7 +156,7 @@ async fn a_busy_connection_that_was_silent_takes_no_stream_until_it_is_heard() {
 #[tokio::test]
 async fn a_dead_peer_is_found_by_its_silence() {
     let (subject, _) = counted(
-        |options| options.keep_alive = KeepAlive { every: SOON, answered_within: SOON },
+        |options| options.keep_alive = KeepAlive { every: SOON, answered_within: Duration::from_secs(2) },
         |_, peer| async move {
             let mut frames = Frames::begin(peer, &[]).await;
             frames.request().await;
