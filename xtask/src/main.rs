@@ -1,67 +1,81 @@
-//! The repository's own commands, the same for people and for CI: `cargo xtask test`, `tidy`, `bench`.
+//! Development commands for this repository, used both locally and in CI.
 //!
-//! This file only chooses. What a command does stands in the module of its name.
+//! Cargo builds this crate on its own, so a dependency shared with the rest of the workspace may be
+//! compiled twice with different features. Keep its dependencies few and small.
 
-#![allow(clippy::print_stdout, reason = "a command's result goes to stdout; there is no log to write to")]
+#![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
-mod bench;
 mod test;
 mod tidy;
+mod tools;
 mod workspace;
 
-use std::net::SocketAddr;
 use std::process::ExitCode;
 
-use clap::Parser;
+type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-/// What a command of the repository ends with: any error, to be shown as a sentence.
-type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+const USAGE: &str = "\
+Usage: cargo xtask COMMAND
 
-/// The repository's own commands.
-#[derive(Debug, Parser)]
-#[command(name = "cargo xtask")]
-enum Command {
-    /// Set up what tests need, and run them all.
-    Test {
-        /// Run this step alone.
-        #[arg(long, value_name = "NAME", value_parser = test::step_names())]
-        only: Option<String>,
-        /// Go on after a step that failed.
-        #[arg(long)]
-        keep_going: bool,
-    },
-    /// Check the layout rules: edges between crates, file sizes, words.
-    Tidy,
-    /// Run the benchmarks; results go to target/bench/.
-    Bench(bench::Arguments),
-    /// The reverse proxy that the gateway is compared with.
-    #[command(hide = true)]
-    PlainProxy {
-        /// Where it passes everything on to.
-        upstream: SocketAddr,
-        /// The database in which it keeps keys, by two commits a request.
-        #[arg(long, value_name = "URL")]
-        naive: Option<String>,
-    },
-    /// The upstream of the benchmarks.
-    #[command(hide = true)]
-    PlainUpstream,
-}
+Commands:
+  test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
+  setup                          Install the servers and tools that the tests need
+  tidy                           Check the dependencies of each crate
+  bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
+
+Options of `test`:
+  --quick       Run only the fast tests that need no external server
+  --full        Add every version combination, per-feature builds and long runs
+  --only STEP   Run one step: fmt, tidy, clippy, build, tests, doctests, doc or features
+  --keep-going  Continue after a failed step
+
+Other arguments are passed to `cargo nextest run` and imply `--only tests`:
+  cargo xtask test gateway::demo
+  cargo xtask test -E 'package(oncekey-store-redis)'";
+
+/// `EX_USAGE` from sysexits.h.
+const EXIT_USAGE: u8 = 64;
 
 fn main() -> ExitCode {
-    let done = match Command::parse() {
-        Command::Test { only, keep_going } => test::run(only.as_deref(), keep_going),
-        Command::Tidy => tidy::run(),
-        Command::Bench(arguments) => bench::run(&arguments),
-        Command::PlainProxy { upstream, naive: None } => bench::plain::proxy(upstream),
-        Command::PlainProxy { upstream, naive: Some(store) } => bench::naive::proxy(upstream, &store),
-        Command::PlainUpstream => bench::plain::upstream(),
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let result = match args.as_slice() {
+        ["bench", args @ ..] => bench(args),
+        ["help"] | [.., "--help" | "-h"] => {
+            println!("{USAGE}");
+            Ok(())
+        }
+        ["test", args @ ..] => match test::Options::parse(args) {
+            Ok(options) => test::run(&options),
+            Err(message) => return usage_error(&message),
+        },
+        ["setup"] => tools::install_all(),
+        ["tidy"] => tidy::run(),
+        [] => return usage_error("a command is required"),
+        _ => return usage_error(&format!("unknown command `{}`", args.join(" "))),
     };
-    match done {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");
             ExitCode::FAILURE
         }
     }
+}
+
+fn usage_error(message: &str) -> ExitCode {
+    eprintln!("error: {message}\n\n{USAGE}");
+    ExitCode::from(EXIT_USAGE)
+}
+
+/// Builds and runs `oncekey-bench`, which builds the programs it measures with the same profile.
+fn bench(args: &[&str]) -> Result {
+    let wants_help = args.contains(&"--help") || args.contains(&"-h");
+    if !wants_help && !args.contains(&"gateway") && !args.contains(&"memory") {
+        tools::install_servers()?;
+    }
+    let profile = if wants_help || args.contains(&"--quick") { "dev" } else { "dist" };
+    workspace::run(
+        workspace::cargo().args(["run", "--package", "oncekey-bench", "--profile", profile, "--"]).args(args),
+    )
 }

@@ -1,110 +1,292 @@
-//! `cargo xtask test`: everything that must hold before a change is merged, step by step.
+//! `cargo xtask test`: lints, builds and tests the workspace.
+//!
+//! cargo-nextest runs the tests. `.config/nextest.toml` assigns them to tiers and sets the timeouts.
 
-mod applications;
-mod failures;
-mod features;
+use std::fs;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
-use std::time::Duration;
+use crate::workspace::{self, cargo, root};
+use crate::{Result, tidy, tools};
 
-use tokio::time::Instant;
+/// Every step selects the same packages and features, so that all steps and tiers share one build.
+const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
 
-use crate::workspace::{self, cargo};
-use crate::{Result, tidy};
+/// How much to test. Each tier includes the previous one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    Quick,
+    #[default]
+    Default,
+    Full,
+}
 
-/// Features that only tests, or not all users, turn on.
-const TEST_FEATURES: &[&str] =
-    &["oncekey-cli/fault-points", "oncekey-store-postgres/sqlx", "example-orders/fault-points"];
+impl Tier {
+    /// Returns the name of the tier's nextest profile.
+    fn profile(self) -> &'static str {
+        match self {
+            Self::Quick => "quick",
+            Self::Default => "default",
+            Self::Full => "full",
+        }
+    }
 
-/// A part of the test run.
+    fn command(self) -> &'static str {
+        match self {
+            Self::Quick => "cargo xtask test --quick",
+            Self::Default => "cargo xtask test",
+            Self::Full => "cargo xtask test --full",
+        }
+    }
+}
+
 struct Step {
     name: &'static str,
-    run: fn() -> Result,
+    /// The lowest tier that includes the step.
+    tier: Tier,
+    run: fn(&Options) -> Result,
 }
 
-/// All steps, in their order.
-const STEPS: [Step; 6] = [
-    Step { name: "fmt", run: || workspace::run(cargo().args(["fmt", "--all", "--check"])) },
-    Step { name: "clippy", run: clippy },
-    Step { name: "tidy", run: tidy::run },
-    Step { name: "features", run: features::check },
-    Step { name: "unit", run: unit },
-    Step { name: "doc", run: doc },
+const STEPS: [Step; 8] = [
+    Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
+    Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
+    Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
+    Step { name: "build", tier: Tier::Quick, run: |_| build() },
+    Step { name: "tests", tier: Tier::Quick, run: tests },
+    Step { name: "doctests", tier: Tier::Default, run: |_| doctests() },
+    Step { name: "doc", tier: Tier::Default, run: |_| doc() },
+    Step { name: "features", tier: Tier::Full, run: |_| features() },
 ];
 
-fn clippy() -> Result {
-    let mut command = cargo();
-    command.args(["clippy", "--workspace", "--all-targets"]).args(test_features()).args(["--", "-D", "warnings"]);
-    workspace::run(&mut command)
+/// The arguments of `cargo xtask test`.
+#[derive(Debug, Default)]
+pub(crate) struct Options<'a> {
+    tier: Tier,
+    only: Option<&'a str>,
+    keep_going: bool,
+    nextest_args: Vec<&'a str>,
 }
 
-/// All tests of all crates. They start real applications, which are set up first.
-///
-/// Most of them wait, for a server, a timeout or a disk, rather than compute: so there are two at once for each core.
-fn unit() -> Result {
-    let applications = applications::set_up()?;
-    let threads = 2 * std::thread::available_parallelism()?.get();
-    let mut command = cargo();
-    command.args(["test", "--workspace", "--no-fail-fast"]).args(test_features()).envs(applications);
-    command.env("RUST_TEST_THREADS", threads.to_string());
-    failures::run_tests(&mut command)
+impl<'a> Options<'a> {
+    /// Parses the arguments that follow `test`. The error is a message for the user.
+    pub(crate) fn parse(args: &[&'a str]) -> std::result::Result<Self, String> {
+        let mut options = Self::default();
+        let mut args = args.iter().copied();
+        while let Some(arg) = args.next() {
+            match arg {
+                "--quick" | "--full" if options.tier != Tier::Default => {
+                    return Err("use only one of --quick and --full".to_owned());
+                }
+                "--quick" => options.tier = Tier::Quick,
+                "--full" => options.tier = Tier::Full,
+                "--keep-going" => options.keep_going = true,
+                "--only" => options.only = Some(args.next().ok_or("--only requires the name of a step")?),
+                "-p" | "--package" => return Err("select a package with -E 'package(NAME)'".to_owned()),
+                _ => match arg.strip_prefix("--only=") {
+                    Some(step) => options.only = Some(step),
+                    None => options.nextest_args.push(arg),
+                },
+            }
+        }
+        let names = STEPS.map(|step| step.name);
+        if let Some(unknown) = options.only.filter(|step| !names.contains(step)) {
+            return Err(format!("unknown step \"{unknown}\"; use one of {}", names.join(", ")));
+        }
+        if let Some(arg) = options.nextest_args.first()
+            && *options.only.get_or_insert("tests") != "tests"
+        {
+            return Err(format!("unexpected argument \"{arg}\"; only the `tests` step takes arguments"));
+        }
+        Ok(options)
+    }
+
+    fn includes(&self, step: &Step) -> bool {
+        match self.only {
+            Some("tests") => ["build", "tests"].contains(&step.name),
+            Some(name) => step.name == name,
+            None => step.tier <= self.tier,
+        }
+    }
 }
 
-fn doc() -> Result {
-    workspace::run(cargo().args(["doc", "--workspace", "--no-deps"]).env("RUSTDOCFLAGS", "-D warnings"))
-}
-
-fn test_features() -> Vec<String> {
-    vec!["--features".to_owned(), TEST_FEATURES.join(",")]
-}
-
-/// The names that `--only` takes.
-pub(crate) fn step_names() -> Vec<&'static str> {
-    STEPS.iter().map(|step| step.name).collect()
-}
-
-/// Runs all steps, or one. Fails when a step failed; the rest is only run when it is to keep going.
-pub(crate) fn run(only: Option<&str>, keep_going: bool) -> Result {
-    let mut outcomes = Vec::new();
-    for step in STEPS.iter().filter(|step| only.is_none_or(|name| name == step.name)) {
+/// Runs the selected steps and prints how long each one took.
+pub(crate) fn run(options: &Options) -> Result {
+    // Install first, so that a password prompt or a missing package does not wait for the build.
+    if matches!(options.only, None | Some("tests")) {
+        match options.tier {
+            Tier::Quick => drop(tools::nextest()?),
+            Tier::Default | Tier::Full => tools::install_all()?,
+        }
+    }
+    let mut results = Vec::new();
+    for step in STEPS.iter().filter(|step| options.includes(step)) {
         println!("== {} ==", step.name);
+        #[expect(clippy::disallowed_methods, reason = "the duration is only displayed")]
         let start = Instant::now();
-        let done = (step.run)();
-        let failed = done.is_err();
-        outcomes.push((step.name, start.elapsed(), done));
-        if failed && !keep_going {
+        let result = (step.run)(options);
+        let failed = result.is_err();
+        results.push((step.name, start.elapsed(), result));
+        if failed && !options.keep_going {
             break;
         }
     }
-    summarise(&outcomes)
+    summarize(&results)
 }
 
-fn summarise(outcomes: &[(&str, Duration, Result)]) -> Result {
+fn summarize(results: &[(&str, Duration, Result)]) -> Result {
     println!("== summary ==");
-    for (name, took, done) in outcomes {
-        let verdict = done.as_ref().map_or_else(|error| format!("FAILED: {error}"), |()| "ok".to_owned());
-        println!("{name:8} {:7.1} s  {verdict}", took.as_secs_f64());
+    for (name, duration, result) in results {
+        let status = result.as_ref().map_or_else(|error| format!("FAILED: {error}"), |()| "ok".to_owned());
+        println!("{name:8} {:7.1} s  {status}", duration.as_secs_f64());
     }
-    let failed: Vec<_> = outcomes.iter().filter(|(_, _, done)| done.is_err()).map(|(name, _, _)| *name).collect();
+    let failed: Vec<_> = results.iter().filter(|(_, _, result)| result.is_err()).map(|(name, _, _)| *name).collect();
     if failed.is_empty() { Ok(()) } else { Err(format!("failed: {}", failed.join(", ")).into()) }
+}
+
+fn clippy() -> Result {
+    workspace::run(cargo().arg("clippy").args(WORKSPACE).args(["--all-targets", "--", "-D", "warnings"]))
+}
+
+fn build() -> Result {
+    workspace::run(cargo().arg("build").args(WORKSPACE).arg("--tests"))
+}
+
+fn tests(options: &Options) -> Result {
+    let profile = options.tier.profile();
+    let report_dir = root().join("target/nextest").join(profile);
+    if report_dir.exists() {
+        fs::remove_dir_all(&report_dir)?;
+    }
+
+    let nextest = tools::nextest()?;
+    let mut command = if options.tier == Tier::Quick {
+        Command::new(nextest)
+    } else {
+        // The build step puts this program of `oncekey-testkit` next to our own executable.
+        let mut command = Command::new(std::env::current_exe()?.with_file_name("with-servers"));
+        command.arg(report_dir.join("server-logs")).arg(nextest);
+        command
+    };
+    command.args(["nextest", "run", "--profile", profile, "--run-ignored", "all", "--tests"]).args(WORKSPACE);
+    command.args(&options.nextest_args).current_dir(root()).env_remove("NEXTEST_RETRIES");
+    // Starting each test directly, without a helper process, saves time over thousands of short tests.
+    command.env("NEXTEST_DOUBLE_SPAWN", "0");
+    if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
+        // Most tests spend more time waiting for a server or a timeout than computing.
+        command.env("NEXTEST_TEST_THREADS", (4 * std::thread::available_parallelism()?.get()).min(64).to_string());
+    }
+
+    workspace::run(&mut command).map_err(|error| {
+        let report = fs::read_to_string(report_dir.join("junit.xml")).unwrap_or_default();
+        match rerun_commands(&report, options.tier).as_slice() {
+            [] => error,
+            commands => format!("to rerun each failed test:\n{}", commands.join("\n")).into(),
+        }
+    })
+}
+
+/// Returns a shell command for each test that failed, crashed or timed out in a JUnit report.
+fn rerun_commands(report: &str, tier: Tier) -> Vec<String> {
+    let Ok(report) = roxmltree::Document::parse(report) else { return Vec::new() };
+    let failures = report.descendants().filter(|node| node.has_tag_name("failure") || node.has_tag_name("error"));
+    let commands = failures.filter_map(|failure| {
+        let test = failure.parent()?;
+        let (binary, name) = (test.attribute("classname")?, test.attribute("name")?);
+        Some(format!("  {} -E 'binary_id(={binary}) & test(={name})'", tier.command()))
+    });
+    commands.collect()
+}
+
+/// Runs the documentation examples, which nextest does not support.
+fn doctests() -> Result {
+    workspace::run(cargo().arg("test").args(WORKSPACE).args(["--doc", "--quiet", "--no-fail-fast"]))
+}
+
+fn doc() -> Result {
+    // `--examples` enables dev-dependencies, so Cargo resolves the same features as in the other steps.
+    let targets = ["--no-deps", "--lib", "--examples", "--bin=example-*", "--bin=oncekey-bench", "--bin=xtask"];
+    workspace::run(cargo().arg("doc").args(WORKSPACE).args(targets).env("RUSTDOCFLAGS", "-D warnings"))
+}
+
+/// Checks the feature sets that users build: the gateway without test features, and the library
+/// with no feature and with each feature alone.
+fn features() -> Result {
+    workspace::run(cargo().args(["check", "--package", "oncekey-cli"]))?;
+    let metadata = workspace::metadata()?;
+    for feature in std::iter::once("").chain(library_features(&metadata)) {
+        workspace::run(cargo().args([
+            "check",
+            "--package",
+            "oncekey",
+            "--no-default-features",
+            "--features",
+            feature,
+        ]))?;
+    }
+    Ok(())
+}
+
+fn library_features(metadata: &serde_json::Value) -> Vec<&str> {
+    let library = metadata["packages"].as_array().into_iter().flatten().find(|package| package["name"] == "oncekey");
+    let features = library.and_then(|library| library["features"].as_object()).into_iter().flatten();
+    features.map(|(name, _)| name.as_str()).filter(|name| *name != "default").collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
-    fn a_failed_step_fails_the_run_and_is_named() {
-        let took = Duration::ZERO;
-        let error = summarise(&[("fmt", took, Ok(())), ("unit", took, Err("no".into()))]).unwrap_err();
-        assert_eq!(error.to_string(), "failed: unit");
-        assert!(summarise(&[("fmt", took, Ok(()))]).is_ok());
+    fn arguments_select_steps() {
+        let cases: [(&[&str], &str); 6] = [
+            (&["--quick"], "fmt tidy build tests"),
+            (&[], "fmt tidy clippy build tests doctests doc"),
+            (&["--full"], "fmt tidy clippy build tests doctests doc features"),
+            (&["--only", "features"], "features"),
+            (&["--only=tests"], "build tests"),
+            (&["--full", "-E", "test(x)"], "build tests"),
+        ];
+        for (args, expected) in cases {
+            let options = Options::parse(args).unwrap();
+            let steps: Vec<_> = STEPS.iter().filter(|step| options.includes(step)).map(|step| step.name).collect();
+            assert_eq!(steps.join(" "), expected, "{args:?}");
+        }
     }
 
     #[test]
-    fn step_names_are_unique() {
-        let mut names = step_names();
-        names.sort_unstable();
-        names.dedup();
-        assert_eq!(names.len(), STEPS.len());
+    fn invalid_arguments_are_rejected() {
+        let cases: [&[&str]; 5] =
+            [&["--quick", "--full"], &["--only"], &["--only", "x"], &["--only", "fmt", "x"], &["-p", "oncekey"]];
+        for args in cases {
+            assert!(Options::parse(args).is_err(), "{args:?}");
+        }
+    }
+
+    #[test]
+    fn failed_step_fails_the_run() {
+        let results = [("fmt", Duration::ZERO, Ok(())), ("tests", Duration::ZERO, Err("no".into()))];
+        assert_eq!(summarize(&results).unwrap_err().to_string(), "failed: tests");
+        assert!(summarize(&results[..1]).is_ok());
+    }
+
+    #[test]
+    fn each_failed_test_gets_a_rerun_command() {
+        let report = r#"<testsuites><testsuite name="a::it">
+            <testcase name="m::passes" classname="a::it"/>
+            <testcase name="m::fails" classname="a::it"><failure type="test failure"/></testcase>
+            <testcase name="m::cannot_start" classname="a::it"><error type="execution failure"/></testcase>
+        </testsuite></testsuites>"#;
+        let expected = ["fails", "cannot_start"]
+            .map(|name| format!("  cargo xtask test --full -E 'binary_id(=a::it) & test(=m::{name})'"));
+        assert_eq!(rerun_commands(report, Tier::Full), expected);
+    }
+
+    #[test]
+    fn every_library_feature_is_found() {
+        let other = json!({ "name": "oncekey-cli", "features": { "fault-points": [] } });
+        let library = json!({ "name": "oncekey", "features": { "default": ["tower"], "sqlite": [], "tower": [] } });
+        assert_eq!(library_features(&json!({ "packages": [other, library] })), ["sqlite", "tower"]);
     }
 }

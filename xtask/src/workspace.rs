@@ -1,63 +1,48 @@
-//! Where the workspace is, and how its commands and those of others are run.
+//! Workspace paths, and helpers for running commands.
 
-use std::io;
-use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus};
+use std::ffi::OsStr;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
 use crate::Result;
 
-/// The workspace's root.
+/// Returns the root directory of the workspace.
 pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is a member of the workspace, so below its root")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is in a subdirectory of the workspace")
 }
 
-/// A path under the workspace's `target/`.
-pub(crate) fn target(path: &str) -> PathBuf {
-    root().join("target").join(path)
-}
-
-/// The cargo that runs this, at the root.
+/// Returns a Cargo command that runs in the workspace root.
 pub(crate) fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root());
     command
 }
 
-/// Builds a program of the workspace and gives its path.
-pub(crate) fn build(package: &str, program: &str, release: bool) -> Result<PathBuf> {
-    Ok(built(cargo().args(["build", "--package", package, "--bin", program]), release)?.join(program))
+/// Returns the output of `cargo metadata` for the workspace members.
+pub(crate) fn metadata() -> Result<serde_json::Value> {
+    Ok(serde_json::from_str(&read(cargo().args(["metadata", "--no-deps", "--format-version", "1"]))?)?)
 }
 
-/// The same of a package's example, which needs these of its features.
-pub(crate) fn build_example(package: &str, example: &str, features: &[&str], release: bool) -> Result<PathBuf> {
-    let mut command = cargo();
-    command.args(["build", "--package", package, "--example", example, "--features", &features.join(",")]);
-    Ok(built(&mut command, release)?.join("examples").join(example))
-}
-
-/// Builds, and gives the folder of programs. Cargo itself knows where it builds to; this program stands in the same place, so
-/// that no setting of cargo's has to be guessed.
-fn built(command: &mut Command, release: bool) -> Result<PathBuf> {
-    run(command.args(release.then_some("--release")))?;
-    let here = std::env::current_exe()?;
-    let folder = here.ancestors().nth(2).ok_or("this program isn't where cargo builds programs")?;
-    Ok(folder.join(if release { "release" } else { "debug" }))
-}
-
-/// Shows a command, runs it with this terminal, and fails when it fails.
+/// Prints a command and runs it in this terminal. Fails if the command fails.
 pub(crate) fn run(command: &mut Command) -> Result {
-    run_by(command, Command::status)
+    let line = display(command);
+    println!("$ {line}");
+    let status = command.status().map_err(|error| format!("cannot run `{line}`: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("`{line}` failed ({status})").into()) }
 }
 
-/// The same, run to its end by the caller.
-pub(crate) fn run_by(command: &mut Command, run: impl FnOnce(&mut Command) -> io::Result<ExitStatus>) -> Result {
-    let program = Path::new(command.get_program()).file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let arguments: Vec<_> = command.get_args().map(std::ffi::OsStr::to_string_lossy).collect();
-    let line = format!("{program} {}", arguments.join(" "));
-    println!("$ {line}");
-    match run(command) {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("`{line}` ended with {status}").into()),
-        Err(error) => Err(format!("`{line}` can't be run: {error}").into()),
+/// Runs a command silently and returns its stdout. If it fails, the error contains its stderr.
+pub(crate) fn read(command: &mut Command) -> Result<String> {
+    let line = display(command);
+    let output = command.stdin(Stdio::null()).output().map_err(|error| format!("cannot run `{line}`: {error}"))?;
+    if !output.status.success() {
+        return Err(format!("`{line}` failed: {}", String::from_utf8_lossy(&output.stderr)).into());
     }
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+fn display(command: &Command) -> String {
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default();
+    let words: Vec<_> = std::iter::once(program).chain(command.get_args()).map(OsStr::to_string_lossy).collect();
+    words.join(" ")
 }

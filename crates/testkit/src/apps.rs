@@ -2,19 +2,15 @@
 //! Node's own server. All count executions per key and close a connection that was idle for five seconds, as they do where
 //! they are deployed.
 //!
-//! What they need is set up by `cargo xtask test`, which names it in the environment; this module installs nothing.
+//! `cargo xtask setup` installs their dependencies.
 
-use std::ffi::OsString;
 use std::io;
 use std::net::SocketAddr;
 use std::process::Command;
 
+use crate::tools::{node, python};
 use crate::{Call, Client, PATIENCE, Process};
 
-/// The Python interpreter that has FastAPI and uvicorn.
-const PYTHON: &str = "ONCEKEY_TEST_PYTHON";
-/// The `node_modules` that has Express.
-const NODE_MODULES: &str = "ONCEKEY_TEST_NODE_MODULES";
 /// Where the applications are.
 const APPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/apps");
 
@@ -44,7 +40,7 @@ pub struct AppUpstream {
 impl PythonUpstream {
     /// Starts `fastapi_app.py` under uvicorn on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
-        let mut command = Command::new(required(PYTHON)?);
+        let mut command = Command::new(python()?);
         command.args(["-m", "uvicorn", "fastapi_app:app", "--app-dir", APPS, "--host", "127.0.0.1", "--port", "0"]);
         command.args(["--timeout-keep-alive", "5"]).env("PYTHONDONTWRITEBYTECODE", "1");
         let process = Process::start(&mut command)?;
@@ -56,8 +52,8 @@ impl PythonUpstream {
 impl NodeUpstream {
     /// Starts `node_app.js` on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
-        let mut command = Command::new("node");
-        command.arg(format!("{APPS}/node_app.js")).env("NODE_PATH", required(NODE_MODULES)?);
+        let mut command = node()?;
+        command.arg(format!("{APPS}/node_app.js"));
         let process = Process::start(&mut command)?;
         let line = process.stdout().wait_for("running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)
@@ -67,7 +63,7 @@ impl NodeUpstream {
 impl PythonHttp2Upstream {
     /// Starts `fastapi_app.py` under Hypercorn on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
-        let mut command = Command::new(required(PYTHON)?);
+        let mut command = Command::new(python()?);
         // No workers: their process would outlive the one that is killed.
         command.args([
             "-m",
@@ -91,7 +87,7 @@ impl NodeHttp2Upstream {
     /// Starts `node_http2_app.js` on a free port and waits until it listens. Its [`AppUpstream::count`] can't be asked, since
     /// that is a request in HTTP/1.1.
     pub async fn start() -> io::Result<AppUpstream> {
-        let process = Process::start(Command::new("node").arg(format!("{APPS}/node_http2_app.js")))?;
+        let process = Process::start(node()?.arg(format!("{APPS}/node_http2_app.js")))?;
         let line = process.stdout().wait_for("running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)
     }
@@ -130,7 +126,7 @@ impl AppUpstream {
 /// Runs one of the Python programs among the applications to its end, and gives what it prints. Dropping the future kills it.
 /// Fails when it says that it failed, or after [`PATIENCE`].
 pub async fn run_python(program: &str, arguments: &[&str]) -> io::Result<String> {
-    let mut command = tokio::process::Command::new(required(PYTHON)?);
+    let mut command = tokio::process::Command::new(python()?);
     command.arg(format!("{APPS}/{program}")).args(arguments).env("PYTHONDONTWRITEBYTECODE", "1").kill_on_drop(true);
     let output = tokio::time::timeout(PATIENCE, command.output()).await.map_err(|_| io::ErrorKind::TimedOut)??;
     if output.status.success() {
@@ -138,10 +134,4 @@ pub async fn run_python(program: &str, arguments: &[&str]) -> io::Result<String>
     } else {
         Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned()))
     }
-}
-
-pub(crate) fn required(name: &str) -> io::Result<OsString> {
-    std::env::var_os(name).ok_or_else(|| {
-        io::Error::new(io::ErrorKind::NotFound, format!("{name} is not set: run `cargo xtask test`, which sets it up"))
-    })
 }

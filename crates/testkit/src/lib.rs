@@ -11,6 +11,7 @@
 //!   [`NodeHttp2Upstream`]: the same over HTTP/2.
 //! - [`PostgresServer`] and, in front of one, [`Pooler`]: PostgreSQL 15 and 18, and PgBouncer.
 //! - [`RedisServer`], [`RedisSentinels`], [`RedisCluster`]: Redis 7.0 and Valkey 9.
+//! - [`shared`]: the PostgreSQL and Redis servers that all tests of a run share.
 //!
 //! Everything listens on loopback, on a port that the system chose, and ends when it is dropped. Nothing here waits
 //! without a limit: what a test waits for and doesn't get within [`PATIENCE`] fails with a sentence that says what was
@@ -26,8 +27,11 @@ mod process;
 mod proxy;
 mod raw_client;
 mod redis;
+pub mod shared;
+mod tier;
 #[cfg(feature = "tls")]
 pub mod tls;
+mod tools;
 mod until;
 mod upstream;
 mod watch;
@@ -39,12 +43,14 @@ pub use client::{Answer, Call, Client};
 pub use frames::FrameClient;
 pub use http2::{Http2Client, whole};
 pub use loopback::{free_address, raise_open_files, scratch_dir};
-pub use postgres::{CommitCutter, CutAt, Pooler, PostgresServer, Release, SEED_TABLE};
+pub use postgres::{CommitCutter, CutAt, Pooler, Postgres, PostgresServer, Release, SEED_TABLE};
 pub use process::{Lines, Memory, Process, children};
 pub use proxy::{Direction, FaultProxy};
 pub use raw_client::{RawAnswer, RawClient};
-pub use redis::{RedisCluster, RedisRelease, RedisSentinels, RedisServer};
+pub use redis::{Redis, RedisCluster, RedisRelease, RedisSentinels, RedisServer};
 pub use tempfile::TempDir;
+pub use tier::by_tier;
+pub use tools::node;
 pub use until::{answered, block_until, until};
 pub use upstream::{Arrival, CountingUpstream, Options, payload};
 

@@ -39,3 +39,8 @@ pub fn raise_open_files() -> io::Result<Option<u64>> {
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
     Ok(maximum)
 }
+
+/// Returns 16 random hexadecimal digits, for names that must be unique across test processes.
+pub(crate) fn unique_id() -> String {
+    format!("{:016x}", getrandom::u64().expect("the system provides random numbers"))
+}

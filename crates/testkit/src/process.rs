@@ -5,6 +5,7 @@ pub(crate) mod usage;
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -41,14 +42,16 @@ impl Process {
     /// Outside a Tokio runtime.
     pub fn start(command: &mut std::process::Command) -> io::Result<Self> {
         let program = std::mem::replace(command, std::process::Command::new(""));
+        let name = Path::new(program.get_program()).file_name().unwrap_or_default().to_owned();
         let mut program = Command::from(program);
         program.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         let mut child = program.spawn()?;
         let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
         let pid = id.expect("a child that hasn't been waited for has a positive pid");
+        let label = format!("{} {}", name.display(), pid.as_raw_nonzero());
         let mut readers = JoinSet::new();
-        let stdout = Lines::capture(child.stdout.take().expect("stdout is piped"), &mut readers);
-        let stderr = Lines::capture(child.stderr.take().expect("stderr is piped"), &mut readers);
+        let stdout = Lines::capture(child.stdout.take().expect("stdout is piped"), label.clone(), &mut readers);
+        let stderr = Lines::capture(child.stderr.take().expect("stderr is piped"), label, &mut readers);
         Ok(Self { child, pid, stdout, stderr, _readers: readers })
     }
 

@@ -155,7 +155,7 @@ impl RawClient {
     async fn take_until(&mut self, end: &[u8]) -> io::Result<Vec<u8>> {
         let mut searched = 0;
         loop {
-            if let Some(at) = self.unread[searched..].windows(end.len()).position(|window| window == end) {
+            if let Some(at) = memchr::memmem::find(&self.unread[searched..], end) {
                 return self.take(searched + at + end.len()).await;
             }
             searched = (self.unread.len() + 1).saturating_sub(end.len());

@@ -172,7 +172,12 @@ impl CountingUpstream {
 
     /// Everything that arrived, in order.
     pub fn arrivals(&self) -> Vec<Arrival> {
-        self.book.arrivals()
+        self.arrivals_after(0)
+    }
+
+    /// Returns the requests that arrived after the first `count`, in order.
+    pub fn arrivals_after(&self, count: u32) -> Vec<Arrival> {
+        self.book.arrivals_after(count)
     }
 
     /// Waits until at least this many requests have arrived since the start.

@@ -22,7 +22,7 @@ pub(crate) struct Watched {
 const WATCH: &str = r#"
 read -r _
 read -r pid < "$2" && kill -QUIT "$pid" && kill -TERM "$pid" && kill -CONT "$pid"
-while kill -0 "$pid" 2> /dev/null; do sleep 0.05; done
+while kill -0 "$pid" 2> /dev/null; do sleep 0.25; done
 rm -rf "$1"
 "#;
 
@@ -46,10 +46,27 @@ impl Watched {
     pub(crate) fn directory(&self) -> &Path {
         &self.directory
     }
+
+    /// Returns the file that the server must write its log to.
+    pub(crate) fn log_file(&self) -> PathBuf {
+        self.directory.join("log")
+    }
+
+    /// Copies the end of the server's log to the test's output.
+    fn print_log(&self) {
+        const LINES: usize = 30;
+        let log = std::fs::read(self.log_file()).unwrap_or_default();
+        let log = String::from_utf8_lossy(&log);
+        let lines: Vec<_> = log.lines().collect();
+        eprintln!("end of {}:\n{}", self.log_file().display(), lines[lines.len().saturating_sub(LINES)..].join("\n"));
+    }
 }
 
 impl Drop for Watched {
     fn drop(&mut self) {
+        if crate::tier::captures_output() {
+            self.print_log();
+        }
         drop(self.shell.stdin.take());
         let _ = self.shell.wait();
     }

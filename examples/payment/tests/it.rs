@@ -10,15 +10,12 @@ mod points;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::process::Command;
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use oncekey_testkit::{Answer, Call, Client, FaultProxy, PostgresServer, Process, Release, until};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Answer, Call, Client, FaultProxy, Postgres, Process, until};
 use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
-
-static OLD: LazyLock<PostgresServer> = LazyLock::new(|| PostgresServer::start(Release::V15).unwrap());
-static NEW: LazyLock<PostgresServer> = LazyLock::new(|| PostgresServer::start(Release::V18).unwrap());
 
 /// A database and a provider, which outlive the program.
 struct Stage {
@@ -35,7 +32,7 @@ struct Stage {
 type Counts = [usize; 4];
 
 impl Stage {
-    async fn new(server: &PostgresServer, ignore_keys: bool) -> Self {
+    async fn new(server: &Postgres, ignore_keys: bool) -> Self {
         let url = server.url(&server.database().await.unwrap());
         let (database, driver) = connect(&url).await;
         let mut command = Command::new(env!("CARGO_BIN_EXE_provider"));
@@ -119,7 +116,7 @@ async fn pay(address: SocketAddr, key: &str, card: &str) -> Answer {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_made_once_and_what_the_provider_decided_is_kept() {
-    let stage = Stage::new(&OLD, false).await;
+    let stage = Stage::new(&POSTGRES_15, false).await;
     let (_process, address) = stage.start(Duration::from_secs(5)).await;
     let client = Client::new(address);
     let first = client.call(&payment("pay-1", "visa")).await.unwrap();

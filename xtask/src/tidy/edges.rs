@@ -2,10 +2,8 @@
 
 use serde_json::Value;
 
-use super::Finding;
-
 /// Every crate of the workspace, and those of its siblings that its own code may name.
-const EDGES: [(&str, &[&str]); 22] = [
+const EDGES: [(&str, &[&str]); 23] = [
     ("oncekey-core", &[]),
     ("oncekey-store", &["oncekey-core"]),
     ("oncekey-store-test", &["oncekey-core", "oncekey-store"]),
@@ -54,7 +52,8 @@ const EDGES: [(&str, &[&str]); 22] = [
     ("example-orders", &["oncekey"]),
     ("example-tonic", &["oncekey"]),
     ("oncekey-testkit", &[]),
-    ("xtask", &["oncekey-testkit"]),
+    ("oncekey-bench", &["oncekey-testkit"]),
+    ("xtask", &[]),
 ];
 
 /// What the tests of any crate may name besides: the shared suite, the testkit, and a real store to run on.
@@ -62,14 +61,14 @@ const FOR_TESTS: [&str; 5] =
     ["oncekey-store-test", "oncekey-testkit", "oncekey-store-sqlite", "oncekey-store-postgres", "oncekey-store-sealed"];
 
 /// Checks the output of `cargo metadata --no-deps`.
-pub(super) fn check(metadata: &Value) -> Vec<Finding> {
+pub(super) fn check(metadata: &Value) -> Vec<String> {
     let packages = list(&metadata["packages"]);
     let names: Vec<_> = packages.iter().map(|package| text(&package["name"])).collect();
     let mut findings = Vec::new();
     for package in packages {
         let name = text(&package["name"]);
         let Some((_, allowed)) = EDGES.iter().find(|(known, _)| *known == name) else {
-            findings.push(Finding::failure(format!("{name}: its edges aren't declared in xtask/src/tidy/edges.rs")));
+            findings.push(format!("{name}: its edges aren't declared in xtask/src/tidy/edges.rs"));
             continue;
         };
         for dependency in list(&package["dependencies"]) {
@@ -77,7 +76,7 @@ pub(super) fn check(metadata: &Value) -> Vec<Finding> {
             let is_ours = names.contains(&to);
             if is_ours && !allowed.contains(&to) && !(for_tests && FOR_TESTS.contains(&to)) {
                 let what = if for_tests { "its tests may not name" } else { "may not depend on" };
-                findings.push(Finding::failure(format!("{name}: {what} {to}")));
+                findings.push(format!("{name}: {what} {to}"));
             }
         }
     }
@@ -105,7 +104,7 @@ mod tests {
             json!({ "name": name, "dependencies": dependency.into_iter().collect::<Vec<_>>() })
         };
         let packages: Vec<_> = EDGES.iter().map(|(name, _)| package(name)).collect();
-        check(&json!({ "packages": packages })).into_iter().map(|finding| finding.text).collect()
+        check(&json!({ "packages": packages }))
     }
 
     #[test]

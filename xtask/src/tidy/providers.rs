@@ -1,8 +1,6 @@
 //! One provider of cryptography: aws-lc-rs. A second one makes rustls panic wherever a library asks for the process's default,
 //! and the system's OpenSSL would make builds depend on their machine.
 
-use super::Finding;
-
 /// What no build takes, and why.
 const NEVER: [(&str, &str); 4] = [
     ("ring", "a second provider beside aws-lc-rs"),
@@ -16,15 +14,15 @@ const ALWAYS: &str = "aws-lc-rs";
 
 /// Checks what `cargo tree` lists, one package a line. Packages that are in `Cargo.lock` for a feature that nobody asks for
 /// are not among them.
-pub(super) fn check(tree: &str) -> Vec<Finding> {
+pub(super) fn check(tree: &str) -> Vec<String> {
     let takes = |name: &str| tree.lines().any(|line| line.split(' ').next() == Some(name));
     let mut findings: Vec<_> = NEVER
         .iter()
         .filter(|(name, _)| takes(name))
-        .map(|(name, why)| Finding::failure(format!("{name}: {why} is built; `cargo tree -i {name}` says for whom")))
+        .map(|(name, why)| format!("{name}: {why} is built; `cargo tree -i {name}` says for whom"))
         .collect();
     if !takes(ALWAYS) {
-        findings.push(Finding::failure(format!("{ALWAYS}: not built, though it is the one provider of cryptography")));
+        findings.push(format!("{ALWAYS}: not built, though it is the one provider of cryptography"));
     }
     findings
 }

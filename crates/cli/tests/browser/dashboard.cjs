@@ -2,14 +2,21 @@
 // screenshots. Fails (exit 1) at the first thing that isn't as it should be.
 
 const assert = require("node:assert/strict");
+const { existsSync } = require("node:fs");
 const { chromium } = require("playwright-core");
 
 const [address, token, screenshots] = process.argv.slice(2);
 const { hostile, looking } = JSON.parse(process.env.ONCEKEY_TEST_SCENE);
 const complaints = [];
 
+// Returns the Chromium on PATH, or undefined if the test setup installed Playwright's own build.
+function findChromium() {
+  if (process.env.PLAYWRIGHT_BROWSERS_PATH) return undefined;
+  return process.env.PATH.split(":").map((directory) => `${directory}/chromium`).find(existsSync);
+}
+
 async function main() {
-  const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
+  const browser = await chromium.launch({ executablePath: findChromium() });
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(60_000);
   // The page itself must not complain, nor must anything that was sent to it run. That the wrong token and the record that was

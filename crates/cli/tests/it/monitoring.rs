@@ -42,7 +42,10 @@ fn promtool_finds_the_rules_right_and_their_tests_pass() {
     check_rules(&[file("deploy/prometheus/parameters.yml"), file("deploy/prometheus/rules.yml")])
         .unwrap_or_else(|said| panic!("{said}"));
     let tests = std::fs::read_dir(file("deploy/prometheus/tests")).expect("tests");
-    let tests: Vec<_> = tests.map(|test| test.expect("a file").path()).collect();
+    // These files simulate more than a day of samples, so only the full tier evaluates them.
+    let long_runs: &[&str] = oncekey_testkit::by_tier(&["OncekeyKeyReusedJump.yml", "OncekeyStoreGrowth.yml"][..], &[]);
+    let mut tests: Vec<_> = tests.map(|test| test.expect("a file").path()).collect();
+    tests.retain(|path| !long_runs.iter().any(|name| path.ends_with(name)));
     test_rules(&tests).unwrap_or_else(|said| panic!("{said}"));
 }
 

@@ -1,29 +1,11 @@
-//! The PostgreSQL server that all tests share, and a database for each; the Redis and Valkey servers, and keys for each.
+//! Isolated databases and Redis key prefixes on the shared servers.
 
-use std::sync::LazyLock;
-use std::sync::atomic::{AtomicU32, Ordering};
-
-use oncekey_testkit::{PostgresServer, RedisCluster, RedisRelease, RedisSentinels, RedisServer, Release};
-
-pub(crate) static SERVER: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts"));
+use oncekey_testkit::shared::{POSTGRES_15, REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, key_prefix};
 
 /// The name of a new database.
 pub(crate) async fn database() -> String {
-    SERVER.database().await.expect("a new database")
+    POSTGRES_15.database().await.expect("a new database")
 }
-
-static REDIS: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts"));
-
-static VALKEY: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Valkey9).expect("Valkey 9 starts"));
-
-static SENTINELS: LazyLock<RedisSentinels> =
-    LazyLock::new(|| RedisSentinels::start(RedisRelease::Redis7, 1, "").expect("sentinels start"));
-
-static CLUSTER: LazyLock<RedisCluster> =
-    LazyLock::new(|| RedisCluster::start(RedisRelease::Redis7, "").expect("a cluster starts"));
 
 /// How Redis is run.
 #[derive(Clone, Copy, Debug)]
@@ -36,18 +18,17 @@ pub(crate) enum Variant {
 
 /// The URL of a store of this kind, with keys that no other test uses.
 pub(crate) async fn redis(variant: Variant) -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
     let url = move || match variant {
-        Variant::Redis => REDIS.url(),
-        Variant::Valkey => VALKEY.url(),
-        Variant::Sentinels => SENTINELS.url(),
-        Variant::Cluster => CLUSTER.url(),
+        Variant::Redis => REDIS_7.url(),
+        Variant::Valkey => VALKEY_9.url(),
+        Variant::Sentinels => SENTINEL_URL.clone(),
+        Variant::Cluster => REDIS_CLUSTER_URL.clone(),
     };
     let url = tokio::task::spawn_blocking(url).await.expect("it starts");
-    format!("{url}?prefix=test-{}", NEXT.fetch_add(1, Ordering::Relaxed))
+    format!("{url}?prefix={}", key_prefix())
 }
 
 /// A new database, and a Redis of this kind in front of it.
 pub(crate) async fn tiers(variant: Variant) -> String {
-    format!("{} {}", SERVER.url(&database().await), redis(variant).await)
+    format!("{} {}", POSTGRES_15.url(&database().await), redis(variant).await)
 }

@@ -7,10 +7,11 @@ use oncekey_core::{OwnerId, State};
 use oncekey_store::{Again, Claim, Due, KeptRequest, Purged, Replaces, Resolution, Resolved, Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples, written};
-use oncekey_testkit::{Pooler, PostgresServer, Release};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Pooler, Postgres, PostgresServer, Release, by_tier};
 use tokio::task::{JoinSet, spawn_blocking};
 
-use crate::place::{OLD, Raw, clock, migrated, open, options};
+use crate::place::{Raw, clock, migrated, open, options};
 
 const RESERVE: Duration = Duration::from_hours(1);
 
@@ -30,7 +31,7 @@ fn start(due: &Due) -> Claim {
 }
 
 /// So many operations that wait, of a thousand scopes, in tables that nobody analyses or clears up.
-async fn backlog(server: &PostgresServer, operations: u32) -> (String, Raw) {
+async fn backlog(server: &Postgres, operations: u32) -> (String, Raw) {
     const ID: &str = "substring(sha256('oncekey/operation/v1'::bytea || int8send(7) || 'default' || int8send(19) || 'header:X-Account-Id' \
         || int8send(length(scope)) || scope::bytea || int8send(length(key)) || key::bytea) FROM 1 FOR 16)";
     let fill = format!(
@@ -67,12 +68,14 @@ async fn the_cost_goes_by_what_is_handed_out_not_by_what_waits() {
     // A server of its own: while other tests have transactions open on it, it sees later what nobody can look at any more.
     let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
     let pooler = Pooler::start(&server).expect("PgBouncer starts");
+    let queued = by_tier(20_000, 100_000);
     for pooled in [false, true] {
-        let (database, raw) = backlog(&server, 100_000).await;
+        let (database, raw) = backlog(&server, queued).await;
         drop(raw);
         // What a connection did is counted when it is closed, or some seconds later.
         let raw = Raw::connect_to(&server.url(&database)).await;
-        raw.until("SELECT n_tup_ins FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'", 100_000).await;
+        raw.until("SELECT n_tup_ins FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'", queued.into())
+            .await;
         let (scans, given) = (raw.count(SCANS).await, raw.count(GIVEN).await);
         let store = open(&if pooled { pooler.url(&database) } else { server.url(&database) }, clock()).await;
         for n in 0..20 {
@@ -116,13 +119,13 @@ async fn read_by_a_look(store: &PostgresStore, raw: &Raw) -> i64 {
 /// the same. The negative control is a process that has seen nothing yet: it passes over all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_transaction_makes_looking_no_dearer() {
-    let ((database, raw), clock) = (backlog(&OLD, 5000).await, clock());
+    let ((database, raw), clock) = (backlog(&POSTGRES_15, 5000).await, clock());
     let dump = Raw::connect(&database).await;
     dump.client
         .batch_execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM idempotency_keys")
         .await
         .expect("begun");
-    let store = open(&OLD.url(&database), clock.clone()).await;
+    let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
     for _ in 0..10 {
         assert_eq!(store.due(500, RESERVE).await.expect("what is due").len(), 500);
     }
@@ -133,7 +136,7 @@ async fn a_long_transaction_makes_looking_no_dearer() {
     read_by_a_look(&store, &raw).await;
     assert!(read_by_a_look(&store, &raw).await < 10);
 
-    let fresh = open(&OLD.url(&database), clock.clone()).await;
+    let fresh = open(&POSTGRES_15.url(&database), clock.clone()).await;
     assert!(read_by_a_look(&fresh, &raw).await > 2500);
     drop(dump);
 }
@@ -141,9 +144,11 @@ async fn a_long_transaction_makes_looking_no_dearer() {
 /// Whatever ends an operation takes its request along, in the same commit, by the server's own clock.
 #[tokio::test]
 async fn no_request_outlives_its_operation() {
-    let database = migrated(&OLD).await;
-    let (store, raw) =
-        (PostgresStore::open(options(&OLD.url(&database))).await.expect("opens"), Raw::connect(&database).await);
+    let database = migrated(&POSTGRES_15).await;
+    let (store, raw) = (
+        PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens"),
+        Raw::connect(&database).await,
+    );
     let kept = "SELECT count(*) FROM idempotency_accepted";
     for end in ["completed", "failed", "purged", "resolved", "swept"] {
         granted(&store.accept(accepted("acc-1", end), request()).await);
@@ -176,8 +181,8 @@ async fn no_request_outlives_its_operation() {
 /// not the new operation's.
 #[tokio::test]
 async fn a_request_is_not_the_next_operations() {
-    let (database, clock) = (migrated(&OLD).await, clock());
-    let store = open(&OLD.url(&database), clock.clone()).await;
+    let (database, clock) = (migrated(&POSTGRES_15).await, clock());
+    let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
     granted(&store.accept(accepted("acc-1", "k"), request()).await);
     let lost = start(&store.due(1, RESERVE).await.expect("what is due").pop().expect("it waits"));
     granted(&store.claim(lost.clone()).await);
@@ -192,8 +197,8 @@ async fn a_request_is_not_the_next_operations() {
 /// Two hundred at once cost a few commits, and what the server refuses (text with a NUL) fails alone.
 #[tokio::test]
 async fn acceptances_are_committed_together() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let mut calls = JoinSet::new();
     for n in 0..200 {
         let (store, mut claim) = (store.clone(), accepted("acc-1", &format!("k-{n}")));

@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use oncekey_store::{Claimed, Store, StoreError};
 use oncekey_store_test::{granted, held, samples, written};
-use oncekey_testkit::PATIENCE;
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{PATIENCE, PostgresServer, Release};
 use tokio::task::JoinSet;
 
-use crate::place::{OLD, Raw, clock, migrated, open, open_waiting};
+use crate::place::{Raw, clock, migrated, open, open_waiting};
 
 /// A row that the server refuses (text with a NUL) fails alone, however full the batch that it is in.
 #[tokio::test]
 async fn what_the_server_refuses_fails_alone() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let mut claims = JoinSet::new();
     for n in 0..100 {
         let mut claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
@@ -37,8 +38,8 @@ async fn what_the_server_refuses_fails_alone() {
 /// batch are granted; once the row is let go, the same claim is granted too.
 #[tokio::test]
 async fn a_row_that_is_held_holds_up_nobody_else() {
-    let database = migrated(&OLD).await;
-    let store = open_waiting(&OLD.url(&database), clock(), Duration::from_millis(200)).await;
+    let database = migrated(&POSTGRES_15).await;
+    let store = open_waiting(&POSTGRES_15.url(&database), clock(), Duration::from_millis(200)).await;
     let raw = Raw::connect(&database).await;
     let held = samples::claim(&samples::identity("acc-1", "held"), samples::owner());
     granted(&store.claim(held.clone()).await);
@@ -63,8 +64,8 @@ async fn a_row_that_is_held_holds_up_nobody_else() {
 /// later.
 #[tokio::test]
 async fn a_claim_that_is_held_up_holds_up_no_outcome() {
-    let database = migrated(&OLD).await;
-    let store = open_waiting(&OLD.url(&database), clock(), PATIENCE).await;
+    let database = migrated(&POSTGRES_15).await;
+    let store = open_waiting(&POSTGRES_15.url(&database), clock(), PATIENCE).await;
     let raw = Raw::connect(&database).await;
     let [gone, first, second] =
         ["gone", "first", "second"].map(|key| samples::claim(&samples::identity("acc-1", key), samples::owner()));
@@ -88,10 +89,10 @@ async fn a_claim_that_is_held_up_holds_up_no_outcome() {
 /// Two nodes that write the same records in other orders don't lose anything to deadlocks.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_meet_on_the_same_records_all_get_an_answer() {
-    let database = migrated(&OLD).await;
+    let database = migrated(&POSTGRES_15).await;
     let mut stores: Vec<Arc<dyn Store>> = Vec::new();
     for _ in 0..3 {
-        stores.push(Arc::new(open_waiting(&OLD.url(&database), clock(), PATIENCE).await));
+        stores.push(Arc::new(open_waiting(&POSTGRES_15.url(&database), clock(), PATIENCE).await));
     }
     let mut claims = JoinSet::new();
     for n in 0..600 {
@@ -113,8 +114,8 @@ async fn nodes_that_meet_on_the_same_records_all_get_an_answer() {
 /// Two hundred callers at once cost a few commits: what waits is written together.
 #[tokio::test]
 async fn what_waits_is_committed_together() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let raw = Raw::connect(&database).await;
     let mut claims = JoinSet::new();
     for n in 0..200 {
@@ -142,8 +143,8 @@ async fn what_waits_is_committed_together() {
 /// Outcomes and new claims that wait at the same time share a commit.
 #[tokio::test]
 async fn claims_and_outcomes_are_committed_together() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let claim = |key: String| samples::claim(&samples::identity("acc-1", &key), samples::owner());
     let mut calls = JoinSet::new();
     for n in 0..50 {
@@ -164,8 +165,10 @@ async fn claims_and_outcomes_are_committed_together() {
 /// The outcome of a claim changes no indexed column and stays within its page (HOT), so no index grows by it.
 #[tokio::test]
 async fn outcomes_leave_the_indexes_alone() {
-    let database = migrated(&OLD).await;
-    let store = open(&OLD.url(&database), clock()).await;
+    // On a shared server, the open transactions of other tests can delay page pruning.
+    let server = PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts");
+    let database = migrated(&server).await;
+    let store = open(&server.url(&database), clock()).await;
     for n in 0..100 {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
         granted(&store.claim(claim.clone()).await);
@@ -173,7 +176,7 @@ async fn outcomes_leave_the_indexes_alone() {
     }
     // The server learns of them when the store's connections end.
     drop(store);
-    let raw = Raw::connect(&database).await;
+    let raw = Raw::connect_to(&server.url(&database)).await;
     let updated = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
     raw.until(updated, 100).await;
     let within = "SELECT n_tup_hot_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
@@ -183,8 +186,8 @@ async fn outcomes_leave_the_indexes_alone() {
 /// A duplicate leaves the record as it is, to the row's last bit: no lock on it, no transaction id, no wait for the disk.
 #[tokio::test]
 async fn a_duplicate_writes_nothing() {
-    let database = migrated(&OLD).await;
-    let store = open(&OLD.url(&database), clock()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     granted(&store.claim(claim.clone()).await);
     let raw = Raw::connect(&database).await;
@@ -201,8 +204,8 @@ async fn a_duplicate_writes_nothing() {
 /// Records that are read together: each caller gets its own, and one that is damaged fails alone.
 #[tokio::test]
 async fn what_is_read_together_reaches_whom_it_is_for() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let identity = |n: usize| samples::identity("acc-1", &format!("key-{n}"));
     for n in 0..50 {
         granted(&store.claim(samples::claim(&identity(n), samples::owner())).await);
@@ -229,8 +232,8 @@ async fn what_is_read_together_reaches_whom_it_is_for() {
 /// comes out as before.
 #[tokio::test]
 async fn duplicates_are_met_by_reading_once_they_are_many() {
-    let database = migrated(&OLD).await;
-    let store = open(&OLD.url(&database), clock()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     let claim = |key: &str| samples::claim(&samples::identity("acc-1", key), samples::owner());
     let (mine, ended, damaged) = (claim("mine"), claim("ended"), claim("damaged"));
     for claim in [&mine, &ended, &damaged] {

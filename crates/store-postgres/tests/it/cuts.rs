@@ -7,9 +7,10 @@ use oncekey_core::{OwnerId, State};
 use oncekey_store::{Claim, Claimed, Clock, KeptRequest, ManualClock, Replaces, Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitCutter, CutAt, PATIENCE};
 
-use crate::place::{OLD, clock, migrated, open_waiting};
+use crate::place::{clock, migrated, open_waiting};
 
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const REPLACE: &str = "SET status = $18";
@@ -30,9 +31,10 @@ struct Stage {
 
 impl Stage {
     async fn new() -> Self {
-        let (database, cutter, clock) = (migrated(&OLD).await, CommitCutter::start(OLD.address()).await, clock());
+        let (database, cutter, clock) =
+            (migrated(&POSTGRES_15).await, CommitCutter::start(POSTGRES_15.address()).await, clock());
         let store = open_waiting(&cutter.url(&database), clock.clone(), PATIENCE).await;
-        let rival = open_waiting(&OLD.url(&database), clock.clone(), PATIENCE).await;
+        let rival = open_waiting(&POSTGRES_15.url(&database), clock.clone(), PATIENCE).await;
         Self { cutter, clock, store, rival }
     }
 

@@ -7,10 +7,11 @@ use oncekey_core::{PromiseClass, State};
 use oncekey_store::{Claim, Claimed, ManualClock, Replaces, Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, held, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Cut, FaultProxy, PATIENCE, PostgresServer, Release, until};
 use tokio::task::{JoinSet, spawn_blocking};
 
-use crate::place::{OLD, Raw, clock, migrated, open_waiting, options};
+use crate::place::{Raw, clock, migrated, open_waiting, options};
 
 /// How many statements wait for the table. The tables of other tests have the same number, each in its own database.
 const WAITS: &str = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'idempotency_keys'::regclass \
@@ -20,6 +21,7 @@ const WAITS: &str = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relatio
 async fn behind(proxy: &FaultProxy, database: &str, patience: Duration) -> PostgresStore {
     let mut options = options(&PostgresServer::url_by(proxy.address(), database)).with_clock(clock());
     options.patience = patience;
+    options.lock_timeout = options.lock_timeout.max(patience / 2);
     PostgresStore::open(options).await.expect("opens")
 }
 
@@ -31,8 +33,8 @@ fn claim(key: &str) -> Claim {
 /// claim (D2); another's claim stays out.
 #[tokio::test]
 async fn a_claim_whose_acknowledgement_is_lost_is_found_again() {
-    let database = migrated(&OLD).await;
-    let proxy = FaultProxy::start(OLD.address()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = behind(&proxy, &database, Duration::from_secs(10)).await;
     granted(&store.claim(claim("first")).await);
     let raw = Raw::connect(&database).await;
@@ -58,8 +60,8 @@ async fn a_claim_whose_acknowledgement_is_lost_is_found_again() {
 /// The same for an outcome: written once, told as written when asked again (D3).
 #[tokio::test]
 async fn an_outcome_whose_acknowledgement_is_lost_is_found_again() {
-    let database = migrated(&OLD).await;
-    let proxy = FaultProxy::start(OLD.address()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = behind(&proxy, &database, Duration::from_secs(10)).await;
     let (first, mine) = (claim("first"), claim("k"));
     for claim in [&first, &mine] {
@@ -87,8 +89,8 @@ async fn an_outcome_whose_acknowledgement_is_lost_is_found_again() {
 /// A server that takes everything and answers nothing costs each caller its patience, not eternity; and on a new way all goes on.
 #[tokio::test]
 async fn a_server_that_falls_silent_is_given_up() {
-    let database = migrated(&OLD).await;
-    let proxy = FaultProxy::start(OLD.address()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = behind(&proxy, &database, Duration::from_secs(2)).await;
     granted(&store.claim(claim("first")).await);
     store.read(claim("first").identity.id()).await.expect("a reading");
@@ -154,40 +156,51 @@ async fn crashes_lose_nothing_that_was_acknowledged() {
     granted(&store.claim(claim("k")).await);
 }
 
-/// Fifty claims are granted and the server crashes at once: all are there afterwards. The negative control shows that the crash
-/// bites: where commits don't wait for the log, some are gone, and the store had said so (G1).
-#[tokio::test]
-async fn a_crash_takes_only_what_the_promise_gave_up() {
-    for (setting, class) in [("on", PromiseClass::AtMostOnce), ("off", PromiseClass::BestEffort)] {
-        let settings = format!("fsync = on\nwal_writer_delay = 10s\nsynchronous_commit = {setting}\n");
-        let server = spawn_blocking(move || PostgresServer::start_with(Release::V15, &settings, &[]));
-        let server = Arc::new(server.await.expect("no panic").expect("starts"));
-        let database = migrated(&server).await;
-        server.execute(&database, "CHECKPOINT").await.expect("the tables are on disk");
-        let store = PostgresStore::open(options(&server.url(&database)).with_clock(clock())).await.expect("opens");
-        assert_eq!(store.promise().await.expect("a promise").class, class);
-        for n in 0..50 {
-            granted(&store.claim(claim(&format!("key-{n}"))).await);
-        }
-        let crashed = server.clone();
-        spawn_blocking(move || crashed.crash()).await.expect("no panic").expect("crashed and back");
-        let ids: Vec<_> = (0..50).map(|n| claim(&format!("key-{n}")).identity.id()).collect();
-        let left = store.peek(&ids).await.expect("peeked").len();
-        assert_eq!(left == 50, setting == "on", "synchronous_commit = {setting}: {left} of 50 are left");
+/// Grants fifty claims with this `synchronous_commit` setting, crashes the server and counts the survivors.
+async fn claims_after_crash(setting: &str, class: PromiseClass) -> usize {
+    let settings = format!("fsync = on\nwal_writer_delay = 10s\nsynchronous_commit = {setting}\n");
+    let server = spawn_blocking(move || PostgresServer::start_with(Release::V15, &settings, &[]));
+    let server = Arc::new(server.await.expect("no panic").expect("starts"));
+    let database = migrated(&server).await;
+    server.execute(&database, "CHECKPOINT").await.expect("the tables are on disk");
+    let store = PostgresStore::open(options(&server.url(&database)).with_clock(clock())).await.expect("opens");
+    assert_eq!(store.promise().await.expect("a promise").class, class);
+    for n in 0..50 {
+        granted(&store.claim(claim(&format!("key-{n}"))).await);
     }
+    let crashed = server.clone();
+    spawn_blocking(move || crashed.crash()).await.expect("no panic").expect("crashed and back");
+    let ids: Vec<_> = (0..50).map(|n| claim(&format!("key-{n}")).identity.id()).collect();
+    store.peek(&ids).await.expect("peeked").len()
+}
+
+#[tokio::test]
+async fn synchronous_commits_survive_a_crash() {
+    assert_eq!(claims_after_crash("on", PromiseClass::AtMostOnce).await, 50);
+}
+
+/// The WAL writer may happen to flush just before the crash, so a single crash need not lose a claim.
+#[tokio::test]
+async fn control_asynchronous_commits_are_lost_in_a_crash() {
+    for _ in 0..5 {
+        if claims_after_crash("off", PromiseClass::BestEffort).await < 50 {
+            return;
+        }
+    }
+    panic!("five crashes lost no claim");
 }
 
 /// What waiting doesn't help is told from what it does.
 #[tokio::test]
 async fn what_is_misconfigured_is_told_as_such() {
-    let database = migrated(&OLD).await;
+    let database = migrated(&POSTGRES_15).await;
     let sql = format!("CREATE ROLE {database}_guest LOGIN; REVOKE ALL ON SCHEMA public FROM {database}_guest");
-    OLD.execute(&database, &sql).await.expect("a role");
+    POSTGRES_15.execute(&database, &sql).await.expect("a role");
     let misconfigured = [
-        OLD.url("no_such_database"),
-        OLD.url(&database).replace("postgres@", &format!("{database}_nobody@")),
+        POSTGRES_15.url("no_such_database"),
+        POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_nobody@")),
         // It may connect, and read nothing.
-        OLD.url(&database).replace("postgres@", &format!("{database}_guest@")),
+        POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_guest@")),
     ];
     for url in misconfigured {
         let answer = PostgresStore::open(options(&url)).await;
@@ -202,19 +215,19 @@ async fn what_is_misconfigured_is_told_as_such() {
 /// repeats an outcome gets it recorded in the end (D3).
 #[tokio::test]
 async fn a_role_that_is_refused_for_a_while_is_no_lasting_fault() {
-    let database = migrated(&OLD).await;
+    let database = migrated(&POSTGRES_15).await;
     let (role, grant) = (format!("{database}_app"), "GRANT ALL ON ALL TABLES IN SCHEMA public TO");
     let made =
         format!("CREATE ROLE {role} LOGIN; {grant} {role}; GRANT USAGE ON SEQUENCE idempotency_claims TO {role}");
-    OLD.execute(&database, &made).await.expect("a role");
-    let url = OLD.url(&database).replace("postgres@", &format!("{role}@"));
+    POSTGRES_15.execute(&database, &made).await.expect("a role");
+    let url = POSTGRES_15.url(&database).replace("postgres@", &format!("{role}@"));
     let store = PostgresStore::open(options(&url).with_clock(clock())).await.expect("opens");
     let mine = claim("k");
     granted(&store.claim(mine.clone()).await);
     let lock_out = format!("ALTER ROLE {role} NOLOGIN");
     let cut = format!("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '{role}'");
     for sql in [lock_out, cut] {
-        OLD.execute(&database, &sql).await.expect("locked out, and its sessions have ended");
+        POSTGRES_15.execute(&database, &sql).await.expect("locked out, and its sessions have ended");
     }
     // The first call may find its connection broken in its hands.
     let _ = store.record(mine.identity.id(), mine.token, samples::completed("x")).await;
@@ -222,15 +235,15 @@ async fn a_role_that_is_refused_for_a_while_is_no_lasting_fault() {
     assert!(matches!(refused, Err(StoreError::NotApplied(_))), "{refused:?}");
     let opened = PostgresStore::open(options(&url)).await;
     assert!(matches!(opened, Err(StoreError::Misconfigured(_))), "who opens it is told: {opened:?}");
-    OLD.execute(&database, &format!("ALTER ROLE {role} LOGIN")).await.expect("let in again");
+    POSTGRES_15.execute(&database, &format!("ALTER ROLE {role} LOGIN")).await.expect("let in again");
     written(&store.record(mine.identity.id(), mine.token, samples::completed("x")).await);
 }
 
 /// Flipped bits are never taken for an absent record, and keep neither a sweep nor a purge from their work.
 #[tokio::test]
 async fn a_damaged_record_is_corrupt_and_can_be_purged() {
-    let database = migrated(&OLD).await;
-    let store = PostgresStore::open(options(&OLD.url(&database)).with_clock(clock())).await.expect("opens");
+    let database = migrated(&POSTGRES_15).await;
+    let store = PostgresStore::open(options(&POSTGRES_15.url(&database)).with_clock(clock())).await.expect("opens");
     let mine = claim("k");
     granted(&store.claim(mine.clone()).await);
     written(&store.record(mine.identity.id(), mine.token, samples::completed("x")).await);
@@ -242,16 +255,16 @@ async fn a_damaged_record_is_corrupt_and_can_be_purged() {
         "attempts = -1",
     ] {
         let before = "CREATE TABLE kept AS TABLE idempotency_keys";
-        OLD.execute(&database, before).await.expect("kept");
-        OLD.execute(&database, &format!("UPDATE idempotency_keys SET {damage}")).await.expect("damaged");
+        POSTGRES_15.execute(&database, before).await.expect("kept");
+        POSTGRES_15.execute(&database, &format!("UPDATE idempotency_keys SET {damage}")).await.expect("damaged");
         for answer in [store.read(mine.identity.id()).await.map(drop), store.claim(claim("k")).await.map(drop)] {
             assert!(matches!(answer, Err(StoreError::Corrupt(_))), "{damage}: {answer:?}");
         }
         let back = "TRUNCATE idempotency_keys; INSERT INTO idempotency_keys TABLE kept; DROP TABLE kept";
-        OLD.execute(&database, back).await.expect("put back");
+        POSTGRES_15.execute(&database, back).await.expect("put back");
         assert!(matches!(store.claim(claim("k")).await, Ok(Claimed::Held(_))), "{damage}");
     }
-    OLD.execute(&database, "UPDATE idempotency_keys SET recipe = 'v9'").await.expect("damaged");
+    POSTGRES_15.execute(&database, "UPDATE idempotency_keys SET recipe = 'v9'").await.expect("damaged");
     assert_eq!(store.purge(mine.identity.id()).await.expect("purged"), oncekey_store::Purged::Done);
     granted(&store.claim(claim("k")).await);
 }
@@ -260,8 +273,8 @@ async fn a_damaged_record_is_corrupt_and_can_be_purged() {
 /// holds, both would execute: the owner would find its claim valid again and its token in place (E1, E10).
 #[tokio::test]
 async fn a_takeover_waits_for_a_heartbeat_that_is_under_way() {
-    let (database, clock) = (migrated(&OLD).await, clock());
-    let store = open_waiting(&OLD.url(&database), Arc::<ManualClock>::clone(&clock), PATIENCE).await;
+    let (database, clock) = (migrated(&POSTGRES_15).await, clock());
+    let store = open_waiting(&POSTGRES_15.url(&database), Arc::<ManualClock>::clone(&clock), PATIENCE).await;
     let owned = claim("k");
     store.heartbeat(owned.owner, Duration::from_secs(30)).await.expect("a heartbeat");
     granted(&store.claim(owned.clone()).await);

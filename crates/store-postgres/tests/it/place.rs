@@ -1,24 +1,17 @@
-//! Servers that all tests share, and a database for each test.
+//! Fixtures that give each test its own database on a shared server.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::{Clock, ManualClock, Store};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store_sealed::{Clear, Keys, Sealed};
 use oncekey_store_test::{Fixture, START};
-use oncekey_testkit::{Pooler, PostgresServer, Release, until};
+use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Postgres, until};
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, block_in_place};
 use tokio_postgres::{Client, NoTls};
-
-/// The oldest release.
-pub(crate) static OLD: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts"));
-
-/// The newest.
-pub(crate) static NEW: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V18).expect("PostgreSQL 18 starts"));
 
 /// Keys that nobody uses.
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
@@ -27,9 +20,6 @@ pub(crate) const NEW_KEY: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
 pub(crate) fn keys(texts: &[&str]) -> Arc<Keys> {
     Arc::new(Keys::parse(texts.iter().copied()).expect("keys"))
 }
-
-/// In front of the oldest.
-pub(crate) static POOLER: LazyLock<Pooler> = LazyLock::new(|| Pooler::start(&OLD).expect("PgBouncer starts"));
 
 pub(crate) fn clock() -> Arc<ManualClock> {
     Arc::new(ManualClock::at(START))
@@ -40,7 +30,7 @@ pub(crate) fn options(url: &str) -> PostgresOptions {
 }
 
 /// The name of a new database with the present schema.
-pub(crate) async fn migrated(server: &PostgresServer) -> String {
+pub(crate) async fn migrated(server: &Postgres) -> String {
     let migrated = |model: String| async move { _ = migrate(&options(&server.url(&model))).await.expect("migrated") };
     server.database_like(migrated).await.expect("a new database")
 }
@@ -66,7 +56,7 @@ pub(crate) struct Raw {
 
 impl Raw {
     pub(crate) async fn connect(database: &str) -> Self {
-        Self::connect_to(&OLD.url(database)).await
+        Self::connect_to(&POSTGRES_15.url(database)).await
     }
 
     pub(crate) async fn connect_to(url: &str) -> Self {
@@ -94,12 +84,12 @@ pub(crate) fn wait<T>(future: impl Future<Output = T>) -> T {
 
 /// A database that is dropped after its test: there are hundreds of them, of some megabytes each.
 pub(crate) struct Dropped {
-    server: &'static PostgresServer,
+    server: &'static Postgres,
     pub(crate) name: String,
 }
 
 impl Dropped {
-    pub(crate) fn new(server: &'static PostgresServer) -> Self {
+    pub(crate) fn new(server: &'static Postgres) -> Self {
         Self { server, name: wait(migrated(server)) }
     }
 }
@@ -111,18 +101,18 @@ impl Drop for Dropped {
     }
 }
 
-fn shared(server: &'static PostgresServer, url: impl Fn(&str) -> String) -> Fixture {
+fn shared(server: &'static Postgres, url: impl Fn(&str) -> String) -> Fixture {
     Fixture::shared(Dropped::new(server), |place, clock| -> Arc<dyn Store> {
         Arc::new(wait(open(&url(&place.name), clock)))
     })
 }
 
 pub(crate) fn direct_15() -> Fixture {
-    shared(&OLD, |database| OLD.url(database))
+    shared(&POSTGRES_15, |database| POSTGRES_15.url(database))
 }
 
 pub(crate) fn direct_18() -> Fixture {
-    shared(&NEW, |database| NEW.url(database))
+    shared(&POSTGRES_18, |database| POSTGRES_18.url(database))
 }
 
 /// Encrypted, in the middle of a rotation.
@@ -134,5 +124,5 @@ pub(crate) fn sealed() -> Fixture {
 }
 
 pub(crate) fn pooled() -> Fixture {
-    shared(&OLD, |database| POOLER.url(database))
+    shared(&POSTGRES_15, |database| PGBOUNCER.url(database))
 }

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use oncekey_store::Store;
 use oncekey_store_test::{START, granted, samples, written};
+use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::{PostgresServer, Release};
 use tokio::task::{JoinSet, spawn_blocking};
 
-use crate::place::{OLD, POOLER, Raw, clock, migrated, open};
+use crate::place::{Raw, clock, migrated, open};
 
 const SCANS: &str = "SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
@@ -19,8 +20,11 @@ const FILL: &str = "INSERT INTO idempotency_keys SELECT decode(md5(n::text), 'he
 
 /// A database whose table nobody analyses.
 async fn unattended() -> (String, Raw) {
-    let database = migrated(&OLD).await;
-    OLD.execute(&database, "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off)").await.expect("altered");
+    let database = migrated(&POSTGRES_15).await;
+    POSTGRES_15
+        .execute(&database, "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off)")
+        .await
+        .expect("altered");
     let raw = Raw::connect(&database).await;
     (database, raw)
 }
@@ -52,7 +56,7 @@ async fn requests_never_scan_the_table() {
         raw.client.batch_execute(FILL).await.expect("filled");
         // Making the indexes scanned the empty table.
         let before = raw.count(SCANS).await;
-        let url = if pooled { POOLER.url(&database) } else { OLD.url(&database) };
+        let url = if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) };
         let store: Arc<dyn Store> = Arc::new(open(&url, clock()).await);
         requests(&store, 0..300).await;
         store.sweep(START, 1000).await.expect("swept");
@@ -67,7 +71,7 @@ async fn requests_never_scan_the_table() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn statements_that_were_prepared_early_stay_good() {
     let (database, raw) = unattended().await;
-    let store: Arc<dyn Store> = Arc::new(open(&OLD.url(&database), clock()).await);
+    let store: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     granted(&store.claim(samples::claim(&samples::identity("acc-1", "first"), samples::owner())).await);
     raw.client.batch_execute("VACUUM ANALYZE idempotency_keys").await.expect("analysed");
     // All that is prepared; counting replays isn't, and is free to scan a single record.
@@ -98,7 +102,7 @@ async fn statements_that_were_prepared_early_stay_good() {
 async fn the_gauges_of_a_large_table_are_estimates() {
     let (database, raw) = unattended().await;
     raw.client.batch_execute(&FILL.replace("5000", "15000")).await.expect("filled");
-    let store = open(&OLD.url(&database), clock()).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     let gauges = store.gauges().await.expect("gauges");
     assert!(gauges.stats.records["completed"].abs_diff(15_000) < 4_000, "{gauges:?}");
     assert_eq!((gauges.stats.records["processing"], gauges.oldest_processing), (0, None));
@@ -125,7 +129,7 @@ async fn the_gauges_never_scan_the_table_and_cost_the_same_whatever_is_in_it() {
         let raw = Raw::connect(&database).await;
         raw.until(UPDATES, 100_000).await;
         let (scans, fetched) = (raw.count(SCANS).await, raw.count(FETCHED).await);
-        let store = open(&if pooled { POOLER.url(&database) } else { OLD.url(&database) }, clock()).await;
+        let store = open(&if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) }, clock()).await;
         let gauges = store.gauges().await.expect("gauges");
         assert!(gauges.stats.records["completed"].abs_diff(100_000) < 25_000, "{gauges:?}");
         drop(store);
@@ -139,24 +143,26 @@ async fn the_gauges_never_scan_the_table_and_cost_the_same_whatever_is_in_it() {
     }
 }
 
-/// What sweeps a large table looks dear to the server even where it finds nothing, and the server compiles what is dear: that
-/// took it longer than the step.
+/// A sweep has a high estimated cost, so PostgreSQL would spend longer JIT-compiling it than running it.
+///
+/// Not every PostgreSQL build includes LLVM. The test therefore names a library that is not a JIT
+/// provider, which turns an attempt to compile a statement into an error on any build.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_is_compiled_for_a_step_of_sweeping() {
-    const COMPILED: &str = "SELECT coalesce(sum(jit_functions), 0)::bigint FROM pg_stat_statements";
-    let settings = "shared_preload_libraries = pg_stat_statements\njit_above_cost = 10\n";
+async fn sweep_is_not_jit_compiled() {
+    let settings = "jit_provider = plpgsql\njit_above_cost = -1\n";
     let server = spawn_blocking(|| PostgresServer::start_with(Release::V15, settings, &[])).await.expect("no panic");
     let server = server.expect("PostgreSQL 15 starts");
     let url = server.url(&migrated(&server).await);
     let raw = Raw::connect_to(&url).await;
-    raw.client.batch_execute("CREATE EXTENSION pg_stat_statements; SET jit = off").await.expect("set up");
     raw.client.batch_execute(FILL).await.expect("filled");
     let store = open(&url, clock()).await;
-    let before = raw.count(COMPILED).await;
-    store.sweep(START, 100).await.expect("swept");
-    assert_eq!(raw.count(COMPILED).await, before);
+    for sql in ["ALTER SYSTEM SET jit_above_cost = 10", "SELECT pg_reload_conf()"] {
+        raw.client.batch_execute(sql).await.expect("JIT is enabled");
+    }
+    raw.until("SELECT current_setting('jit_above_cost')::bigint", 10).await;
 
-    let usual = Raw::connect_to(&url).await;
-    usual.count("SELECT count(*) FROM idempotency_keys").await;
-    assert!(raw.count(COMPILED).await > before, "a usual session has it compiled");
+    store.sweep(START, 100).await.expect("the sweep does not use JIT");
+
+    let control = raw.client.batch_execute("SELECT count(*) FROM idempotency_keys").await;
+    assert!(format!("{control:?}").contains("_PG_jit_provider_init"), "an ordinary session uses JIT: {control:?}");
 }

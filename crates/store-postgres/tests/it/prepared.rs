@@ -2,12 +2,13 @@
 
 use oncekey_store::{Claim, Store};
 use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitCutter, Pooler};
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client, NoTls};
 
-use crate::place::{OLD, clock, migrated, open};
+use crate::place::{clock, migrated, open};
 
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const OUTCOME: &str = "SET status = o.state";
@@ -35,9 +36,9 @@ async fn connect(url: &str, driver: &mut JoinSet<()>) -> Client {
 /// Ten calls of a kind are parsed once by a server, and ten times behind a pooler.
 #[tokio::test]
 async fn statements_are_prepared_on_the_servers_own_connections_only() {
-    let pooler = Pooler::start(&OLD).expect("PgBouncer starts");
-    for (to, times) in [(OLD.address(), 1), (pooler.address(), 10)] {
-        let (database, cutter) = (migrated(&OLD).await, CommitCutter::start(to).await);
+    let pooler = Pooler::start(&POSTGRES_15).expect("PgBouncer starts");
+    for (to, times) in [(POSTGRES_15.address(), 1), (pooler.address(), 10)] {
+        let (database, cutter) = (migrated(&POSTGRES_15).await, CommitCutter::start(to).await);
         some_calls(&open(&cutter.url(&database), clock()).await).await;
         for statement in [CLAIM, OUTCOME, READ] {
             assert_eq!(cutter.statements(statement), 10, "{statement}");
@@ -50,8 +51,8 @@ async fn statements_are_prepared_on_the_servers_own_connections_only() {
 /// shows that named statements would fail there.
 #[tokio::test]
 async fn nothing_is_left_in_a_poolers_sessions() {
-    let database = migrated(&OLD).await;
-    let pooler = Pooler::start_with(&OLD, 2).expect("PgBouncer starts");
+    let database = migrated(&POSTGRES_15).await;
+    let pooler = Pooler::start_with(&POSTGRES_15, 2).expect("PgBouncer starts");
     some_calls(&open(&pooler.url(&database), clock()).await).await;
     let mut drivers = JoinSet::new();
     let [one, other] =
@@ -84,11 +85,11 @@ async fn nothing_is_left_in_a_poolers_sessions() {
 /// A table that is altered under a living store (its plans go stale, and a result changes its type) fails nobody.
 #[tokio::test]
 async fn statements_that_are_lost_are_sent_once_more() {
-    let (database, cutter) = (migrated(&OLD).await, CommitCutter::start(OLD.address()).await);
+    let (database, cutter) = (migrated(&POSTGRES_15).await, CommitCutter::start(POSTGRES_15.address()).await);
     let store = open(&cutter.url(&database), clock()).await;
     some_calls(&store).await;
     let alter = "ALTER TABLE idempotency_keys ALTER COLUMN namespace TYPE varchar, ADD COLUMN later integer";
-    OLD.execute(&database, alter).await.expect("altered");
+    POSTGRES_15.execute(&database, alter).await.expect("altered");
     let before = cutter.statements(READ);
     for n in 0..10 {
         store.read(claim(&format!("key-{n}")).identity.id()).await.expect("read").expect("there");

@@ -7,8 +7,9 @@ use oncekey_core::{RecordId, State};
 use oncekey_store::Store;
 use oncekey_store_sealed::{Clear, Rekeyed, Sealed};
 use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::place::{NEW_KEY, OLD, OLD_KEY, Raw, clock, keys, migrated, open};
+use crate::place::{NEW_KEY, OLD_KEY, Raw, clock, keys, migrated, open};
 
 async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
     let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
@@ -19,8 +20,8 @@ async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId
 
 /// Whether each of two records can't be read after this was done to the table.
 async fn unreadable(damage: &str) -> [bool; 2] {
-    let database = migrated(&OLD).await;
-    let store = Sealed::new(Arc::new(open(&OLD.url(&database), clock()).await), keys(&[OLD_KEY]), Clear::Read);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Sealed::new(Arc::new(open(&POSTGRES_15.url(&database), clock()).await), keys(&[OLD_KEY]), Clear::Read);
     let ids = [completed(&store, "one", "1st").await, completed(&store, "two", "2nd").await];
     Raw::connect(&database).await.client.batch_execute(damage).await.expect("the damage is possible");
     let mut said = Vec::new();
@@ -58,8 +59,8 @@ async fn what_is_edited_moved_or_cut_off_is_unreadable() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rekeying_reaches_every_row() {
-    let database = migrated(&OLD).await;
-    let inner: Arc<dyn Store> = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let inner: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let old = Sealed::new(inner.clone(), keys(&[OLD_KEY]), Clear::Read);
     let ids = [completed(&*inner, "clear", "x").await, completed(&old, "old", "x").await];
     let running = samples::claim(&samples::identity("acc-1", "running"), samples::owner());

@@ -6,8 +6,9 @@ use oncekey_core::{Identity, Key, Namespace, RecordedResponse, Scope, State};
 use oncekey_store::{Filter, Found, Store, StoreError};
 use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql};
 use oncekey_testkit::SEED_TABLE;
+use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 
-use crate::place::{OLD, POOLER, Raw, options};
+use crate::place::{Raw, options};
 
 fn identity(account: &str, key: &str) -> Identity {
     Identity::new(
@@ -19,13 +20,13 @@ fn identity(account: &str, key: &str) -> Identity {
 
 /// A database with such a table and these rows: account, key, hash, state, status, body, and the expiry in hours from now.
 async fn seeded(table: &str, rows: &str) -> String {
-    let database = OLD.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("a new database");
     let sql = format!(
         "{table}; INSERT INTO idempotency_keys (account_id, idempotency_key, request_hash, status, response_status, response_body, \
          created_at, expires_at) SELECT a, k, h, s, c, b::jsonb, now() - interval '1 hour', now() + e * interval '1 hour' \
          FROM (VALUES {rows}) AS rows (a, k, h, s, c, b, e)"
     );
-    OLD.execute(&database, &sql).await.expect("a table of the seed's");
+    POSTGRES_15.execute(&database, &sql).await.expect("a table of the seed's");
     database
 }
 
@@ -58,7 +59,7 @@ fn body(found: &Found) -> Option<&[u8]> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn its_rows_become_records_though_two_nodes_migrate_at_once() {
     let database = seeded(SEED_TABLE, &rows()).await;
-    let (direct, pooled) = (options(&OLD.url(&database)), options(&POOLER.url(&database)));
+    let (direct, pooled) = (options(&POSTGRES_15.url(&database)), options(&PGBOUNCER.url(&database)));
     let (one, two) = tokio::join!(migrate(&direct), migrate(&pooled));
     assert_eq!((one.expect("migrated").to, two.expect("migrated").to), (5, 5));
     let store = PostgresStore::open(direct).await.expect("opens");
@@ -69,8 +70,8 @@ async fn its_rows_become_records_though_two_nodes_migrate_at_once() {
 #[tokio::test]
 async fn what_is_printed_takes_it_over_as_well() {
     let database = seeded(SEED_TABLE, &rows()).await;
-    OLD.execute(&database, &migration_sql()).await.expect("run by hand");
-    assert_records(&PostgresStore::open(options(&OLD.url(&database))).await.expect("opens")).await;
+    POSTGRES_15.execute(&database, &migration_sql()).await.expect("run by hand");
+    assert_records(&PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens")).await;
 }
 
 async fn assert_records(store: &PostgresStore) {
@@ -112,19 +113,19 @@ async fn other_spellings_of_its_table_are_taken_over_too() {
         ("response_body JSONB", "response_body JSON"),
     ] {
         assert!(SEED_TABLE.contains(from), "{from}");
-        let database = OLD.database().await.expect("a new database");
+        let database = POSTGRES_15.database().await.expect("a new database");
         let row = "INSERT INTO idempotency_keys (account_id, idempotency_key, request_hash, status, response_status, response_body, \
                    expires_at) VALUES ('acc-1', 'k', repeat('ab', 32), 'completed', 201, '{}', now() + interval '1 hour')";
         let sql = format!("{}; {row}", SEED_TABLE.replace(from, to));
-        OLD.execute(&database, &sql).await.expect("a table of the seed's");
-        migrate(&options(&OLD.url(&database))).await.unwrap_or_else(|error| panic!("{to}: {error}"));
-        let store = PostgresStore::open(options(&OLD.url(&database))).await.expect("opens");
+        POSTGRES_15.execute(&database, &sql).await.expect("a table of the seed's");
+        migrate(&options(&POSTGRES_15.url(&database))).await.unwrap_or_else(|error| panic!("{to}: {error}"));
+        let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
         assert_eq!(found(&store, "acc-1", "k").await.record.state, State::Completed, "{to}");
     }
     let renamed = SEED_TABLE.replace("response_status", "status_code");
-    let database = OLD.database().await.expect("a new database");
-    OLD.execute(&database, &renamed).await.expect("a table of the seed's");
-    migrate(&options(&OLD.url(&database))).await.expect("migrated");
+    let database = POSTGRES_15.database().await.expect("a new database");
+    POSTGRES_15.execute(&database, &renamed).await.expect("a table of the seed's");
+    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
 }
 
 #[tokio::test]
@@ -146,17 +147,17 @@ async fn what_differs_is_named_and_nothing_is_changed() {
         let table = SEED_TABLE.replace(from, to);
         assert_ne!(table, SEED_TABLE);
         let table = table.split("CREATE INDEX").next().expect("a table");
-        let database = OLD.database().await.expect("a new database");
-        OLD.execute(&database, table).await.expect("theirs");
+        let database = POSTGRES_15.database().await.expect("a new database");
+        POSTGRES_15.execute(&database, table).await.expect("theirs");
         for error in [
-            migrate(&options(&OLD.url(&database))).await.expect_err("refused"),
-            PostgresStore::open(options(&OLD.url(&database))).await.expect_err("refused"),
+            migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("refused"),
+            PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("refused"),
         ] {
             let StoreError::Misconfigured(cause) = &error else { panic!("{error:?}") };
             assert!(matches!(cause.downcast_ref(), Some(SchemaError::Unlike { .. })), "{error:?}");
             assert!(cause.to_string().contains(said), "{cause}");
         }
-        assert!(OLD.execute(&database, &migration_sql()).await.is_err(), "by hand it is refused as well");
+        assert!(POSTGRES_15.execute(&database, &migration_sql()).await.is_err(), "by hand it is refused as well");
         let raw = Raw::connect(&database).await;
         let tables = "SELECT count(*) FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'";
         assert_eq!(raw.count(tables).await, 1, "nothing of ours is there");
@@ -166,10 +167,10 @@ async fn what_differs_is_named_and_nothing_is_changed() {
 /// A view on it would break: it is left alone, and the server says what depends on it.
 #[tokio::test]
 async fn what_others_depend_on_is_left_alone() {
-    let database = OLD.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("a new database");
     let view = format!("{SEED_TABLE}; CREATE VIEW pending AS SELECT * FROM idempotency_keys");
-    OLD.execute(&database, &view).await.expect("theirs");
-    let error = migrate(&options(&OLD.url(&database))).await.expect_err("refused");
+    POSTGRES_15.execute(&database, &view).await.expect("theirs");
+    let error = migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("refused");
     assert!(error.to_string().contains("depend"), "{error:?}");
-    OLD.execute(&database, "SELECT response_body FROM pending").await.expect("still there");
+    POSTGRES_15.execute(&database, "SELECT response_body FROM pending").await.expect("still there");
 }

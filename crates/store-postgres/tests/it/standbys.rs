@@ -8,10 +8,11 @@ use oncekey_core::{PromiseClass, RecordId};
 use oncekey_store::{Claimed, Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{PATIENCE, PostgresServer, Release, until};
 use tokio::task::spawn_blocking;
 
-use crate::place::{OLD, clock, migrated, options};
+use crate::place::{clock, migrated, options};
 
 /// Of several hosts the one that takes writes is used; one that takes none is no store (G4).
 #[tokio::test]
@@ -19,8 +20,8 @@ async fn a_server_that_takes_no_writes_is_passed_over() {
     let read_only = "default_transaction_read_only = on";
     let replica = spawn_blocking(move || PostgresServer::start_with(Release::V15, read_only, &[]));
     let replica = replica.await.expect("no panic").expect("starts");
-    let database = migrated(&OLD).await;
-    let both = format!("postgres://postgres@{},{}/{database}", replica.address(), OLD.address());
+    let database = migrated(&POSTGRES_15).await;
+    let both = format!("postgres://postgres@{},{}/{database}", replica.address(), POSTGRES_15.address());
     let store = PostgresStore::open(options(&both).with_clock(clock())).await.expect("opens");
     granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
 
@@ -240,7 +241,7 @@ async fn failover_to_a_synchronous_standby(release: Release) {
 
 #[tokio::test]
 async fn a_failover_to_a_synchronous_standby_loses_no_claim() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         failover_to_a_synchronous_standby(release).await;
     }
 }
@@ -248,7 +249,7 @@ async fn a_failover_to_a_synchronous_standby_loses_no_claim() {
 /// A real standby is no store, whether the URL asks for one that takes writes or not; beside its primary it is passed over (G4).
 #[tokio::test]
 async fn a_standby_is_never_used() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         let pair = Pair::start(release).await;
         for parameters in ["", "?target_session_attrs=read-write", "?target_session_attrs=primary"] {
             let url = |hosts: String| format!("postgres://postgres@{hosts}/{}{parameters}", pair.database);
@@ -270,7 +271,7 @@ fn held_by_another(answer: &Result<Claimed, StoreError>) {
 /// said so.
 #[tokio::test]
 async fn control_a_failover_to_an_asynchronous_standby_loses_claims() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         failover_to_an_asynchronous_standby(release).await;
     }
 }

@@ -12,9 +12,10 @@ use oncekey_store_postgres::{
     PgRecoveryPoints, PgSteps, PgStepsError, PgTransaction, PostgresStore, TransactionOptions,
 };
 use oncekey_store_test::{granted, samples, written};
-use oncekey_testkit::PostgresServer;
+use oncekey_testkit::Postgres;
+use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
 
-use crate::place::{NEW, OLD, POOLER, Raw, clock, migrated, open, options};
+use crate::place::{Raw, clock, migrated, open, options};
 
 /// A database with a table of business rows, a store in it, and recovery points beside it.
 struct Stage {
@@ -28,7 +29,7 @@ const ROWS: &str = "SELECT count(*) FROM ledger";
 const STEPS: &str = "SELECT count(*) FROM idempotency_steps";
 
 impl Stage {
-    async fn new(server: &PostgresServer, url: impl Fn(&str) -> String) -> Self {
+    async fn new(server: &Postgres, url: impl Fn(&str) -> String) -> Self {
         let database = migrated(server).await;
         let (url, clock) = (url(&database), clock());
         let raw = Raw::connect_to(&server.url(&database)).await;
@@ -71,22 +72,21 @@ async fn enter(tx: PgTransaction) -> Result<i64, PgStepsError> {
 macro_rules! everywhere {
     ($($case:ident)+) => {
         $(mod $case {
-            use crate::place::{NEW, OLD, POOLER};
-            use crate::steps::Stage;
+            use super::{PGBOUNCER, POSTGRES_15, POSTGRES_18, Stage};
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_15() {
-                super::$case(Stage::new(&OLD, |database| OLD.url(database)).await).await;
+                super::$case(Stage::new(&POSTGRES_15, |database| POSTGRES_15.url(database)).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_18() {
-                super::$case(Stage::new(&NEW, |database| NEW.url(database)).await).await;
+                super::$case(Stage::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn pgbouncer() {
-                super::$case(Stage::new(&OLD, |database| POOLER.url(database)).await).await;
+                super::$case(Stage::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await).await;
             }
         })+
     };
@@ -329,7 +329,7 @@ async fn a_transaction_that_its_work_ends_is_found_out(stage: Stage) {
 
 #[tokio::test]
 async fn without_a_claim_there_are_no_steps() {
-    let stage = Stage::new(&NEW, |database| NEW.url(database)).await;
+    let stage = Stage::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await;
     let error = stage.points.of(&Extensions::new()).expect_err("no claim");
     assert!(matches!(error, PgStepsError::Unclaimed));
     assert_eq!(error.into_response().status(), 500);
@@ -344,15 +344,15 @@ async fn without_a_claim_there_are_no_steps() {
 
 #[tokio::test]
 async fn a_role_that_may_not_write_steps_is_refused() {
-    let database = migrated(&OLD).await;
+    let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; \
          GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_sweeps TO {database}_app; \
          GRANT SELECT ON oncekey_schema, idempotency_steps TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app"
     );
-    OLD.execute(&database, &role).await.expect("a role");
-    let options = options(&OLD.url(&database).replace("postgres@", &format!("{database}_app@")));
+    POSTGRES_15.execute(&database, &role).await.expect("a role");
+    let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     let store = PostgresStore::open(options).await.expect("opens");
     let refused = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect_err("refused");
     assert!(matches!(refused, StoreError::Misconfigured(_)), "{refused:?}");
@@ -361,9 +361,9 @@ async fn a_role_that_may_not_write_steps_is_refused() {
 /// Broken connections of the pool are no trouble of a handler's.
 #[tokio::test]
 async fn connections_that_broke_meanwhile_are_replaced() {
-    let stage = Stage::new(&OLD, |database| POOLER.url(database)).await;
+    let stage = Stage::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await;
     let steps = stage.execute(&claim("order")).await;
-    let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() \
+    let end = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() \
                AND pid <> pg_backend_pid()";
     steps.save("one", &1).await.expect("saved");
     stage.raw.client.batch_execute(end).await.expect("ended");

@@ -5,11 +5,12 @@ use std::fs;
 use oncekey_store::{Store, StoreError};
 use oncekey_store_postgres::{PostgresStore, migrate};
 use oncekey_store_test::{granted, samples};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{PostgresServer, Release, scratch_dir};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use tokio::task::spawn_blocking;
 
-use crate::place::{NEW, OLD, migrated, options};
+use crate::place::{migrated, options};
 
 /// An authority of the test's own.
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
@@ -20,7 +21,7 @@ fn authority() -> CertifiedIssuer<'static, KeyPair> {
 
 #[tokio::test]
 async fn each_mode_looks_at_what_it_promises_to_look_at() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         each_mode_on(release).await;
     }
 }
@@ -93,7 +94,7 @@ async fn each_mode_on(release: Release) {
 /// A server without TLS: `prefer` goes without, what asks for it gets none.
 #[tokio::test]
 async fn a_server_without_tls_is_used_only_where_that_is_allowed() {
-    for server in [&OLD, &NEW] {
+    for server in [&POSTGRES_15, &POSTGRES_18] {
         let database = migrated(server).await;
         for (mode, is_allowed) in [("disable", true), ("prefer", true), ("require", false), ("verify-full", false)] {
             let opened = PostgresStore::open(options(&format!("{}?sslmode={mode}", server.url(&database)))).await;

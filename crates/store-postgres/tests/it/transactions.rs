@@ -12,12 +12,13 @@ use oncekey_store_postgres::{
     TransactionOptions,
 };
 use oncekey_store_test::samples;
-use oncekey_testkit::{PostgresServer, until};
+use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Postgres, until};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Executor};
 use tokio_postgres::NoTls;
 
-use crate::place::{NEW, OLD, POOLER, Raw, clock, migrated, open};
+use crate::place::{Raw, clock, migrated, open};
 
 #[path = "transactions/cuts.rs"]
 mod cuts;
@@ -50,18 +51,18 @@ enum Where {
 }
 
 impl Where {
-    fn server(self) -> &'static PostgresServer {
+    fn server(self) -> &'static Postgres {
         match self {
-            Self::Old | Self::Pooled => &OLD,
-            Self::New => &NEW,
+            Self::Old | Self::Pooled => &POSTGRES_15,
+            Self::New => &POSTGRES_18,
         }
     }
 
     fn url(self, database: &str) -> String {
         match self {
-            Self::Old => OLD.url(database),
-            Self::New => NEW.url(database),
-            Self::Pooled => POOLER.url(database),
+            Self::Old => POSTGRES_15.url(database),
+            Self::New => POSTGRES_18.url(database),
+            Self::Pooled => PGBOUNCER.url(database),
         }
     }
 }

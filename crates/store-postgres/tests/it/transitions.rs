@@ -4,8 +4,9 @@ use oncekey_core::{Event, State, Timestamp, transition};
 use oncekey_store::{Claim, Outcome, Recorded, Store};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples};
+use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::place::{OLD, clock, migrated, open};
+use crate::place::{clock, migrated, open};
 
 /// Puts a record into a state, as if by hand, so that no code of the store decides how it got there.
 async fn put(store: &PostgresStore, database: &str, key: &str, state: State) -> Claim {
@@ -17,7 +18,7 @@ async fn put(store: &PostgresStore, database: &str, key: &str, state: State) -> 
             "UPDATE idempotency_keys SET status = '{state}', completed_at = started_at, unknown_since = {unknown}, \
              expires_at = started_at + interval '1 hour' WHERE idempotency_key = '{key}'"
         );
-        OLD.execute(database, &sql).await.expect("put by hand");
+        POSTGRES_15.execute(database, &sql).await.expect("put by hand");
     }
     claim
 }
@@ -26,8 +27,8 @@ async fn put(store: &PostgresStore, database: &str, key: &str, state: State) -> 
 /// the state that it says, and told as written where it was already.
 #[tokio::test]
 async fn the_statements_agree_with_the_core_over_the_whole_table() {
-    let database = migrated(&OLD).await;
-    let store = open(&OLD.url(&database), clock()).await;
+    let database = migrated(&POSTGRES_15).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     let mut cases = 0;
     for state in State::ALL {
         for event in [Event::Complete, Event::Fail, Event::WriteOff] {
@@ -60,8 +61,8 @@ async fn the_statements_agree_with_the_core_over_the_whole_table() {
 /// The server's own time, and not the node's, is what a record bears.
 #[tokio::test]
 async fn times_are_the_servers() {
-    let database = migrated(&OLD).await;
-    let options = crate::place::options(&OLD.url(&database));
+    let database = migrated(&POSTGRES_15).await;
+    let options = crate::place::options(&POSTGRES_15.url(&database));
     let store = PostgresStore::open(options).await.expect("opens");
     let now = |found: &oncekey_store::Found| found.now;
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());

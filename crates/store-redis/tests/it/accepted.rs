@@ -7,12 +7,13 @@ use oncekey_core::{Identity, OwnerId, RecordId, State};
 use oncekey_store::{Again, Claim, Clock as _, Due, KeptRequest, ManualClock, Replaces, Store as _, StoreError};
 use oncekey_store_redis::{RedisOptions, RedisStore, keys};
 use oncekey_store_test::{LEASE, START, granted, samples, written};
+use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::{Direction, FaultProxy, PATIENCE, RedisCluster, RedisRelease, RedisServer};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::faults::{drop_record, of_key, server};
-use crate::place::{options, prefix};
+use crate::place::options;
 
 async fn open(options: RedisOptions) -> RedisStore {
     RedisStore::open(options).await.expect("the store opens")
@@ -45,7 +46,7 @@ async fn start(store: &RedisStore, due: &Due) -> Claim {
 /// What waits has no expiry, whatever befalls it meanwhile; what runs and what has ended does.
 #[tokio::test]
 async fn the_key_of_what_waits_never_expires() {
-    let (server, prefix) = (server("").await, prefix());
+    let (server, prefix) = (server("").await, key_prefix());
     let store = open(options(&server.url()).with_prefix(&prefix)).await;
     let id = accepted(&store, "k").await.id();
     let expires = || of_key(&server, &prefix, id, "PTTL") != "-1";
@@ -76,7 +77,7 @@ async fn the_key_of_what_waits_never_expires() {
 async fn scopes_take_turns_within_a_bucket() {
     let server = server("").await;
     for (many, few) in [("a", "b"), ("b", "a")] {
-        let store = open(options(&server.url()).with_prefix(&prefix())).await;
+        let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
         for (scope, count) in [(many, 10), (few, 2)] {
             let identities = (0..).map(|key| samples::identity(scope, &format!("k-{key}")));
             for identity in identities.filter(|identity| keys::bucket(identity.id()) == 0).take(count) {
@@ -94,7 +95,7 @@ async fn scopes_take_turns_within_a_bucket() {
 async fn a_request_is_sent_to_no_one_who_reads_the_record() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let store = open(options(&format!("redis://{}", proxy.address())).with_prefix(&prefix())).await;
+    let store = open(options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix())).await;
     let identity = accepted(&store, "k").await;
     let before = proxy.bytes(Direction::Down);
     assert!(store.read(identity.id()).await.expect("read").expect("there").record.is_waiting());
@@ -110,7 +111,7 @@ async fn a_full_server_accepts_nothing_and_has_accepted_work_executed() {
     for release in [RedisRelease::Redis7, RedisRelease::Valkey9] {
         let start_server = move || RedisServer::start_with(release, "maxmemory-policy noeviction", &[]);
         let server = spawn_blocking(start_server).await.expect("no panic").expect("it starts");
-        let store = open(options(&server.url()).with_prefix(&prefix())).await;
+        let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
         let id = accepted(&store, "there").await.id();
         server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("full");
         let more = samples::claim(&samples::identity("acc-1", "more"), OwnerId::NOBODY);
@@ -130,7 +131,7 @@ async fn a_full_server_accepts_nothing_and_has_accepted_work_executed() {
 #[tokio::test]
 async fn nothing_is_accepted_that_too_few_replicas_have() {
     let server = server("").await;
-    let mut options = options(&server.url()).with_prefix(&prefix());
+    let mut options = options(&server.url()).with_prefix(&key_prefix());
     options.wait_replicas = 1;
     options.patience = Duration::from_secs(2);
     let claim = samples::claim(&samples::identity("acc-1", "k"), OwnerId::NOBODY);
@@ -143,7 +144,7 @@ async fn nothing_is_accepted_that_too_few_replicas_have() {
 /// What the server let go is in nobody's way, and what has expired takes its request along.
 #[tokio::test]
 async fn what_is_gone_leaves_the_queue() {
-    let (server, prefix) = (server("").await, prefix());
+    let (server, prefix) = (server("").await, key_prefix());
     let clock = Arc::new(ManualClock::at(START));
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let backlog = async || store.gauges().await.expect("gauges").backlog;
@@ -164,7 +165,7 @@ async fn what_is_gone_leaves_the_queue() {
 async fn a_request_from_before_an_expiry_is_not_handed_out() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(START));
-    let store = open(options(&server.url()).with_prefix(&prefix()).with_clock(clock.clone())).await;
+    let store = open(options(&server.url()).with_prefix(&key_prefix()).with_clock(clock.clone())).await;
     accepted(&store, "k").await;
     let old = start(&store, &due(&store).await[0]).await;
     written(&store.record(old.identity.id(), old.token, samples::written_off()).await);
@@ -180,7 +181,7 @@ async fn work_of_other_servers_goes_on_while_one_hangs() {
     const NO_FAILOVER: &str = "cluster-replica-no-failover yes\ncluster-require-full-coverage no";
     let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, NO_FAILOVER)).await.expect("no panic");
     let cluster = cluster.expect("a cluster starts");
-    let prefix = prefix();
+    let prefix = key_prefix();
     let mut options = options(&cluster.url()).with_prefix(&prefix);
     options.patience = PATIENCE * 2;
     let store = open(options).await;

@@ -8,12 +8,13 @@ use oncekey_core::{Event, State};
 use oncekey_store::{Claimed, Outcome, Recorded, Store, StoreError};
 use oncekey_store_redis::{RedisOptions, RedisStore, keys};
 use oncekey_store_test::samples;
+use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::{RedisCluster, RedisRelease, RedisSentinels, until};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
 
-use crate::place::{options, prefix};
+use crate::place::options;
 
 const CLIENTS: usize = 64;
 
@@ -48,7 +49,8 @@ impl Book {
 /// Claims one key and executes it, unless someone else does.
 async fn operate(store: &RedisStore, key: &str, faith: Faith, book: &Book) {
     let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
-    for _ in 0..100 {
+    // Only a definite reply ends the loop: giving up must not count as an execution.
+    loop {
         match store.claim(claim.clone()).await {
             Ok(Claimed::Held(_)) => return,
             Ok(Claimed::Granted { .. }) => break,
@@ -121,7 +123,7 @@ async fn open(options: RedisOptions) -> Arc<RedisStore> {
 async fn cluster(release: RedisRelease, faith: Faith) -> (usize, u32) {
     let cluster = spawn_blocking(move || RedisCluster::start(release, "")).await.expect("no panic");
     let cluster = Arc::new(cluster.expect("a cluster starts"));
-    let prefix = prefix();
+    let prefix = key_prefix();
     let mut options = options(&cluster.url()).with_prefix(&prefix);
     options.wait_replicas = 1;
     options.patience = Duration::from_millis(if faith == Faith::Believes { 200 } else { 3000 });
@@ -177,7 +179,7 @@ async fn control_a_client_that_believes_in_claims_it_has_no_answer_about_is_caug
 async fn sentinels_that_fail_over_lose_no_claim_that_a_replica_has() {
     let sentinels = spawn_blocking(|| RedisSentinels::start(RedisRelease::Redis7, 2, "")).await.expect("no panic");
     let sentinels = Arc::new(sentinels.expect("sentinels start"));
-    let mut options = options(&sentinels.url()).with_prefix(&prefix());
+    let mut options = options(&sentinels.url()).with_prefix(&key_prefix());
     options.wait_replicas = 1;
     let store = open(options).await;
     let crowd = Crowd::start(&store, Faith::Asks);

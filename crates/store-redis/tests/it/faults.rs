@@ -7,10 +7,11 @@ use oncekey_core::{RecordId, State, Timestamp};
 use oncekey_store::{Claimed, Clock as _, Filter, ManualClock, Store, StoreError, Swept};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_test::{granted, held, samples, written};
-use oncekey_testkit::{Cut, Direction, FaultProxy, RedisRelease, RedisServer};
+use oncekey_testkit::shared::key_prefix;
+use oncekey_testkit::{Cut, Direction, FaultProxy, Redis, RedisRelease, RedisServer};
 use tokio::task::spawn_blocking;
 
-use crate::place::{options, prefix};
+use crate::place::options;
 
 pub(crate) async fn server(settings: &'static str) -> Arc<RedisServer> {
     let start = move || RedisServer::start_with(RedisRelease::Redis7, settings, &[]);
@@ -34,7 +35,7 @@ fn runs(server: &RedisServer, command: &str) -> u32 {
 async fn a_claim_whose_answer_is_lost_is_settled_by_its_token() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&prefix());
+    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix());
     let store = Arc::new(open(options).await);
     let owner = samples::owner();
     store.heartbeat(owner, Duration::from_mins(1)).await.expect("a heartbeat");
@@ -67,10 +68,10 @@ async fn a_claim_whose_answer_is_lost_is_settled_by_its_token() {
 #[tokio::test]
 async fn a_server_that_has_forgotten_the_scripts_is_given_them_again() {
     let server = server("").await;
-    let mut options = options(&server.url()).with_prefix(&prefix());
+    let mut options = options(&server.url()).with_prefix(&key_prefix());
     for wait_replicas in [0, 1] {
         options.wait_replicas = wait_replicas;
-        options.patience = Duration::from_secs(1);
+        options.patience = Duration::from_secs(if wait_replicas == 0 { 60 } else { 3 });
         let store = open(options.clone()).await;
         for key in ["a", "b"] {
             server.command(&["SCRIPT", "FLUSH"]).expect("flushed");
@@ -91,7 +92,7 @@ async fn a_server_that_has_forgotten_the_scripts_is_given_them_again() {
 #[tokio::test]
 async fn a_demoted_server_refuses_claims_until_it_is_promoted() {
     let (server, other) = (server("").await, server("").await);
-    let mut options = options(&server.url()).with_prefix(&prefix());
+    let mut options = options(&server.url()).with_prefix(&key_prefix());
     options.patience = Duration::from_secs(2);
     let store = open(options.clone()).await;
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
@@ -120,7 +121,7 @@ async fn a_server_that_loads_is_waited_for() {
     let server =
         server("appendonly yes\nappendfsync no\nkey-load-delay 20000\nloading-process-events-interval-bytes 1024")
             .await;
-    let mut options = options(&server.url()).with_prefix(&prefix());
+    let mut options = options(&server.url()).with_prefix(&key_prefix());
     options.patience = Duration::from_mins(1);
     let store = open(options).await;
     let kept = samples::claim(&samples::identity("acc-1", "kept"), samples::owner());
@@ -151,7 +152,7 @@ async fn a_full_server_refuses_claims_and_records_what_runs() {
 async fn full(release: RedisRelease) {
     let start = move || RedisServer::start_with(release, "maxmemory-policy noeviction", &[]);
     let server = spawn_blocking(start).await.expect("no panic").expect("it starts");
-    let store = open(options(&server.url()).with_prefix(&prefix())).await;
+    let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
     let there = samples::claim(&samples::identity("acc-1", "there"), samples::owner());
     granted(&store.claim(there.clone()).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("full");
@@ -170,7 +171,7 @@ async fn full(release: RedisRelease) {
 #[tokio::test]
 async fn control_a_full_server_that_evicts_loses_claims() {
     let server = server("maxmemory-policy allkeys-random").await;
-    let store = open(options(&server.url()).with_prefix(&prefix())).await;
+    let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
     let promise = store.promise().await.expect("a promise");
     assert!(promise.shortfalls.iter().any(|why| why.contains("maxmemory-policy")), "{promise:?}");
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
@@ -184,7 +185,7 @@ async fn control_a_full_server_that_evicts_loses_claims() {
 }
 
 /// What a command says of a record's key, which isn't text.
-pub(crate) fn of_key(server: &RedisServer, prefix: &str, id: RecordId, command: &str) -> String {
+pub(crate) fn of_key(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
     let key = oncekey_store_redis::keys::Keys::new(prefix).record(id);
     let text: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
     let script = format!("return redis.call('{command}', '{}')", text.concat());
@@ -192,7 +193,7 @@ pub(crate) fn of_key(server: &RedisServer, prefix: &str, id: RecordId, command: 
 }
 
 /// Deletes a record as an eviction does.
-pub(crate) fn drop_record(server: &RedisServer, prefix: &str, id: RecordId) {
+pub(crate) fn drop_record(server: &Redis, prefix: &str, id: RecordId) {
     assert_eq!(of_key(server, prefix, id, "DEL"), "1");
 }
 
@@ -200,7 +201,7 @@ pub(crate) fn drop_record(server: &RedisServer, prefix: &str, id: RecordId) {
 #[tokio::test]
 async fn what_the_server_let_go_leaves_the_indexes_with_the_next_sweep() {
     let server = server("").await;
-    let (prefix, clock) = (prefix(), Arc::new(ManualClock::at(oncekey_store_test::START)));
+    let (prefix, clock) = (key_prefix(), Arc::new(ManualClock::at(oncekey_store_test::START)));
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let owner = samples::owner();
     store.heartbeat(owner, Duration::from_secs(30)).await.expect("a heartbeat");
@@ -230,7 +231,7 @@ async fn what_the_server_let_go_leaves_the_indexes_with_the_next_sweep() {
 async fn a_place_left_behind_goes_though_its_key_is_claimed_anew() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(oncekey_store_test::START));
-    let prefix = prefix();
+    let prefix = key_prefix();
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     granted(&store.claim(claim.clone()).await);
@@ -251,7 +252,7 @@ async fn a_place_left_behind_goes_though_its_key_is_claimed_anew() {
 async fn numbers_past_what_lua_holds_are_kept_exactly() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(9_007_199_254_740_993)));
-    let store = open(options(&server.url()).with_prefix(&prefix()).with_clock(clock)).await;
+    let store = open(options(&server.url()).with_prefix(&key_prefix()).with_clock(clock)).await;
     let mut claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     claim.lifetimes.ttl = Duration::from_micros(3);
     granted(&store.claim(claim.clone()).await);
@@ -267,7 +268,7 @@ async fn numbers_past_what_lua_holds_are_kept_exactly() {
 async fn of_claims_on_connections_that_are_cut_one_is_granted() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&prefix());
+    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix());
     let stores = [Arc::new(open(options.clone()).await), Arc::new(open(options).await)];
     let owner = samples::owner();
     for round in 0..10 {

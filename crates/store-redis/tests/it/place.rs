@@ -1,41 +1,14 @@
-//! Servers that all tests share, and keys of its own for each test.
+//! Fixtures that give each test its own key prefix on a shared server.
 
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use oncekey_store::{Clock, Store};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{Clear, Keys, Sealed};
 use oncekey_store_test::Fixture;
-use oncekey_testkit::{RedisCluster, RedisRelease, RedisSentinels, RedisServer};
+use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
-
-/// The oldest release.
-pub(crate) static OLD: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts"));
-
-/// The newest.
-pub(crate) static NEW: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Valkey9).expect("Valkey 9 starts"));
-
-/// A master and a replica behind three sentinels.
-pub(crate) static SENTINELS: LazyLock<RedisSentinels> =
-    LazyLock::new(|| RedisSentinels::start(RedisRelease::Redis7, 1, "").expect("sentinels start"));
-
-/// Three masters with a replica each, of the oldest release.
-pub(crate) static CLUSTER: LazyLock<RedisCluster> =
-    LazyLock::new(|| RedisCluster::start(RedisRelease::Redis7, "").expect("a cluster starts"));
-
-/// And of the newest.
-pub(crate) static NEW_CLUSTER: LazyLock<RedisCluster> =
-    LazyLock::new(|| RedisCluster::start(RedisRelease::Valkey9, "").expect("a cluster starts"));
-
-/// What no other test's keys begin with.
-pub(crate) fn prefix() -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    format!("test-{}", NEXT.fetch_add(1, Ordering::Relaxed))
-}
 
 pub(crate) fn options(url: &str) -> RedisOptions {
     RedisOptions::from_url(url).expect("a URL")
@@ -43,7 +16,7 @@ pub(crate) fn options(url: &str) -> RedisOptions {
 
 /// An empty store at `url`, twice, by a clock that is turned by hand.
 pub(crate) fn fixture(url: &str) -> Fixture {
-    let options = options(url).with_prefix(&prefix());
+    let options = options(url).with_prefix(&key_prefix());
     Fixture::shared((), |(), clock: Arc<dyn Clock>| {
         let opening = RedisStore::open(options.clone().with_clock(clock));
         let store = block_in_place(|| Handle::current().block_on(opening)).expect("the store opens");
@@ -76,21 +49,21 @@ pub(crate) fn sealed_valkey_cluster() -> Fixture {
 }
 
 pub(crate) fn redis_7() -> Fixture {
-    fixture(&OLD.url())
+    fixture(&REDIS_7.url())
 }
 
 pub(crate) fn valkey_9() -> Fixture {
-    fixture(&NEW.url())
+    fixture(&VALKEY_9.url())
 }
 
 pub(crate) fn sentinel() -> Fixture {
-    fixture(&SENTINELS.url())
+    fixture(&SENTINEL_URL)
 }
 
 pub(crate) fn cluster() -> Fixture {
-    fixture(&CLUSTER.url())
+    fixture(&REDIS_CLUSTER_URL)
 }
 
 pub(crate) fn valkey_cluster() -> Fixture {
-    fixture(&NEW_CLUSTER.url())
+    fixture(&VALKEY_CLUSTER_URL)
 }

@@ -10,16 +10,17 @@ use oncekey_store::{
 };
 use oncekey_store_redis::{Migrated, RedisStore, migrate};
 use oncekey_store_test::{LEASE, START, granted, samples, written};
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::{PATIENCE, RedisServer, until};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::place::{OLD, options, prefix};
+use crate::place::options;
 
 /// Nothing is there to be listed, counted, swept or purged; and whoever took the claim over keeps it.
 #[tokio::test]
 async fn a_claim_taken_back_leaves_nothing_and_takes_nobody_elses() {
-    let store = RedisStore::open(options(&OLD.url()).with_prefix(&prefix())).await.expect("the store opens");
+    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&key_prefix())).await.expect("the store opens");
     let (owner, identity) = (samples::owner(), samples::identity("acc-1", "k"));
     let id = identity.id();
     store.heartbeat(owner, LEASE).await.expect("a heartbeat");
@@ -74,7 +75,7 @@ async fn deadlines_and_expiries_are_exact() {
     for (late, span) in [(0, 1), (1, 999_999), (999_999, 1), (999_999, 999_999), (123_456, 7_500_000_000_999_999)] {
         let clock = Arc::new(ManualClock::at(START));
         clock.advance(micros(late));
-        let options = options(&OLD.url()).with_prefix(&prefix()).with_clock(clock.clone());
+        let options = options(&REDIS_7.url()).with_prefix(&key_prefix()).with_clock(clock.clone());
         let store = RedisStore::open(options).await.expect("the store opens");
         let (owner, identity) = (samples::owner(), samples::identity("acc-1", "k"));
         let lifetimes = Lifetimes { run: micros(span), ttl: micros(span + 1), unknown_ttl: micros(1) };
@@ -91,14 +92,14 @@ async fn deadlines_and_expiries_are_exact() {
 /// Ends are told to who waits, and to nobody else: a process in which nobody waits hears nothing of all the others' operations.
 #[tokio::test]
 async fn ends_are_listened_to_while_somebody_waits() {
-    let prefix = prefix();
-    let store = RedisStore::open(options(&OLD.url()).with_prefix(&prefix)).await.expect("the store opens");
+    let prefix = key_prefix();
+    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("the store opens");
     let owner = samples::owner();
     store.heartbeat(owner, LEASE).await.expect("a heartbeat");
     let channel = format!("{prefix}:ended");
     let listeners = async |count: u8| {
         until(&format!("{count} to listen"), async || {
-            let heard = OLD.command(&["PUBSUB", "NUMSUB", &channel]).expect("a count");
+            let heard = REDIS_7.command(&["PUBSUB", "NUMSUB", &channel]).expect("a count");
             (heard.lines().last() == Some(&count.to_string())).then_some(())
         })
         .await;
@@ -118,14 +119,14 @@ async fn ends_are_listened_to_while_somebody_waits() {
 /// Its records would be unreadable, and a sweep would stop halfway.
 #[tokio::test]
 async fn a_store_of_another_layout_is_refused() {
-    let prefix = prefix();
-    let options = options(&OLD.url()).with_prefix(&prefix);
+    let prefix = key_prefix();
+    let options = options(&REDIS_7.url()).with_prefix(&prefix);
     let made = migrate(options.clone()).await.expect("noted");
     assert_eq!(made, Migrated { from: 0, to: 2 });
     assert_eq!(migrate(options.clone()).await.expect("the same again"), Migrated { from: 2, to: 2 });
     RedisStore::open(options.clone()).await.expect("the store opens");
     for other in ["1", "3"] {
-        OLD.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("set");
+        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("set");
         for refused in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
             assert!(matches!(refused, Some(StoreError::Misconfigured(_))), "{refused:?}");
         }

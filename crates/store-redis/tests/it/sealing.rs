@@ -10,13 +10,14 @@ use oncekey_store::{Acted, Deed, Outcome, Resolution, Store};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_sealed::Rekeyed;
 use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
-use crate::place::{NEW_KEY, OLD, OLD_KEY, options, prefix, sealed};
+use crate::place::{NEW_KEY, OLD_KEY, options, sealed};
 
 /// A store on keys of its own, and what they begin with.
 async fn open() -> (Arc<dyn Store>, String) {
-    let prefix = prefix();
-    let store = RedisStore::open(options(&OLD.url()).with_prefix(&prefix)).await.expect("the store opens");
+    let prefix = key_prefix();
+    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("the store opens");
     (Arc::new(store), format!("{{{prefix}:*"))
 }
 
@@ -54,7 +55,7 @@ async fn canaries(store: &dyn Store, keys: &str) -> usize {
         let found = store.read(samples::identity("acc-1", key).id()).await.expect("read").expect("there");
         assert_eq!((found.response, found.record.fingerprint.digest()), (Some(answer()), &FINGERPRINT));
     }
-    OLD.dump(keys).expect("dumped").to_ascii_lowercase().matches("canary").count()
+    REDIS_7.dump(keys).expect("dumped").to_ascii_lowercase().matches("canary").count()
 }
 
 #[tokio::test]
@@ -77,7 +78,7 @@ fn meddle(keys: &str, script: &str) -> String {
            if string.find(redis.call('HGET', key, 'about'), '\"key\":\"one\"', 1, true) then one = key else other = key end \
          end {script}"
     );
-    OLD.command(&["EVAL", &script, "0", keys]).expect("the script runs")
+    REDIS_7.command(&["EVAL", &script, "0", keys]).expect("the script runs")
 }
 
 /// Whether each of two records can't be read after somebody has done this.

@@ -1,27 +1,22 @@
 //! TLS, a password, and a user who may do what serving takes and no more.
 
-use std::fs;
 use std::sync::LazyLock;
 
 use oncekey_store::{Store as _, StoreError};
 use oncekey_store_redis::{RedisOptions, RedisStore, survey};
 use oncekey_store_test::{Fixture, granted, samples};
-use oncekey_testkit::{RedisRelease, RedisServer, TempDir, scratch_dir};
+use oncekey_testkit::shared::key_prefix;
+use oncekey_testkit::{RedisRelease, RedisServer};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
 use crate::place;
-
-/// A server that speaks TLS alone, to a user who has a password and few rights.
-struct Guarded {
-    server: RedisServer,
-    roots: TempDir,
-}
 
 /// The rights that the book names.
 pub(crate) const RIGHTS: &str = "resetchannels -@all +@connection +@scripting +@read +@write -@dangerous +role +info +config|get +wait +time \
      +memory|usage +publish +subscribe +cluster|slots";
 
-static GUARDED: LazyLock<Guarded> = LazyLock::new(|| {
+/// A server that requires TLS and a password, and grants only [`RIGHTS`].
+static GUARDED: LazyLock<RedisServer> = LazyLock::new(|| {
     let authority = |name: &str| {
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("parameters");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -36,23 +31,23 @@ static GUARDED: LazyLock<Guarded> = LazyLock::new(|| {
          tls-auth-clients no\nuser default off\nuser oncekey on >p@ss ~{{test-* &test-* {RIGHTS}\n\
          user reader on >p@ss ~* &* +@all -@write"
     );
-    let files = [("cert.pem", certificate.as_bytes()), ("key.pem", key.serialize_pem().as_bytes())]
-        .map(|(name, content)| (name, content.to_vec()));
-    let files: Vec<_> = files.iter().map(|(name, content)| (*name, content.as_slice())).collect();
-    let server = RedisServer::start_with(RedisRelease::Redis7, &settings, &files).expect("Redis 7 starts");
-    let roots = scratch_dir().expect("a directory");
-    fs::write(roots.path().join("ours.pem"), ours.pem()).expect("written");
-    fs::write(roots.path().join("other.pem"), other.pem()).expect("written");
-    Guarded { server, roots }
+    let files = [
+        ("cert.pem", certificate),
+        ("key.pem", key.serialize_pem()),
+        ("ours.pem", ours.pem()),
+        ("other.pem", other.pem()),
+    ];
+    let files = files.each_ref().map(|(name, content)| (*name, content.as_bytes()));
+    RedisServer::start_with(RedisRelease::Redis7, &settings, &files).expect("Redis 7 starts")
 });
 
 fn url(user: &str, host: &str, roots: &str) -> String {
-    let roots = GUARDED.roots.path().join(roots);
-    format!("rediss://{user}@{host}:{}?tls_ca={}", GUARDED.server.address().port(), roots.display())
+    let roots = GUARDED.directory().join(roots);
+    format!("rediss://{user}@{host}:{}?tls_ca={}", GUARDED.address().port(), roots.display())
 }
 
 fn options(url: &str) -> RedisOptions {
-    let mut options = place::options(url).with_prefix(&place::prefix());
+    let mut options = place::options(url).with_prefix(&key_prefix());
     options.patience = std::time::Duration::from_secs(2);
     options
 }

@@ -7,9 +7,10 @@ use oncekey_store::{Claim, ManualClock, MemoryStore, Recorded, Store};
 use oncekey_store_redis::{Copies, Kind};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, samples};
 use oncekey_store_tiered::Patience;
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::until;
 
-use crate::place::{PATIENT, REDIS, redis, space, tiered_with};
+use crate::place::{PATIENT, redis, tiered_with};
 
 /// The nodes, what is behind them, and their clock.
 pub(crate) struct Nodes {
@@ -23,23 +24,20 @@ pub(crate) struct Nodes {
 
 impl Nodes {
     pub(crate) async fn new() -> Self {
-        Self::at(&REDIS.url(), &REDIS.url()).await
+        Self::at(&REDIS_7.url(), &REDIS_7.url()).await
     }
 
     /// With a way to the same Redis for each node.
     pub(crate) async fn at(of_a: &str, of_b: &str) -> Self {
-        Self::in_space(&space(), PATIENT, of_a, of_b).await
+        Self::in_space(&key_prefix(), [PATIENT; 2], of_a, of_b).await
     }
 
-    /// The same for a Redis that will not answer: the nodes are as impatient as they usually are.
-    pub(crate) async fn impatient(of_a: &str, of_b: &str) -> Self {
-        Self::in_space(&space(), Patience::default(), of_a, of_b).await
-    }
-
-    pub(crate) async fn in_space(space: &str, patience: Patience, of_a: &str, of_b: &str) -> Self {
+    /// Creates the nodes with a key prefix and separate Redis timeouts for `a` and `b`.
+    pub(crate) async fn in_space(space: &str, patience: [Patience; 2], of_a: &str, of_b: &str) -> Self {
         let clock = Arc::new(ManualClock::at(START));
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let [a, b] = [of_a, of_b].map(|url| tiered_with(patience, durable.clone(), redis(url, space), clock.clone()));
+        let [a, b] = [(of_a, patience[0]), (of_b, patience[1])]
+            .map(|(url, patience)| tiered_with(patience, durable.clone(), redis(url, space), clock.clone()));
         for node in [&a, &b] {
             node.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
         }
@@ -98,7 +96,7 @@ impl Nodes {
         let script = format!(
             "local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do n = n + 1 {with_key} end return n"
         );
-        REDIS.command(&["EVAL", &script, "0", &format!("*:{}:*", self.space)]).expect("the script runs")
+        REDIS_7.command(&["EVAL", &script, "0", &format!("*:{}:*", self.space)]).expect("the script runs")
     }
 }
 

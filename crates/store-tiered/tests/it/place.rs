@@ -1,7 +1,6 @@
-//! Servers that all tests share; a database and keys of its own for each test.
+//! Fixtures that give each test its own database and key prefix on the shared servers.
 
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use oncekey_store::{Clock, MemoryStore, Store};
@@ -10,33 +9,13 @@ use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{Clear, Keys, Sealed};
 use oncekey_store_test::Fixture;
 use oncekey_store_tiered::{FastClaims, Patience, TieredStore};
-use oncekey_testkit::{PATIENCE, PostgresServer, RedisCluster, RedisRelease, RedisServer, Release, free_address};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18, REDIS_7, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
+use oncekey_testkit::{PATIENCE, Postgres, free_address};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
-pub(crate) static REDIS: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts"));
-
-static VALKEY: LazyLock<RedisServer> =
-    LazyLock::new(|| RedisServer::start(RedisRelease::Valkey9).expect("Valkey 9 starts"));
-
-static CLUSTER: LazyLock<RedisCluster> =
-    LazyLock::new(|| RedisCluster::start(RedisRelease::Valkey9, "").expect("a cluster starts"));
-
-static OLD: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts"));
-
-static NEW: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V18).expect("PostgreSQL 18 starts"));
-
 /// The life of a copy of a running record.
 const BEHIND: Duration = Duration::from_secs(1);
-
-/// What no other test's keys have in them.
-pub(crate) fn space() -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    format!("test-{}", NEXT.fetch_add(1, Ordering::Relaxed))
-}
 
 /// Copies at `url` in this space.
 pub(crate) fn redis(url: &str, space: &str) -> RedisOptions {
@@ -61,7 +40,7 @@ pub(crate) fn tiered_with(
 }
 
 fn on_memory(url: &str) -> Fixture {
-    let redis = redis(url, &space());
+    let redis = redis(url, &key_prefix());
     let mut fixture = Fixture::shared(OnceLock::<Arc<MemoryStore>>::new(), |memory, clock| {
         let memory = memory.get_or_init(|| Arc::new(MemoryStore::new(clock.clone())));
         tiered(memory.clone(), redis.clone(), clock)
@@ -70,8 +49,8 @@ fn on_memory(url: &str) -> Fixture {
     fixture
 }
 
-fn on_postgres(server: &'static PostgresServer, url: &str) -> Fixture {
-    let redis = redis(url, &space());
+fn on_postgres(server: &'static Postgres, url: &str) -> Fixture {
+    let redis = redis(url, &key_prefix());
     let mut fixture = Fixture::shared(Dropped::new(server), |database, clock| {
         let options = PostgresOptions::from_url(&server.url(&database.name)).expect("a URL");
         let durable = wait(PostgresStore::open(options.with_clock(clock.clone()))).expect("the store opens");
@@ -82,7 +61,7 @@ fn on_postgres(server: &'static PostgresServer, url: &str) -> Fixture {
 }
 
 pub(crate) fn memory_redis_7() -> Fixture {
-    on_memory(&REDIS.url())
+    on_memory(&REDIS_7.url())
 }
 
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
@@ -103,21 +82,21 @@ pub(crate) fn sealed_memory_redis_7() -> Fixture {
 }
 
 pub(crate) fn memory_valkey_cluster() -> Fixture {
-    on_memory(&CLUSTER.url())
+    on_memory(&VALKEY_CLUSTER_URL)
 }
 
 pub(crate) fn postgres_15_redis_7() -> Fixture {
-    on_postgres(&OLD, &REDIS.url())
+    on_postgres(&POSTGRES_15, &REDIS_7.url())
 }
 
 pub(crate) fn postgres_18_valkey_9() -> Fixture {
-    on_postgres(&NEW, &VALKEY.url())
+    on_postgres(&POSTGRES_18, &VALKEY_9.url())
 }
 
 /// Nobody is where Redis should be.
 pub(crate) fn postgres_15_without_redis() -> Fixture {
     let nobody = free_address().expect("a free port");
-    on_postgres(&OLD, &format!("redis://{nobody}"))
+    on_postgres(&POSTGRES_15, &format!("redis://{nobody}"))
 }
 
 /// The suite makes its fixtures outside of any future, though on a runtime's thread.
@@ -127,12 +106,12 @@ fn wait<T>(future: impl Future<Output = T>) -> T {
 
 /// A database that is dropped after its test: there are hundreds of them, of some megabytes each.
 struct Dropped {
-    server: &'static PostgresServer,
+    server: &'static Postgres,
     name: String,
 }
 
 impl Dropped {
-    fn new(server: &'static PostgresServer) -> Self {
+    fn new(server: &'static Postgres) -> Self {
         let migrated = |model: String| async move {
             let options = PostgresOptions::from_url(&server.url(&model)).expect("a URL");
             migrate(&options).await.expect("migrated");
@@ -150,9 +129,9 @@ impl Drop for Dropped {
 
 /// Claims in Redis, results in PostgreSQL.
 pub(crate) fn claims_in_redis() -> Fixture {
-    let redis = redis(&REDIS.url(), &space());
-    let mut fixture = Fixture::shared(Dropped::new(&OLD), |database, clock| {
-        let options = PostgresOptions::from_url(&OLD.url(&database.name)).expect("a URL");
+    let redis = redis(&REDIS_7.url(), &key_prefix());
+    let mut fixture = Fixture::shared(Dropped::new(&POSTGRES_15), |database, clock| {
+        let options = PostgresOptions::from_url(&POSTGRES_15.url(&database.name)).expect("a URL");
         let durable = wait(PostgresStore::open(options.with_clock(clock.clone()))).expect("the store opens");
         let claims = wait(RedisStore::open(redis.clone().with_clock(clock))).expect("the store opens");
         Arc::new(FastClaims::new(Arc::new(durable), Arc::new(claims)))

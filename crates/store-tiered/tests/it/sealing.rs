@@ -9,8 +9,9 @@ use oncekey_store_redis::RedisStore;
 use oncekey_store_sealed::{Rekeyed, Sealed};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, held, samples, written};
 use oncekey_store_tiered::FastClaims;
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
-use crate::place::{NEW_KEY, OLD_KEY, PATIENT, REDIS, redis, sealed, space, tiered_with};
+use crate::place::{NEW_KEY, OLD_KEY, PATIENT, redis, sealed, tiered_with};
 
 /// A durable store that counts its calls, Redis in front of it, and nodes before both.
 struct Tiers {
@@ -21,9 +22,9 @@ struct Tiers {
 
 impl Tiers {
     async fn new() -> Self {
-        let (clock, space) = (Arc::new(ManualClock::at(START)), space());
+        let (clock, space) = (Arc::new(ManualClock::at(START)), key_prefix());
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let both = tiered_with(PATIENT, durable.clone(), redis(&REDIS.url(), &space), clock);
+        let both = tiered_with(PATIENT, durable.clone(), redis(&REDIS_7.url(), &space), clock);
         // The durable store's time is known from the first answer on.
         both.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
         Self { durable, both, space }
@@ -55,7 +56,7 @@ async fn canaries(node: &dyn Store, tiers: &Tiers) -> usize {
     let (by_redis, found) = tiers.duplicate(node, &identity).await;
     assert!(by_redis, "it was copied");
     assert_eq!((&found.response, &found.record), (&Some(samples::response("CANARY")), &first.record));
-    REDIS.dump(&format!("*:{}:*", tiers.space)).expect("dumped").matches("CANARY").count()
+    REDIS_7.dump(&format!("*:{}:*", tiers.space)).expect("dumped").matches("CANARY").count()
 }
 
 #[tokio::test]
@@ -131,7 +132,7 @@ impl Locked {
     async fn new() -> Self {
         let clock = Arc::new(ManualClock::at(START));
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let options = redis(&REDIS.url(), &space()).with_clock(clock);
+        let options = redis(&REDIS_7.url(), &key_prefix()).with_clock(clock);
         let claims = Arc::new(RedisStore::open(options).await.expect("the store opens"));
         let both = Arc::new(FastClaims::new(durable.clone(), claims.clone()));
         Self { durable, claims, both }

@@ -7,11 +7,13 @@ use oncekey_core::{State, Timestamp};
 use oncekey_store::{Claimed, Found, Outcome, Purged, Recorded, Resolution, Resolved, Store as _};
 use oncekey_store_redis::Kind;
 use oncekey_store_test::{Fault, LEASE, Op, granted, held, samples};
+use oncekey_store_tiered::Patience;
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, until};
 use tokio::task::JoinSet;
 
 use crate::nodes::{Nodes, duplicate};
-use crate::place::{PATIENT, REDIS};
+use crate::place::PATIENT;
 
 #[tokio::test]
 async fn a_storm_of_duplicates_is_answered_by_redis() {
@@ -146,8 +148,10 @@ async fn a_purge_that_redis_does_not_hear_of_leaves_the_copy_for_its_life() {
 /// An operator who doesn't reach Redis changes the record all the same, and Redis hears of it once it is reached.
 #[tokio::test]
 async fn a_purge_without_redis_is_made_and_told_later() {
-    let proxy = FaultProxy::start(REDIS.address()).await;
-    let nodes = Nodes::impatient(&REDIS.url(), &format!("redis://{}", proxy.address())).await;
+    let proxy = FaultProxy::start(REDIS_7.address()).await;
+    // Only `b` is meant to time out. `a` must get its reply from Redis, however long that takes.
+    let timeouts = [PATIENT, Patience::default()];
+    let nodes = Nodes::in_space(&key_prefix(), timeouts, &REDIS_7.url(), &format!("redis://{}", proxy.address())).await;
     let claim = nodes.completed("k").await;
     held(nodes.a.claim(duplicate(&claim)).await);
     proxy.hold();
@@ -316,7 +320,7 @@ async fn a_full_redis_costs_questions() {
 #[tokio::test]
 async fn a_redis_that_hangs_is_left_alone() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::impatient(&server.url(), &server.url()).await;
+    let nodes = Nodes::in_space(&key_prefix(), [Patience::default(); 2], &server.url(), &server.url()).await;
     let claim = nodes.completed("k").await;
     held(nodes.b.claim(duplicate(&claim)).await);
     server.pause(true).expect("paused");
@@ -336,7 +340,7 @@ async fn a_redis_that_hangs_is_left_alone() {
 #[tokio::test]
 async fn spaces_never_meet() {
     let nodes = Nodes::new().await;
-    let other = Nodes::in_space(&format!("{}:more", nodes.space), PATIENT, &REDIS.url(), &REDIS.url()).await;
+    let other = Nodes::in_space(&format!("{}:more", nodes.space), [PATIENT; 2], &REDIS_7.url(), &REDIS_7.url()).await;
     let claim = nodes.completed("k").await;
     held(nodes.b.claim(duplicate(&claim)).await);
     assert_eq!(granted(&other.b.claim(duplicate(&claim)).await), 1);

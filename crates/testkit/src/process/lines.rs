@@ -8,19 +8,35 @@ use tokio::task::JoinSet;
 
 use crate::PATIENCE;
 
+/// Limits how much of one stream appears in a failure report.
+const MAX_ECHOED_LINES: usize = 500;
+
 /// The lines of one output stream, complete ones only, without their line ends.
 #[derive(Debug)]
 pub struct Lines(watch::Receiver<Vec<String>>);
 
 impl Lines {
     /// Reads a stream to its end, in a task of `readers`.
-    pub(super) fn capture(stream: impl AsyncRead + Send + Unpin + 'static, readers: &mut JoinSet<()>) -> Self {
+    ///
+    /// Under nextest, lines are also copied to the test's output after `label`, so that a failure
+    /// or a timeout shows the program's log.
+    pub(super) fn capture(
+        stream: impl AsyncRead + Send + Unpin + 'static,
+        label: String,
+        readers: &mut JoinSet<()>,
+    ) -> Self {
         let (sender, receiver) = watch::channel(Vec::new());
+        let echo = crate::tier::captures_output();
         readers.spawn(async move {
             let mut stream = BufReader::new(stream);
             let mut line = Vec::new();
             while stream.read_until(b'\n', &mut line).await.is_ok_and(|read| read > 0) {
                 let text = String::from_utf8_lossy(&line).trim_end().to_owned();
+                match sender.borrow().len() {
+                    ..MAX_ECHOED_LINES if echo => eprintln!("[{label}] {text}"),
+                    MAX_ECHOED_LINES if echo => eprintln!("[{label}] (further output omitted)"),
+                    _ => {}
+                }
                 sender.send_modify(|lines| lines.push(text));
                 line.clear();
             }

@@ -173,8 +173,8 @@ impl Book {
         count(self.pages.lock().arrivals.len())
     }
 
-    pub(super) fn arrivals(&self) -> Vec<Arrival> {
-        self.pages.lock().arrivals.clone()
+    pub(super) fn arrivals_after(&self, count: u32) -> Vec<Arrival> {
+        self.pages.lock().arrivals.iter().skip(count as usize).cloned().collect()
     }
 
     pub(super) async fn arrived(&self, requests: u32) {

@@ -1,5 +1,7 @@
 //! The bodies that the counting upstream answers with, piece by piece, so that a large one is never in memory whole.
 
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 
 use super::book::Arrival;
@@ -59,7 +61,7 @@ impl Content {
             Self::Payload { serial, length } => {
                 let start = number as u64 * PIECE;
                 let end = (start + PIECE).min(*length);
-                (start < end).then(|| (start..end).map(|at| payload_byte(*serial, at)).collect())
+                (start < end).then(|| payload_range(*serial, start, end))
             }
         }
     }
@@ -68,13 +70,23 @@ impl Content {
 /// The body of `X-Test-Body-Bytes: N` in the answer with this serial number: the number in four bytes, big endian, then
 /// bytes that run through 00–FF and shift with every 256, so that a lost, doubled or moved stretch shows.
 pub fn payload(serial: u32, length: u64) -> Bytes {
-    (0..length).map(|at| payload_byte(serial, at)).collect()
+    payload_range(serial, 0, length)
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "the low byte is what is wanted")]
-fn payload_byte(serial: u32, at: u64) -> u8 {
-    match serial.to_be_bytes().get(usize::try_from(at).unwrap_or(usize::MAX)) {
-        Some(byte) => *byte,
-        None => (at as u8).wrapping_add((at >> 8) as u8).wrapping_add((at >> 16) as u8),
+/// Returns part of a [`payload`]. `start` must be a multiple of 256.
+///
+/// Copies whole runs, because generating megabytes one byte at a time is slow in a debug build.
+#[expect(clippy::cast_possible_truncation, reason = "only the low byte is needed, and a run is at most 256 bytes")]
+fn payload_range(serial: u32, start: u64, end: u64) -> Bytes {
+    static CYCLE: LazyLock<Vec<u8>> = LazyLock::new(|| (0..=255).chain(0..=255).collect());
+    let mut bytes = Vec::new();
+    for offset in (start..end).step_by(256) {
+        let shift = ((offset >> 8) + (offset >> 16)) as u8;
+        bytes.extend_from_slice(&CYCLE[usize::from(shift)..][..(end - offset).min(256) as usize]);
     }
+    if start == 0 {
+        let length = bytes.len().min(4);
+        bytes[..length].copy_from_slice(&serial.to_be_bytes()[..length]);
+    }
+    bytes.into()
 }

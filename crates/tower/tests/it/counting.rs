@@ -8,6 +8,7 @@ use oncekey_core::problem::Code;
 use oncekey_engine::NotExecuted;
 use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_store_test::{Fault, FaultyStore, Op, START, pass};
+use oncekey_testkit::by_tier;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -123,12 +124,12 @@ async fn each_request_counts_under_one_outcome() {
 
 /// Neither keys nor scopes nor paths make series (P2).
 #[tokio::test(start_paused = true)]
-async fn a_hundred_thousand_keys_and_scopes_leave_no_series_behind() {
+async fn many_keys_and_scopes_leave_no_series_behind() {
     let setup = Setup { routes: vec![governed("/orders/{id}", |_| {})], ..Setup::default() };
     let world = setup.start(Upstream::counting()).await;
     let series = || world.metrics.snapshot().into_vec().len();
     let before = series();
-    for n in 0..100_000 {
+    for n in 0..by_tier(1_000, 100_000) {
         let request = Request::post(format!("/orders/{n}"))
             .header("Idempotency-Key", format!("key-{n}"))
             .header("X-Account-Id", format!("acc-{n}"))

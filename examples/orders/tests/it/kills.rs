@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use oncekey_testkit::{Client, PATIENCE, PostgresServer, Release};
+use oncekey_testkit::{Client, PATIENCE, PostgresServer, Release, by_tier};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::timeout;
@@ -195,7 +195,7 @@ fn random() -> [u8; 3] {
 /// How often programs are killed: enough for a round at each place, unless more is asked for.
 #[expect(clippy::disallowed_methods, reason = "how long a test takes is its caller's choice")]
 fn kills() -> u32 {
-    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(32, |kills| kills.parse().unwrap())
+    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(by_tier(2 * CRASHES, 32), |kills| kills.parse().unwrap())
 }
 
 crate::site::everywhere! {

@@ -5,14 +5,9 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use oncekey::sqlite::rusqlite;
-use oncekey_testkit::{PostgresServer, Process, Release, TempDir};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Postgres, Process, TempDir};
 use tokio_postgres::NoTls;
-
-/// The oldest release, shared by tests that don't crash it.
-static OLD: LazyLock<PostgresServer> = LazyLock::new(|| PostgresServer::start(Release::V15).unwrap());
-
-/// The newest.
-static NEW: LazyLock<PostgresServer> = LazyLock::new(|| PostgresServer::start(Release::V18).unwrap());
 
 /// Where orders are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,13 +48,13 @@ impl Site {
     pub(crate) async fn new(place: Place) -> Self {
         let server = match place {
             Place::Sqlite => return Self { folder: TempDir::new().unwrap(), url: None },
-            Place::Postgres15 => &OLD,
-            Place::Postgres18 => &NEW,
+            Place::Postgres15 => &POSTGRES_15,
+            Place::Postgres18 => &POSTGRES_18,
         };
         Self::on(tokio::task::block_in_place(|| LazyLock::force(server))).await
     }
 
-    pub(crate) async fn on(server: &PostgresServer) -> Self {
+    pub(crate) async fn on(server: &Postgres) -> Self {
         let url = server.url(&server.database().await.unwrap());
         Self { folder: TempDir::new().unwrap(), url: Some(url) }
     }

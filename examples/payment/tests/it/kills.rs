@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use oncekey_testkit::{Client, PATIENCE, PostgresServer};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Client, PATIENCE, Postgres, by_tier};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::{NEW, OLD, Stage, pay, payment};
+use crate::{Stage, pay, payment};
 
 /// Clients; every other one begins with what got no answer before.
 const CLIENTS: usize = 8;
@@ -105,24 +106,24 @@ async fn kill(stage: &Stage, kills: u32) -> Result<(), String> {
 
 #[expect(clippy::disallowed_methods, reason = "how long a test takes is its caller's choice")]
 fn kills() -> u32 {
-    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(60, |kills| kills.parse().unwrap())
+    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(by_tier(12, 60), |kills| kills.parse().unwrap())
 }
 
-async fn agree(server: &PostgresServer, kills: u32) {
+async fn agree(server: &Postgres, kills: u32) {
     let stage = Stage::new(server, false).await;
     assert_eq!(kill(&stage, kills).await, Ok(()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn charges_payments_and_records_agree_after_every_kill() {
-    agree(&NEW, kills()).await;
-    agree(&OLD, kills() / 4).await;
+    agree(&POSTGRES_18, kills()).await;
+    agree(&POSTGRES_15, kills() / 4).await;
 }
 
 /// The same with a provider that doesn't know its keys, as if each call had one of its own: it is caught.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_without_a_lasting_key_is_caught() {
-    let stage = Stage::new(&NEW, true).await;
+    let stage = Stage::new(&POSTGRES_18, true).await;
     let caught = kill(&stage, 60).await;
     assert!(caught.is_err(), "sixty kills, and none between a charge and its step");
 }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use oncekey_testkit::{Client, PostgresServer};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Client, Postgres};
 
-use crate::{NEW, OLD, Stage, connect, pay, payment};
+use crate::{Stage, connect, pay, payment};
 
 /// Where the program is killed: what is locked so that it gets no further, and what shows that it has come so far.
 struct Point {
@@ -26,7 +27,7 @@ const POINTS: [Point; 4] = [
     Point { card: "visa", lock: "SELECT FROM idempotency_keys FOR SHARE", reached: WAITS, saved: 3 },
 ];
 
-async fn killed_at(server: &PostgresServer, point: Point) {
+async fn killed_at(server: &Postgres, point: Point) {
     let stage = Stage::new(server, false).await;
     let lease = Duration::from_millis(500);
     let (mut process, address) = stage.start(lease).await;
@@ -65,10 +66,10 @@ async fn killed_at(server: &PostgresServer, point: Point) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killed_at_each_point_a_payment_goes_on_from_there() {
     for point in POINTS {
-        killed_at(&OLD, point).await;
+        killed_at(&POSTGRES_15, point).await;
     }
     for point in POINTS {
-        killed_at(&NEW, point).await;
+        killed_at(&POSTGRES_18, point).await;
     }
 }
 
@@ -76,7 +77,7 @@ async fn killed_at_each_point_a_payment_goes_on_from_there() {
 /// saves nothing any more, and answers what the other one did.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_taken_over_meanwhile_changes_nothing() {
-    let stage = Stage::new(&NEW, false).await;
+    let stage = Stage::new(&POSTGRES_18, false).await;
     let lease = Duration::from_millis(500);
     let (mut process, address) = stage.start(lease).await;
     let (_other, elsewhere) = stage.start(lease).await;

@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Answer, Call, Client, answered};
 use tokio::time::{sleep, timeout};
 
 use super::history::{SCOPE, request};
 use super::site::{Gateway, Plan, Site};
-use crate::server::{SERVER, Variant, database, redis, tiers};
+use crate::server::{Variant, database, redis, tiers};
 
 /// Operations of one scenario. A thousand take some minutes: `ONCEKEYTEST_ACCEPTED=1000`.
 fn operations() -> usize {
@@ -147,7 +148,7 @@ async fn accepted_work_survives_kills_on_sqlite() {
 
 #[tokio::test]
 async fn accepted_work_survives_kills_on_postgres() {
-    held(Site::on_store(SERVER.url(&database().await)).await).await;
+    held(Site::on_store(POSTGRES_15.url(&database().await)).await).await;
 }
 
 #[tokio::test]

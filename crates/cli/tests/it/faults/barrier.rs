@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{Answer, Client};
+use oncekey_testkit::{Answer, Client, by_tier};
 use tokio::sync::Barrier;
 
 use super::history::{History, Tally, assert_caught};
@@ -80,15 +80,17 @@ pub(super) async fn rounds_at(
 }
 
 #[tokio::test]
-async fn sixty_four_clients_at_once_are_one_execution_three_hundred_times() {
-    let tally = rounds(1, 64, 300, "").await.expect("nothing is wrong");
-    assert_eq!((tally.completed, tally.replays), (300, 300 * 64));
+async fn sixty_four_clients_at_once_are_one_execution() {
+    let keys = by_tier(30, 300);
+    let tally = rounds(1, 64, keys, "").await.expect("nothing is wrong");
+    assert_eq!((tally.completed, tally.replays), (keys, keys * 64));
 }
 
 #[tokio::test]
 async fn sixty_four_clients_on_two_gateways_are_one_execution() {
-    let tally = rounds(2, 64, 60, "").await.expect("nothing is wrong");
-    assert_eq!((tally.completed, tally.replays), (60, 60 * 64));
+    let keys = by_tier(10, 60);
+    let tally = rounds(2, 64, keys, "").await.expect("nothing is wrong");
+    assert_eq!((tally.completed, tally.replays), (keys, keys * 64));
 }
 
 #[tokio::test]

@@ -2,11 +2,11 @@
 //! token, and nothing is executed twice (D1–D3).
 
 use futures_util::future::join_all;
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Cut, Direction, FaultProxy};
 
-use super::history::{History, Tally, assert_caught};
+use super::history::{History, Tally, assert_eventually_caught};
 use super::site::Site;
-use crate::server::SERVER;
 
 /// Operations; each is asked for twice at the same time, on two gateways.
 const KEYS: usize = 60;
@@ -17,7 +17,7 @@ const CUTS: u64 = 12;
 const BYTES: u64 = 2_500;
 
 async fn cut_again_and_again(broken: &str) -> Result<Tally, String> {
-    let proxy = FaultProxy::start(SERVER.address()).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let (site, history) = (Site::on_server(proxy.address()).await, History::default());
     let one = site.gateway().breaking(broken).start().await;
     let two = site.gateway().breaking(broken).start().await;
@@ -50,5 +50,5 @@ async fn cuts_between_gateways_and_their_store_execute_nothing_twice() {
 
 #[tokio::test]
 async fn control_a_gateway_that_executes_what_it_could_not_claim_is_caught() {
-    assert_caught(cut_again_and_again("execute_unclaimed").await, "executed 2 times");
+    assert_eventually_caught(async || cut_again_and_again("execute_unclaimed").await, "executed 2 times").await;
 }

@@ -273,6 +273,19 @@ impl fmt::Display for Tally {
     }
 }
 
+/// Like [`assert_caught`], for a negative control whose fault hits the vulnerable moment by chance.
+///
+/// Repeats the scenario until it reports a violation. Never repeat a scenario that must pass.
+pub(super) async fn assert_eventually_caught(scenario: impl AsyncFn() -> Result<Tally, String>, of: &str) {
+    const ATTEMPTS: u32 = 5;
+    for attempt in 1..=ATTEMPTS {
+        let result = scenario().await;
+        if result.is_err() || attempt == ATTEMPTS {
+            return assert_caught(result, of);
+        }
+    }
+}
+
 /// Asserts that a broken scenario was found guilty of what it broke.
 #[track_caller]
 pub(super) fn assert_caught(judged: Result<Tally, String>, of: &str) {

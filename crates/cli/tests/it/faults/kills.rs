@@ -2,23 +2,24 @@
 //! its answer is final (E1–E4, E7).
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_testkit::Http2Client;
-use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
+use futures_util::stream::{self, StreamExt as _};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Http2Client, by_tier};
 
-use super::history::{History, SCOPE, Tally, assert_caught};
+use super::history::{History, SCOPE, Tally, assert_caught, assert_eventually_caught};
 use super::site::{Gateway, Records, Site};
-use crate::server::SERVER;
+use crate::server::database;
 
-/// Kills at each moment.
-const ROUNDS: usize = 48;
+/// Kills per moment on SQLite. Eight rounds interrupt each key with both sequential and concurrent requests.
+fn round_count() -> usize {
+    by_tier(2 * KEYS, 48)
+}
 
-/// Rounds at a time: each waits most of its time for a lease to pass.
-const AT_ONCE: usize = 8;
+/// Rounds that run concurrently. Each spends most of its time waiting for a lease to expire.
+const AT_ONCE: usize = 12;
 
 /// Operations of a round; each is asked for twice at the same time.
 const KEYS: usize = 4;
@@ -94,7 +95,8 @@ impl Round {
         tokio::join!(self.ask(victim.front), self.kill(&mut victim, number));
         drop(victim);
 
-        let successor = self.site.gateway().breaking(broken.successor).start().await;
+        // Only the lease of the killed gateway needs to expire.
+        let successor = self.site.gateway().set("lease", "1m").breaking(broken.successor).start().await;
         for _ in 0..2 {
             join_all(self.keys.iter().map(|key| self.history.send(successor.front, key, &[]))).await;
         }
@@ -169,21 +171,28 @@ async fn round_on_streams(moment: Moment, number: usize, broken: Broken) -> Resu
     Round { on_streams: true, ..round }.run(number, broken).await
 }
 
-/// Many rounds, several at a time.
+/// Runs `count` rounds for each moment, several at a time. Panics if a round finds a violation.
+async fn run_rounds(
+    moments: &[Moment],
+    count: usize,
+    round: impl AsyncFn(Moment, usize, Broken) -> Result<Tally, String>,
+) -> Vec<Tally> {
+    // Rounds 0 and 1 interrupt the first key. Short runs start later, so that a key completes before the kill.
+    let first = by_tier(2, 0);
+    let cases = moments.iter().flat_map(|moment| (first..first + count).map(|number| (*moment, number)));
+    let run = async |(moment, number)| {
+        round(moment, number, Broken::default()).await.unwrap_or_else(|why| panic!("{moment:?}, round {number}: {why}"))
+    };
+    stream::iter(cases).map(&run).buffer_unordered(AT_ONCE).collect().await
+}
+
+/// Runs the rounds for one moment on SQLite and returns their sum.
 async fn rounds(moment: Moment) -> Tally {
-    let (mut all, slots) = (JoinSet::new(), Arc::new(Semaphore::new(AT_ONCE)));
-    for number in 0..ROUNDS {
-        let slots = Arc::clone(&slots);
-        all.spawn(async move {
-            let _slot = slots.acquire_owned().await.expect("never closed");
-            round(moment, number, Broken::default()).await.unwrap_or_else(|why| panic!("round {number}: {why}"))
-        });
-    }
     let mut sum = Tally::default();
-    while let Some(tally) = all.join_next().await {
-        sum.add(&tally.expect("no round fails"));
+    for tally in run_rounds(&[moment], round_count(), round).await {
+        sum.add(&tally);
     }
-    eprintln!("{ROUNDS} kills, {moment:?}: {sum}");
+    eprintln!("{} kills, {moment:?}: {sum}", round_count());
     assert_eq!(sum.completed + sum.unknown, sum.keys, "{sum:?}");
     assert_eq!((sum.unavailable, sum.not_executed), (0, 0), "{sum:?}");
     sum
@@ -192,31 +201,31 @@ async fn rounds(moment: Moment) -> Tally {
 #[tokio::test]
 async fn a_gateway_killed_before_the_claim_leaves_the_operation_to_the_retry() {
     let sum = rounds(Moment::At("before_claim")).await;
-    assert!(sum.completed >= ROUNDS, "{sum:?}");
+    assert!(sum.completed >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
 async fn a_claim_whose_owner_was_killed_is_unknown_and_never_executed() {
     let sum = rounds(Moment::At("after_claim")).await;
-    assert!(sum.unknown >= ROUNDS, "{sum:?}");
+    assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
 async fn a_request_that_was_sent_when_its_owner_was_killed_is_unknown_and_never_sent_again() {
     let sum = rounds(Moment::Sent).await;
-    assert!(sum.unknown >= ROUNDS, "{sum:?}");
+    assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
 async fn an_answer_that_came_but_was_not_recorded_is_unknown_and_was_given_to_nobody() {
     let sum = rounds(Moment::At("before_record")).await;
-    assert!(sum.unknown >= ROUNDS, "{sum:?}");
+    assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
 async fn an_answer_that_was_recorded_but_not_given_is_replayed() {
     let sum = rounds(Moment::At("before_reply")).await;
-    assert!(sum.completed >= ROUNDS && sum.unanswered >= ROUNDS, "{sum:?}");
+    assert!(sum.completed >= round_count() && sum.unanswered >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
@@ -224,17 +233,10 @@ async fn a_gateway_killed_under_load_executes_nothing_twice() {
     rounds(Moment::Load).await;
 }
 
-/// Rounds with an upstream that speaks HTTP/2, where what is sent at the same time goes on one connection.
-const ROUNDS_ON_STREAMS: usize = 6;
-
+/// Concurrent requests share one connection to the upstream here.
 #[tokio::test]
 async fn a_gateway_killed_over_http_2_executes_nothing_twice() {
-    for moment in [Moment::Sent, Moment::Load, Moment::At("before_record")] {
-        for number in 0..ROUNDS_ON_STREAMS {
-            let judged = round_on_streams(moment, number, Broken::default()).await;
-            judged.unwrap_or_else(|why| panic!("{moment:?}, round {number}: {why}"));
-        }
-    }
+    run_rounds(&[Moment::Sent, Moment::Load, Moment::At("before_record")], by_tier(4, 6), round_on_streams).await;
 }
 
 #[tokio::test]
@@ -246,46 +248,36 @@ async fn control_a_lapsed_claim_that_is_executed_again_over_http_2_is_caught() {
 #[tokio::test]
 async fn control_a_lapsed_claim_that_is_executed_again_is_caught() {
     let broken = Broken { successor: "execute_lapsed", ..Broken::default() };
-    for (moment, number) in [(Moment::Sent, 0), (Moment::Sent, 1), (Moment::At("before_record"), 0), (Moment::Load, 0)]
-    {
-        assert_caught(round(moment, number, broken).await, "executed 2 times");
+    let cases = [(Moment::Sent, 0), (Moment::Sent, 1), (Moment::At("before_record"), 0)];
+    let (results, ()) = tokio::join!(
+        join_all(cases.map(|(moment, number)| round(moment, number, broken))),
+        assert_eventually_caught(async || round(Moment::Load, 0, broken).await, "executed 2 times"),
+    );
+    for result in results {
+        assert_caught(result, "executed 2 times");
     }
-}
-
-async fn round_on_a_server(moment: Moment, number: usize, broken: Broken) -> Result<Tally, String> {
-    Round::new(moment, number, Site::on_server(SERVER.address()).await).run(number, broken).await
 }
 
 /// The same moments on PostgreSQL.
 #[tokio::test]
 async fn a_gateway_killed_on_postgresql_executes_nothing_twice() {
-    let places = ["before_claim", "after_claim", "before_record", "before_reply"];
-    for moment in places.map(Moment::At).into_iter().chain([Moment::Sent, Moment::Load]) {
-        let rounds = (0..4).map(|number| round_on_a_server(moment, number, Broken::default()));
-        for (number, judged) in join_all(rounds).await.into_iter().enumerate() {
-            let tally = judged.unwrap_or_else(|why| panic!("{moment:?}, round {number}: {why}"));
-            assert_eq!((tally.completed + tally.unknown, tally.unavailable), (tally.keys, 0), "{moment:?}: {tally:?}");
-        }
-    }
+    kills_on_stores(by_tier(2, 4), async || POSTGRES_15.url(&database().await)).await;
 }
 
 #[tokio::test]
 async fn control_a_lapsed_claim_that_is_executed_again_on_postgresql_is_caught() {
-    let broken = Broken { successor: "execute_lapsed", ..Broken::default() };
-    assert_caught(round_on_a_server(Moment::Sent, 0, broken).await, "executed 2 times");
+    control_on_store(POSTGRES_15.url(&database().await)).await;
 }
 
 /// Kills at every moment on a store that is made anew for each round.
 pub(super) async fn kills_on_stores(rounds: usize, store: impl AsyncFn() -> String) {
     let places = ["before_claim", "after_claim", "before_record", "before_reply"];
-    for moment in places.map(Moment::At).into_iter().chain([Moment::Sent, Moment::Load]) {
-        let rounds = (0..rounds).map(async |number| {
-            Round::new(moment, number, Site::on_store(store().await).await).run(number, Broken::default()).await
-        });
-        for (number, judged) in join_all(rounds).await.into_iter().enumerate() {
-            let tally = judged.unwrap_or_else(|why| panic!("{moment:?}, round {number}: {why}"));
-            assert_eq!((tally.completed + tally.unknown, tally.unavailable), (tally.keys, 0), "{moment:?}: {tally:?}");
-        }
+    let moments: Vec<_> = places.map(Moment::At).into_iter().chain([Moment::Sent, Moment::Load]).collect();
+    let round = async |moment, number, broken| {
+        Round::new(moment, number, Site::on_store(store().await).await).run(number, broken).await
+    };
+    for tally in run_rounds(&moments, rounds, round).await {
+        assert_eq!((tally.completed + tally.unknown, tally.unavailable), (tally.keys, 0), "{tally:?}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! A gateway is paused for longer than its lease (SIGSTOP) while a second one on the same store meets its claim (E4, E10).
 
+use futures_util::future::join_all;
 use oncekey_testkit::Answer;
 
 use super::history::{History, Tally, assert_caught};
@@ -85,14 +86,15 @@ async fn written_off_before_sending(place: &str, broken: Broken) -> (u32, Answer
 #[tokio::test]
 async fn a_gateway_that_wakes_after_its_claim_was_written_off_sends_nothing() {
     // Before it connects, and right before the first byte.
-    for place in ["before_send", "before_send@2"] {
+    join_all(["before_send", "before_send@2"].map(async |place| {
         let (sent, answer, judged) = written_off_before_sending(place, Broken::default()).await;
         assert_eq!((sent, answer.problem()), (0, Some("upstream-unreachable")), "{place}");
         let tally = judged.expect("nothing is wrong");
         // Known not to have run, so a retry executed it.
         assert_eq!((tally.executions, tally.completed), (1, 1), "{place}");
         eprintln!("paused at {place}, written off: {tally}");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]
@@ -148,19 +150,21 @@ pub(super) async fn called_unknown_at(site: Site, place: &str, broken: Broken) -
 #[tokio::test]
 async fn a_late_outcome_of_a_lapsed_claim_counts_and_is_replayed_everywhere() {
     // Its token still stands; the check passed and the first byte was next; the upstream has answered.
-    for place in ["before_send@2", "after_check@2", "before_record"] {
+    join_all(["before_send@2", "after_check@2", "before_record"].map(async |place| {
         let tally = called_unknown_meanwhile(place, Broken::default()).await.expect("nothing is wrong");
         eprintln!("paused at {place}, called unknown by a rival: {tally}");
         assert_eq!((tally.executions, tally.completed, tally.called_unknown), (1, 1, 1), "{place}");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]
 async fn control_a_rival_that_executes_a_lapsed_claim_is_caught_at_each_place() {
     let broken = Broken { rival: "execute_lapsed", ..Broken::default() };
-    for place in ["after_check@2", "before_record"] {
+    join_all(["after_check@2", "before_record"].map(async |place| {
         assert_caught(called_unknown_meanwhile(place, broken).await, "executed 2 times");
-    }
+    }))
+    .await;
 }
 
 /// Paused while the upstream works, which answers before the gateway goes on.

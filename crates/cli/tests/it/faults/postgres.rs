@@ -13,10 +13,11 @@ mod rights;
 mod stalls;
 mod terminated;
 
+use oncekey_testkit::shared::POSTGRES_15;
+
 use super::site::Site;
-use crate::server::SERVER;
 
 /// A site on a new database.
 async fn site() -> Site {
-    Site::on_server(SERVER.address()).await
+    Site::on_server(POSTGRES_15.address()).await
 }

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer};
+use futures_util::future::join_all;
+use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, by_tier};
 use tokio::task::spawn_blocking;
 
 use super::barrier::rounds_at;
@@ -17,20 +18,22 @@ const VARIANTS: [Variant; 4] = [Variant::Redis, Variant::Valkey, Variant::Sentin
 
 #[tokio::test]
 async fn sixty_four_clients_at_each_of_two_gateways_are_one_execution_a_key_on_every_kind_of_redis() {
-    const KEYS: usize = 40;
+    let keys = by_tier(4, 40);
     for variant in VARIANTS {
         let site = Site::on_store(redis(variant).await).await;
-        let tally = rounds_at(&site, 2, 128, KEYS, "").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
-        assert_eq!((tally.completed, tally.replays), (KEYS, KEYS * 128), "{variant:?}");
+        let tally = rounds_at(&site, 2, 128, keys, "").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
+        assert_eq!((tally.completed, tally.replays), (keys, keys * 128), "{variant:?}");
     }
 }
 
 #[tokio::test]
 async fn redis_alone_keeps_executions_apart() {
+    let keys = by_tier(4, 10);
     for variant in VARIANTS {
         let site = Site::on_store(redis(variant).await).await;
-        let tally = rounds_at(&site, 2, 32, 10, "no_flights").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
-        assert_eq!((tally.completed, tally.replays), (10, 10 * 32), "{variant:?}");
+        let tally =
+            rounds_at(&site, 2, 32, keys, "no_flights").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
+        assert_eq!((tally.completed, tally.replays), (keys, keys * 32), "{variant:?}");
     }
 }
 
@@ -44,29 +47,27 @@ async fn control_claims_that_are_granted_to_everyone_are_caught_on_redis() {
 
 #[tokio::test]
 async fn a_gateway_killed_on_redis_executes_nothing_twice() {
-    kills_on_stores(3, || redis(Variant::Redis)).await;
+    kills_on_stores(by_tier(2, 3), || redis(Variant::Redis)).await;
 }
 
 #[tokio::test]
 async fn a_gateway_killed_on_valkey_executes_nothing_twice() {
-    kills_on_stores(3, || redis(Variant::Valkey)).await;
+    kills_on_stores(by_tier(2, 3), || redis(Variant::Valkey)).await;
 }
 
 #[tokio::test]
 async fn a_gateway_killed_behind_sentinels_executes_nothing_twice() {
-    kills_on_stores(3, || redis(Variant::Sentinels)).await;
+    kills_on_stores(by_tier(2, 3), || redis(Variant::Sentinels)).await;
 }
 
 #[tokio::test]
 async fn a_gateway_killed_on_a_cluster_executes_nothing_twice() {
-    kills_on_stores(3, || redis(Variant::Cluster)).await;
+    kills_on_stores(by_tier(2, 3), || redis(Variant::Cluster)).await;
 }
 
 #[tokio::test]
 async fn control_a_lapsed_claim_that_is_executed_again_on_redis_is_caught() {
-    for variant in VARIANTS {
-        control_on_store(redis(variant).await).await;
-    }
+    join_all(VARIANTS.map(async |variant| control_on_store(redis(variant).await).await)).await;
 }
 
 /// A master and a replica that follows it through a proxy, which then loses all that passes.

@@ -5,7 +5,8 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{Call, Client, PostgresServer, RedisCluster, RedisRelease, RedisServer, Release, until};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Call, Client, PostgresServer, RedisCluster, RedisRelease, RedisServer, Release, by_tier, until};
 use tokio::task::spawn_blocking;
 
 use super::barrier::rounds_at;
@@ -13,12 +14,15 @@ use super::history::{History, SCOPE, assert_caught};
 use super::kills::{control_on_store, kills_on_stores};
 use super::redis::Pair;
 use super::site::{Plan, Site};
-use crate::server::{SERVER, Variant, database, tiers};
+use crate::server::{Variant, database, tiers};
 
-const VARIANTS: [Variant; 4] = [Variant::Redis, Variant::Valkey, Variant::Sentinels, Variant::Cluster];
+/// Returns every Redis topology. The full tier repeats the single server with Valkey.
+fn variants() -> impl Iterator<Item = Variant> {
+    [Variant::Redis, Variant::Sentinels, Variant::Cluster].into_iter().chain(by_tier(None, Some(Variant::Valkey)))
+}
 
 async fn behind(redis: &str) -> String {
-    format!("{} {redis}", SERVER.url(&database().await))
+    format!("{} {redis}", POSTGRES_15.url(&database().await))
 }
 
 async fn server(settings: &'static str) -> Arc<RedisServer> {
@@ -28,20 +32,22 @@ async fn server(settings: &'static str) -> Arc<RedisServer> {
 
 #[tokio::test]
 async fn sixty_four_clients_at_each_of_two_gateways_are_one_execution_a_key_behind_every_kind_of_redis() {
-    const KEYS: usize = 20;
-    for variant in VARIANTS {
+    let keys = by_tier(4, 20);
+    for variant in variants() {
         let site = Site::on_store(tiers(variant).await).await;
-        let tally = rounds_at(&site, 2, 128, KEYS, "").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
-        assert_eq!((tally.completed, tally.replays), (KEYS, KEYS * 128), "{variant:?}");
+        let tally = rounds_at(&site, 2, 128, keys, "").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
+        assert_eq!((tally.completed, tally.replays), (keys, keys * 128), "{variant:?}");
     }
 }
 
 #[tokio::test]
 async fn the_tiers_alone_keep_executions_apart() {
-    for variant in VARIANTS {
+    let keys = by_tier(4, 10);
+    for variant in variants() {
         let site = Site::on_store(tiers(variant).await).await;
-        let tally = rounds_at(&site, 2, 32, 10, "no_flights").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
-        assert_eq!((tally.completed, tally.replays), (10, 10 * 32), "{variant:?}");
+        let tally =
+            rounds_at(&site, 2, 32, keys, "no_flights").await.unwrap_or_else(|why| panic!("{variant:?}: {why}"));
+        assert_eq!((tally.completed, tally.replays), (keys, keys * 32), "{variant:?}");
     }
 }
 
@@ -53,7 +59,7 @@ async fn control_claims_that_redis_grants_in_front_of_the_store_are_caught() {
 
 #[tokio::test]
 async fn a_gateway_killed_behind_redis_executes_nothing_twice() {
-    for variant in VARIANTS {
+    for variant in variants() {
         kills_on_stores(2, || tiers(variant)).await;
     }
 }
@@ -90,7 +96,7 @@ async fn a_cluster_in_front_that_loses_a_master_and_moves_slots_costs_nothing() 
 async fn executions_over(mode: &str, settings: &'static str, befalls: fn(&RedisServer) -> io::Result<()>) -> u32 {
     let server = server(settings).await;
     let (site, history) = (Site::on_store(behind(&server.url()).await).await, History::default());
-    let plan = site.gateway().set("fast_mode", mode).set("wait", "0s").set("cache_for", "0s");
+    let plan = site.gateway().set("lease", "1m").set("fast_mode", mode).set("wait", "0s").set("cache_for", "0s");
     let [one, other] = [plan.start().await, plan.start().await];
     let first = history.send(one.front, "k", &[("x-test-gate", "shut")]);
     let meanwhile = async {
@@ -142,7 +148,7 @@ async fn a_running_claim_that_redis_loses_is_granted_again_where_redis_alone_dec
 /// Replication that hears nothing, and the replica promoted: how often one operation was executed.
 async fn executions_over_a_failover(mode: &str) -> u32 {
     let pair = Pair::start().await;
-    let database = SERVER.url(&database().await);
+    let database = POSTGRES_15.url(&database().await);
     let (site, history) = (Site::on_store(format!("{database} {}", pair.master.url())).await, History::default());
     let plan = |redis: &str| -> Plan { site.gateway().set("fast_mode", mode).set("fast", redis).set("wait", "0s") };
     let before = plan(&pair.master.url()).start().await;
@@ -199,13 +205,13 @@ async fn control_a_purge_past_redis_is_seen() {
 #[tokio::test]
 async fn replays_go_on_for_a_while_without_the_store_and_nothing_else() {
     let redis = server("").await;
-    let proxy = oncekey_testkit::FaultProxy::start(SERVER.address()).await;
+    let proxy = oncekey_testkit::FaultProxy::start(POSTGRES_15.address()).await;
     let store = oncekey_testkit::PostgresServer::url_by(proxy.address(), &database().await);
     let (site, history) = (Site::on_store(format!("{store} {}", redis.url())).await, History::default());
     let gateway = site.gateway().set("cache_for", "0s").set("store_timeout", "500ms").start().await;
     until("a copy of the record", async || {
-        history.send(gateway.front, "k", &[]).await;
-        redis.dump("*").expect("dumped").contains(SCOPE).then_some(())
+        let replayed = history.send(gateway.front, "k", &[]).await?.is_replay();
+        (replayed && redis.dump("*").expect("dumped").contains(SCOPE)).then_some(())
     })
     .await;
     proxy.blackhole();

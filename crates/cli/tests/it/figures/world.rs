@@ -19,11 +19,12 @@ use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store_test::{Fault, FaultyStore, Op, START};
 use oncekey_testkit::TempDir;
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_tower::{BodyError, Budget, Guard, IdempotencyLayer, OwnAnswers, RequestBody, ResponseBody, Route, Routes};
 use tokio::sync::{Semaphore, watch};
 use tower::{Layer, ServiceExt, service_fn};
 
-use crate::server::{self, SERVER};
+use crate::server;
 
 type Answered = Result<Response<Full<Bytes>>, BodyError>;
 type Sent = BoxFuture<'static, Response<ResponseBody>>;
@@ -82,7 +83,7 @@ pub(super) async fn on_sqlite() -> (TempDir, World) {
 }
 
 pub(super) async fn on_postgres() -> World {
-    let url = SERVER.url(&server::database().await);
+    let url = POSTGRES_15.url(&server::database().await);
     let clock = Arc::new(ManualClock::at(START));
     let options = || PostgresOptions::from_url(&url).expect("a URL").with_clock(clock.clone());
     oncekey_store_postgres::migrate(&options()).await.expect("tables");

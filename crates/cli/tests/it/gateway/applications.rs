@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_testkit::{
     Answer, AppUpstream, Call, Direction, FaultProxy, NodeHttp2Upstream, NodeUpstream, PythonHttp2Upstream,
-    PythonUpstream,
+    PythonUpstream, by_tier,
 };
 use tokio::task::JoinSet;
 
@@ -21,6 +21,9 @@ const IDLE: [u64; 25] = [
     0, 900, 950, 980, 990, 995, 1000, 1005, 1010, 1020, 1050, 1100, 700, 985, 998, 1002, 1500, 0, 4900, 4980, 4995,
     5000, 5010, 5050, 5100,
 ];
+
+/// The subset of [`IDLE`] that the default tier uses.
+const IDLE_SHORT: [u64; 6] = [0, 990, 1000, 1010, 4995, 5010];
 
 async fn burst(gateway: &Gateway, number: usize) {
     let mut requests: JoinSet<(String, io::Result<Answer>)> = JoinSet::new();
@@ -43,12 +46,13 @@ async fn count(gateway: &Gateway, key: &str) -> u64 {
 
 async fn orders_around_the_idle_close(application: &AppUpstream, settings: &str) {
     let gateway = Gateway::start(&application.url(), settings).await;
-    for (number, idle) in IDLE.into_iter().enumerate() {
+    let pauses = by_tier(&IDLE_SHORT[..], &IDLE);
+    for (number, &idle) in pauses.iter().enumerate() {
         // Idleness is what is tested; it has no event.
         tokio::time::sleep(Duration::from_millis(idle)).await;
         burst(&gateway, number).await;
     }
-    for number in 0..IDLE.len() {
+    for number in 0..pauses.len() {
         for lane in 0..AT_ONCE {
             let key = format!("order-{number}-{lane}");
             assert_eq!(count(&gateway, &key).await, 1, "{key}");
@@ -61,7 +65,7 @@ async fn orders_around_the_idle_close(application: &AppUpstream, settings: &str)
 }
 
 #[tokio::test]
-async fn two_hundred_orders_around_the_idle_close_of_fastapi_and_express_are_executed_once_each() {
+async fn orders_around_the_idle_close_of_fastapi_and_express_are_executed_once_each() {
     let (python, node) = (PythonUpstream::start().await, NodeUpstream::start().await);
     let (python, node) = (python.expect("the FastAPI application"), node.expect("the Express application"));
     tokio::join!(orders_around_the_idle_close(&python, ""), orders_around_the_idle_close(&node, ""));

@@ -4,12 +4,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Answer, Call, Client, CountingUpstream, Cut, FaultProxy, PATIENCE, Process};
 
 use super::scopes::Issuer;
 use super::stand::{Gateway, oncekey};
 use super::traces::collector::Collector;
-use crate::server::{self, SERVER};
+use crate::server;
 
 const CANARY: &str = "canary";
 
@@ -241,7 +242,7 @@ async fn on_postgres(broken: &str) -> Vec<String> {
     let (upstream, collector, issuer) =
         (CountingUpstream::start().await, Collector::http().await, Issuer::start().await);
     let url = collector.url();
-    let proxy = FaultProxy::start(SERVER.address()).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = oncekey_testkit::PostgresServer::url_by(proxy.address(), &server::database().await);
     let settings = settings(&upstream, &issuer);
     let gateway = Gateway::on_server_within(&environment(&url, broken), &store, &upstream.url(), &settings).await;

@@ -5,12 +5,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_dir};
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 
 use super::stand::{Gateway, oncekey, order};
-use crate::server::{self, SERVER};
+use crate::server;
 
 async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = oncekey();
@@ -120,13 +121,13 @@ async fn on_a_server_it_sees_rights_clock_and_schema_and_makes_no_table() {
     let run = async |url: &str, environment: &[(&str, &str)]| {
         check(&["--json", "--upstream", &upstream.url(), "--store", url], environment).await
     };
-    let url = SERVER.url(&database);
+    let url = POSTGRES_15.url(&database);
     let first = run(&url, &[]).await;
     assert_eq!(first.status.code(), Some(0), "{first:?}");
     let lines = list(&first);
     assert_eq!((results(&lines, "store")[0].0, results(&lines, "clock")[0].0), ("warning", "ok"), "{lines:?}");
     let none = "DO $$ BEGIN IF to_regclass('oncekey_schema') IS NOT NULL THEN RAISE 'a table'; END IF; END $$";
-    SERVER.execute(&database, none).await.expect("there is none");
+    POSTGRES_15.execute(&database, none).await.expect("there is none");
     assert_eq!(run(&url, &[("ONCEKEY_AUTO_MIGRATE", "false")]).await.status.code(), Some(69));
 
     let migrated = oncekey().args(["migrate", "--store", &url]).output().expect("oncekey runs");
@@ -139,7 +140,7 @@ async fn on_a_server_it_sees_rights_clock_and_schema_and_makes_no_table() {
         "CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO {role}; \
          GRANT USAGE ON ALL SEQUENCES IN SCHEMA public TO {role}"
     );
-    SERVER.execute(&database, &make).await.expect("a role");
+    POSTGRES_15.execute(&database, &make).await.expect("a role");
     let poor = run(&url.replacen("postgres@", &format!("{role}@"), 1), &[]).await;
     assert_eq!(poor.status.code(), Some(64), "{poor:?}");
     let lines = list(&poor);
@@ -147,7 +148,7 @@ async fn on_a_server_it_sees_rights_clock_and_schema_and_makes_no_table() {
     assert_eq!(result, "failed");
     assert!(found.contains("DELETE on idempotency_keys") && !found.contains("INSERT"), "{found}");
     let drop = format!("DROP OWNED BY {role}; DROP ROLE {role}");
-    SERVER.execute(&database, &drop).await.expect("dropped");
+    POSTGRES_15.execute(&database, &drop).await.expect("dropped");
 
     let away = run(&PostgresServer::url_by(free_address().expect("a port"), "orders"), &[]).await;
     assert_eq!(away.status.code(), Some(69), "{away:?}");

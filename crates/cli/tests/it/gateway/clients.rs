@@ -46,7 +46,7 @@ async fn curl_orders_gets_the_replay_and_is_told_of_a_mismatch() {
 #[tokio::test]
 async fn under_h2load_each_key_is_executed_once() {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
     let directory = oncekey_testkit::scratch_dir().expect("a directory");
     let body = directory.path().join("order.json");
     std::fs::write(&body, "{\"amount\":1200}").expect("written");

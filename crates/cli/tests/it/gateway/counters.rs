@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use oncekey_testkit::{Call, CountingUpstream, free_address, until};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Call, CountingUpstream, by_tier, free_address, until};
 use tokio::task::JoinSet;
 
 use super::stand::{Gateway, order};
-use crate::server::{self, SERVER};
+use crate::server;
 
 const OUTCOMES: [&str; 22] = [
     "executed",
@@ -228,7 +229,7 @@ async fn the_gauges_of_a_sqlite_store_are_what_it_says() {
 #[tokio::test]
 async fn the_gauges_of_a_postgresql_store_are_what_it_says() {
     let upstream = CountingUpstream::start().await;
-    let store = SERVER.url(&server::database().await);
+    let store = POSTGRES_15.url(&server::database().await);
     let gateway = Gateway::on_server(&store, &upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
     gateway.end().await;
@@ -242,7 +243,7 @@ async fn many_keys_and_scopes_leave_the_metrics_as_long_as_they_were() {
     let lines = async || String::from_utf8_lossy(&gateway.ask("/metrics").await.body).lines().count();
     let before = lines().await;
     let client = gateway.client();
-    for n in 0..1000 {
+    for n in 0..by_tier(100, 1000) {
         let call = Call::post("/orders").scope(&format!("acc-{n}")).key(&format!("key-{n}")).json("{}");
         assert_eq!(client.call(&call).await.expect("an answer").status, 201);
     }

@@ -1,7 +1,6 @@
 //! The dashboard, used by a person in a real browser; what it did is asked of the gateway afterwards.
 
 use std::path::PathBuf;
-use std::process::Command;
 
 use oncekey_testkit::{Answer, Call, CountingUpstream, PATIENCE, Process};
 
@@ -49,13 +48,10 @@ async fn a_person_sees_what_waits_and_settles_it() {
     let hostile = send(&gateway, HOSTILE, "<b>k", ["X-Test-Header", &noted]).await;
     let id = hostile.header("oncekey-operation-id").expect("its id").to_owned();
 
-    let mut browser = Command::new("node");
+    let mut browser = oncekey_testkit::node().expect("Node.js is installed");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/dashboard.cjs");
-    let modules = std::env::var_os("ONCEKEY_TEST_NODE_MODULES").expect("cargo xtask test sets it up");
     browser.arg(script).arg(format!("http://{}", gateway.admin)).arg(TOKEN).arg(screenshots());
-    browser
-        .env("NODE_PATH", modules)
-        .env("ONCEKEY_TEST_SCENE", format!("{{\"hostile\":\"{id}\",\"looking\":\"{LOOKING}\"}}"));
+    browser.env("ONCEKEY_TEST_SCENE", format!("{{\"hostile\":\"{id}\",\"looking\":\"{LOOKING}\"}}"));
     let mut browser = Process::start(&mut browser).expect("node starts");
     let status = browser.exited(PATIENCE * 4).await.expect("it ends");
     assert!(status.success(), "{:?}", browser.stderr().all());

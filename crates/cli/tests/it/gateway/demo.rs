@@ -1,18 +1,21 @@
 //! `oncekey demo` as its user meets it: the printed commands are run as they are printed.
 
+use std::fs::File;
 use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{Call, Client, PATIENCE, Process, scratch_dir, until};
 use tokio::net::TcpListener;
-use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
 use super::stand::oncekey;
 
-/// Held by each test here while its demo runs: they all ask for the documented ports first, and one that ended in the middle of
-/// another would give them back there.
-static DEMO: Mutex<()> = Mutex::const_new(());
+/// Serializes these tests across processes, because every demo tries the same documented ports.
+fn lock_demo_ports() -> File {
+    let file = File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("demo-ports.lock")).expect("a lock file");
+    file.lock().expect("the lock");
+    file
+}
 
 /// An answer as `curl -i` prints it.
 struct Printed {
@@ -40,13 +43,14 @@ fn address_of(greeting: &[String], what: &str) -> std::net::SocketAddr {
     rest.split_whitespace().next().expect("an address").parse().expect("an address")
 }
 
-fn runs(demo: &Process) -> usize {
-    demo.stderr().all().iter().filter(|line| line.starts_with("orders API, run ")).count()
+/// Counts the executions that the demo logged. Waits for it to exit.
+async fn runs(demo: &Process) -> usize {
+    demo.stderr().whole().await.iter().filter(|line| line.starts_with("orders API, run ")).count()
 }
 
 #[tokio::test]
 async fn the_printed_commands_show_one_execution_a_replay_and_a_refusal() {
-    let _alone = DEMO.lock().await;
+    let _alone = lock_demo_ports();
     // The documented ports are taken, by this test or by somebody else.
     let mut taken = Vec::new();
     for port in [8080, 3000, 9464] {
@@ -79,7 +83,6 @@ async fn the_printed_commands_show_one_execution_a_replay_and_a_refusal() {
     assert!(refused.head.starts_with("http/1.1 409"), "{}", refused.head);
     assert!(refused.head.contains("\r\noncekey-problem: key-reused"), "{}", refused.head);
     demo.stderr().wait_for("orders API, run 1: created").await.expect("it ran");
-    assert_eq!(runs(&demo), 1);
 
     let client = Client::new(address_of(&greeting, "gateway"));
     let order: serde_json::Value = serde_json::from_str(&first.body).expect("JSON");
@@ -90,11 +93,12 @@ async fn the_printed_commands_show_one_execution_a_replay_and_a_refusal() {
     assert!(directory.path().join("oncekey-demo.db").exists());
     demo.terminate().expect("SIGTERM");
     assert!(demo.exited(PATIENCE).await.expect("it ends").success());
+    assert_eq!(runs(&demo).await, 1);
 }
 
 #[tokio::test]
 async fn twenty_orders_at_once_with_one_key_are_one_order() {
-    let _alone = DEMO.lock().await;
+    let _alone = lock_demo_ports();
     let directory = scratch_dir().expect("a directory");
     let mut demo = Process::start(oncekey().arg("demo").current_dir(directory.path())).expect("the demo starts");
     demo.stdout().wait_for("Ctrl-C").await.expect("a greeting");
@@ -119,13 +123,13 @@ async fn twenty_orders_at_once_with_one_key_are_one_order() {
     assert_eq!(answers.iter().filter(|answer| !answer.is_replay()).count(), 1);
     demo.terminate().expect("SIGTERM");
     assert!(demo.exited(PATIENCE).await.expect("it ends").success());
-    assert_eq!(runs(&demo), 1);
+    assert_eq!(runs(&demo).await, 1);
 }
 
 /// It has no file to read again, so that signal means what it means to most programs.
 #[tokio::test]
 async fn the_end_of_its_terminal_is_its_end() {
-    let _alone = DEMO.lock().await;
+    let _alone = lock_demo_ports();
     let directory = scratch_dir().expect("a directory");
     // Who runs the tests may ignore the signal (`nohup`), and who is started by them would inherit that.
     let mut command = Command::new("env");

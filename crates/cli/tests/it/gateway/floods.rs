@@ -39,7 +39,7 @@ async fn survives(settings: &str, begin: impl AsRef<[u8]>, mut next: impl FnMut(
     }
     let answer = gateway.send(&order("after")).await;
     assert_eq!((answer.status.as_u16(), answer.is_replay()), (201, false));
-    let grown = gateway.process.memory().expect("its memory").peak - before;
+    let grown = gateway.process.memory().expect("its memory").peak.saturating_sub(before);
     assert!(grown < BOUND, "{grown} bytes more");
     // Not by the gateway's `idle_timeout`, which is longer.
     let ended = async { while client.read().await.expect("an end, not silence").is_some() {} };
@@ -58,6 +58,23 @@ fn get(stream: u32, more: &[(&str, &str)]) -> Vec<u8> {
     encoded(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, stream, &block(&[&fields[..], more].concat()))
 }
 
+/// Returns a generator that repeats one frame.
+fn repeated(frame: &[u8]) -> impl FnMut(u32) -> Vec<u8> + use<> {
+    let piece = frame.repeat(PIECE.div_ceil(frame.len()));
+    move |_| piece.clone()
+}
+
+/// Returns a generator that sends the same frames, encoded once, on a new stream each time.
+fn on_each_stream<const N: usize>(mut frames: [Vec<u8>; N]) -> impl FnMut(u32) -> Vec<u8> {
+    move |number| {
+        for frame in &mut frames {
+            // The stream identifier of the frame header (RFC 9113, section 4.1).
+            frame[5..9].copy_from_slice(&stream(number).to_be_bytes());
+        }
+        frames.concat()
+    }
+}
+
 fn reset(stream: u32) -> Vec<u8> {
     encoded(kind::RST_STREAM, 0, stream, &8_u32.to_be_bytes())
 }
@@ -65,23 +82,15 @@ fn reset(stream: u32) -> Vec<u8> {
 /// CVE-2023-44487: more streams than may run at a time, by resetting each at once.
 #[tokio::test]
 async fn a_client_that_resets_what_it_asks_for_is_sent_away() {
-    let upstream = survives("", "", |number| {
-        let stream = stream(number);
-        [get(stream, &[("x-test-gate", "never")]), reset(stream)].concat()
-    })
-    .await;
+    let upstream = survives("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), reset(1)])).await;
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
 
 /// CVE-2025-8671: the same by making the server reset them.
 #[tokio::test]
 async fn a_client_that_makes_the_gateway_reset_its_streams_is_sent_away() {
-    let upstream = survives("", "", |number| {
-        let stream = stream(number);
-        let nothing = encoded(kind::WINDOW_UPDATE, 0, stream, &0_u32.to_be_bytes());
-        [get(stream, &[("x-test-gate", "never")]), nothing].concat()
-    })
-    .await;
+    let invalid_update = encoded(kind::WINDOW_UPDATE, 0, 1, &0_u32.to_be_bytes());
+    let upstream = survives("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), invalid_update])).await;
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
 
@@ -89,9 +98,9 @@ async fn a_client_that_makes_the_gateway_reset_its_streams_is_sent_away() {
 #[tokio::test]
 async fn a_head_of_endless_continuations_ends_the_connection() {
     let begin = encoded(kind::HEADERS, 0, 1, &block(&[(":method", "GET")]));
-    survives("", begin, |_| encoded(kind::CONTINUATION, 0, 1, &field("x-more", "x".repeat(1000)))).await;
+    survives("", begin, repeated(&encoded(kind::CONTINUATION, 0, 1, &field("x-more", "x".repeat(1000))))).await;
     let begin = encoded(kind::HEADERS, 0, 1, &block(&[(":method", "GET")]));
-    survives("", begin, |_| encoded(kind::CONTINUATION, 0, 1, b"")).await;
+    survives("", begin, repeated(&encoded(kind::CONTINUATION, 0, 1, b""))).await;
 }
 
 /// A large field that a table has learned costs its client one byte each time.
@@ -112,22 +121,22 @@ async fn a_head_that_unpacks_to_megabytes_ends_the_connection() {
 #[tokio::test]
 async fn a_client_that_pings_and_does_not_listen_is_given_up() {
     let brief = "write_timeout = \"300ms\"\n";
-    survives(brief, "", |_| encoded(kind::PING, 0, 0, b"answer !")).await;
-    survives(brief, "", |_| encoded(kind::SETTINGS, 0, 0, b"")).await;
+    survives(brief, "", repeated(&encoded(kind::PING, 0, 0, b"answer !"))).await;
+    survives(brief, "", repeated(&encoded(kind::SETTINGS, 0, 0, b""))).await;
 }
 
 #[tokio::test]
 async fn answers_that_nobody_takes_are_given_up() {
     let brief = "write_timeout = \"300ms\"\n";
     let more = [("x-test-body-bytes", "60000")];
-    survives(brief, "", |number| get(stream(number), &more)).await;
+    survives(brief, "", on_each_stream([get(1, &more)])).await;
 }
 
 #[tokio::test]
 async fn a_body_of_empty_pieces_ends_the_connection() {
     let fields = [(":method", "PUT"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
     let begin = encoded(kind::HEADERS, flag::END_HEADERS, 1, &block(&fields));
-    survives("", begin, |_| encoded(kind::DATA, 0, 1, b"")).await;
+    survives("", begin, repeated(&encoded(kind::DATA, 0, 1, b""))).await;
 }
 
 /// By flow control of HTTP/2, which the system's sockets don't see.
@@ -176,7 +185,7 @@ async fn announced_bodies_take_no_memory_before_they_have_room() -> io::Result<(
     for _ in 0..STREAMS {
         while client.read().await?.expect("each is answered").kind != kind::HEADERS {}
     }
-    let grown = gateway.process.memory()?.reserved - before;
+    let grown = gateway.process.memory()?.reserved.saturating_sub(before);
     assert!(grown < u64::from(STREAMS) * ANNOUNCED / 4, "{grown} bytes");
     drop(client);
     gateway.end().await;

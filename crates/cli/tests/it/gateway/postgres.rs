@@ -2,16 +2,17 @@
 
 use std::process::Output;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, Release, free_address, until};
 use serde_json::Value;
 use tokio::task::{JoinSet, spawn_blocking};
 
 use super::stand::{Gateway, oncekey, order};
-use crate::server::{self, SERVER};
+use crate::server;
 
 /// The URL of a new database.
 async fn database() -> String {
-    SERVER.url(&server::database().await)
+    POSTGRES_15.url(&server::database().await)
 }
 
 const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
@@ -56,8 +57,8 @@ async fn two_nodes_execute_each_key_once() {
 async fn a_duplicate_waits_for_another_nodes_outcome() {
     let upstream = CountingUpstream::start().await;
     let database = server::database().await;
-    let one = Gateway::on_server(&SERVER.url(&database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_server(&SERVER.url(&database), &upstream.url(), SETTINGS).await;
+    let one = Gateway::on_server(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
+    let two = Gateway::on_server(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
     let slow = order("slow").header("x-test-gate", "slow");
     // The server sees when the other node looks after a record for a waiter.
     let looked = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() \
@@ -66,7 +67,7 @@ async fn a_duplicate_waits_for_another_nodes_outcome() {
     let asking = async {
         upstream.arrived(1).await;
         let (duplicate, ()) = tokio::join!(two.send(&slow), async {
-            SERVER.execute(&database, looked).await.expect("it looks");
+            POSTGRES_15.execute(&database, looked).await.expect("it looks");
             upstream.open("slow");
         });
         duplicate
@@ -159,12 +160,12 @@ async fn the_schema_is_made_and_printed_and_the_password_is_not() {
 #[tokio::test]
 async fn a_server_that_cannot_be_used_ends_the_program_with_the_reason() {
     let foreign = server::database().await;
-    SERVER.execute(&foreign, "CREATE TABLE idempotency_keys (id INTEGER)").await.expect("theirs");
+    POSTGRES_15.execute(&foreign, "CREATE TABLE idempotency_keys (id INTEGER)").await.expect("theirs");
     let nobody = free_address().expect("an address");
     let empty = database().await;
     for (store, code, said) in [
-        (SERVER.url(&foreign), 64, "`idempotency_keys`"),
-        (SERVER.url("no_such_database"), 64, "no_such_database"),
+        (POSTGRES_15.url(&foreign), 64, "`idempotency_keys`"),
+        (POSTGRES_15.url("no_such_database"), 64, "no_such_database"),
         (PostgresServer::url_by(nobody, "x"), 69, "connect"),
         (empty, 69, "oncekey migrate"),
     ] {

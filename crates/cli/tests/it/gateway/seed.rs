@@ -3,19 +3,15 @@
 //!
 //! That code kept keys in PostgreSQL around the handler: it inserted a row, ran the handler, updated the row, in one transaction.
 
-use std::sync::LazyLock;
-
-use oncekey_testkit::{Answer, Call, CountingUpstream, PostgresServer, Release, SEED_TABLE};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Answer, Call, CountingUpstream, SEED_TABLE};
 use tokio::task::JoinSet;
 
 use super::stand::{Gateway, order};
 
-static SERVER: LazyLock<PostgresServer> =
-    LazyLock::new(|| PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts"));
-
 async fn gateway(upstream: &CountingUpstream, settings: &str) -> (String, Gateway) {
-    let database = SERVER.database().await.expect("a new database");
-    let gateway = Gateway::on_server(&SERVER.url(&database), &upstream.url(), settings).await;
+    let database = POSTGRES_15.database().await.expect("a new database");
+    let gateway = Gateway::on_server(&POSTGRES_15.url(&database), &upstream.url(), settings).await;
     (database, gateway)
 }
 
@@ -62,12 +58,12 @@ async fn waiting_holds_the_pool_and_delays_other_keys() {
          AND state LIKE 'idle in transaction%') OR EXISTS (SELECT FROM pg_stat_activity WHERE datname = '{database}' \
          AND wait_event_type = 'Lock') THEN RAISE 'something waits on the server'; END IF; END $$"
     );
-    SERVER.execute(&database, &open).await.expect("nothing waits on the server");
+    POSTGRES_15.execute(&database, &open).await.expect("nothing waits on the server");
     let connections = format!(
         "DO $$ BEGIN IF (SELECT count(*) FROM pg_stat_activity WHERE datname = '{database}' AND pid <> pg_backend_pid()) > 8 \
          THEN RAISE 'a waiter holds a connection'; END IF; END $$"
     );
-    SERVER.execute(&database, &connections).await.expect("few connections");
+    POSTGRES_15.execute(&database, &connections).await.expect("few connections");
     assert!(asking.try_join_next().is_none(), "all of them still wait");
     upstream.open("slow");
     let answers = asking.join_all().await;
@@ -84,7 +80,7 @@ async fn expiry_is_never_read() {
     assert_eq!(seen(&gateway.send(&order("k")).await), (201, false, None));
     assert_eq!(seen(&gateway.send(&order("k")).await), (201, true, None));
     let past = "UPDATE idempotency_keys SET expires_at = now() - interval '1 second'";
-    SERVER.execute(&database, past).await.expect("two days pass");
+    POSTGRES_15.execute(&database, past).await.expect("two days pass");
     assert_eq!(seen(&gateway.send(&order("k")).await), (201, false, None));
     assert_eq!(upstream.executions("acc-1", "k"), 2);
 }
@@ -166,7 +162,7 @@ async fn a_purge_deletes_live_rows() {
     // As long ago as may be, as far as any row's own times tell.
     let old = "UPDATE idempotency_keys SET created_at = now() - interval '99 days', started_at = now() - interval '99 days', \
                sweep_at = now() - interval '90 days'";
-    SERVER.execute(&database, old).await.expect("it runs for days");
+    POSTGRES_15.execute(&database, old).await.expect("it runs for days");
     let swept = gateway.operate(&["sweep"]);
     assert!(swept.status.success(), "{}", String::from_utf8_lossy(&swept.stderr));
     assert_eq!(gateway.send(&slow).await.status, 202);
@@ -180,7 +176,7 @@ async fn a_purge_deletes_live_rows() {
 #[tokio::test]
 async fn its_table_is_taken_over_and_served() {
     let upstream = CountingUpstream::start().await;
-    let database = SERVER.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("a new database");
     // SHA-256 of {"amount":1200}, by itself and as POST:/orders:{"amount":1200}.
     let sql = format!(
         "{SEED_TABLE}; INSERT INTO idempotency_keys \
@@ -195,8 +191,8 @@ async fn its_table_is_taken_over_and_served() {
              ('running', '{{\"amount\":1200}}', 'processing', NULL, NULL, 1), \
              ('old', '{{\"amount\":1200}}', 'completed', 201, '{{}}', -1)) AS rows (k, h, s, c, b, e)"
     );
-    SERVER.execute(&database, &sql).await.expect("a table of the seed's");
-    let (store, url) = (SERVER.url(&database), upstream.url());
+    POSTGRES_15.execute(&database, &sql).await.expect("a table of the seed's");
+    let (store, url) = (POSTGRES_15.url(&database), upstream.url());
     let (one, two) = tokio::join!(Gateway::on_server(&store, &url, ""), Gateway::on_server(&store, &url, ""));
     for gateway in [&one, &two] {
         for (key, body) in [("done", r#"{"order": 7}"#), ("joined", r#"{"order": 8}"#)] {

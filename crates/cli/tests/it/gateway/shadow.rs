@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Call, CountingUpstream, PostgresServer, Release, until};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::stand::{Gateway, order, raw_order};
-use crate::server::{self, SERVER, Variant, redis};
+use crate::server::{self, Variant, redis};
 
 const SHADOW: &str = "[defaults]\nmode = \"shadow\"\nmax_request = \"1KiB\"\n\
     [[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments\"\nkey = \"required\"\n";
@@ -190,7 +191,7 @@ async fn on_a_server(store: &str, settings: &str) {
 
 #[tokio::test]
 async fn on_postgresql_the_report_is_the_tests_own_count() {
-    on_a_server(&SERVER.url(&server::database().await), SHADOW).await;
+    on_a_server(&POSTGRES_15.url(&server::database().await), SHADOW).await;
 }
 
 #[tokio::test]
@@ -205,7 +206,7 @@ async fn on_redis_the_report_is_the_tests_own_count() {
 async fn behind_redis_the_report_is_the_tests_own_count() {
     for mode in ["cache", "lock"] {
         let fast = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(Variant::Redis).await);
-        on_a_server(&SERVER.url(&server::database().await), &format!("{fast}{SHADOW}")).await;
+        on_a_server(&POSTGRES_15.url(&server::database().await), &format!("{fast}{SHADOW}")).await;
     }
 }
 

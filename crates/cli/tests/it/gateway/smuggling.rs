@@ -52,7 +52,7 @@ impl Before {
 }
 
 /// Sends each case behind each beginning, and tells what went wrong.
-async fn violations(broken: &str) -> Vec<String> {
+async fn violations(broken: &str, beginnings: &[Before]) -> Vec<String> {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::breaking(broken, &upstream.url(), SETTINGS).await;
     gateway.exchange(raw_order("seed", &[])).await;
@@ -61,7 +61,7 @@ async fn violations(broken: &str) -> Vec<String> {
     running.spawn(async move { slow.call(&call).await });
     upstream.arrived(2).await;
     let mut found = Vec::new();
-    for before in ALL_BEFORE {
+    for &before in beginnings {
         for (number, case) in cases().iter().enumerate() {
             if case.at_the_beginning_it_is_http2 && before == Before::Nothing {
                 continue;
@@ -85,7 +85,7 @@ async fn judge(
     case: &Case,
     key: &str,
 ) -> Option<String> {
-    let known = upstream.arrivals().len();
+    let known = upstream.total();
     let (prelude, first) = before.request();
     let request = case.request(key);
     let mut client = gateway.raw().await;
@@ -99,7 +99,7 @@ async fn judge(
     };
     let statuses: Vec<u16> =
         said.split("HTTP/1.").skip(1).filter_map(|answer| answer.get(2..5)?.parse().ok()).collect();
-    let arrivals = upstream.arrivals().split_off(known);
+    let arrivals = upstream.arrivals_after(known);
     let targets: Vec<_> = arrivals.iter().map(|arrival| arrival.target.as_str()).collect();
     let mut expected = Vec::new();
     expected.extend(case.arrives.map(|_| "/orders"));
@@ -127,7 +127,7 @@ async fn judge(
 
 #[tokio::test]
 async fn each_request_is_read_as_one_or_refused_and_nothing_behind_it_is_run_by_mistake() {
-    let found = violations("").await;
+    let found = violations("", &ALL_BEFORE).await;
     assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
@@ -135,12 +135,12 @@ async fn each_request_is_read_as_one_or_refused_and_nothing_behind_it_is_run_by_
 #[cfg(feature = "fault-points")]
 #[tokio::test]
 async fn control_the_corpus_catches_gateways_that_take_framing_lightly() {
-    for (broken, caught) in [
-        ("trust_content_length", "both framings"),
-        ("leave_unread_body", "a plain order (TooLarge)"),
-        ("admit_anything", "two hosts"),
+    for (broken, before, caught) in [
+        ("trust_content_length", Before::Nothing, "both framings"),
+        ("leave_unread_body", Before::TooLarge, "a plain order (TooLarge)"),
+        ("admit_anything", Before::Nothing, "two hosts"),
     ] {
-        let found = violations(broken).await;
+        let found = violations(broken, &[before]).await;
         assert!(found.iter().any(|wrong| wrong.starts_with(caught)), "{broken}: {}", found.join("\n"));
     }
 }

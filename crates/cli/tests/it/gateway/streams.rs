@@ -105,6 +105,7 @@ async fn a_reset_behind_a_whole_request_changes_nothing() {
     .await;
     assert!(replay.is_replay());
     assert_eq!(upstream.executions("acc-1", "k"), 1);
+    drop(client);
     gateway.end().await;
 }
 
@@ -120,6 +121,7 @@ async fn a_reset_within_the_body_claims_nothing() {
     client.data(3, "{\"amount\":1300}", true).await.expect("sent");
     assert_eq!(client.outcome(3).await.expect("frames"), Outcome::Answered(201));
     assert_eq!(upstream.total(), 1, "{:?}", upstream.arrivals());
+    drop(client);
     gateway.end().await;
 }
 
@@ -192,6 +194,7 @@ async fn an_early_answer_resets_the_stream_behind_it_without_an_error() {
     client.data(7, "{\"amount\":1200}", true).await.expect("sent");
     assert_eq!(client.outcome(7).await.expect("frames"), Outcome::Answered(201));
     assert_eq!(upstream.total(), 1);
+    drop(client);
     gateway.end().await;
 }
 
@@ -299,6 +302,7 @@ async fn one_connection_may_ask_much_at_a_time_and_more_waits() -> io::Result<()
     upstream.open("g");
     assert_eq!(client.outcome(5).await?, Outcome::Answered(201));
     assert_eq!(upstream.total(), 3);
+    drop(client);
     gateway.end().await;
     Ok(())
 }

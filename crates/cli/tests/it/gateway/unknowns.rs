@@ -19,10 +19,9 @@ async fn each_route_promises_what_its_policy_leaves_of_the_stores_promise() {
     let lowered = if store == "at_most_once" { "at_most_once_until_failover" } else { store.as_str() };
     assert_eq!(stats["classes"], serde_json::json!({"/orders": "best_effort", "/asked": lowered, "/held": store}));
     assert_eq!(stats["class"], "best_effort");
-    let printed = gateway.process.stderr().all().join("\n");
     for (route, class) in stats["classes"].as_object().expect("classes") {
         let line = format!("\"message\":\"promised\",\"route\":\"{route}\",\"class\":{class}");
-        assert!(printed.contains(&line), "{line} is missing in {printed}");
+        gateway.process.stderr().wait_for(&line).await.expect("the guarantee is logged");
     }
     let told = gateway.operate(&["stats", "--json", "--config", gateway.config_file()]);
     let told: serde_json::Value = serde_json::from_slice(&told.stdout).expect("JSON");

@@ -4,17 +4,20 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{CommitCutter, CountingUpstream, Pooler, PostgresServer, until};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{CommitCutter, CountingUpstream, Pooler, PostgresServer, by_tier, until};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
 use super::stand::{Gateway, order};
-use crate::server::{SERVER, database};
+use crate::server::database;
 
 const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
 
 /// Wake-ups that are measured.
-const WAKE_UPS: u32 = 200;
+fn wake_up_count() -> u32 {
+    by_tier(20, 200)
+}
 
 /// The least between two looks of a node, whatever waits there.
 const LOOKS_APART: Duration = Duration::from_millis(25);
@@ -30,7 +33,7 @@ async fn wake_ups(server: SocketAddr) -> Vec<Duration> {
     let one = Gateway::on_server(&PostgresServer::url_by(server, &database), &upstream.url(), SETTINGS).await;
     let two = Gateway::on_server(&cutter.url(&database), &upstream.url(), SETTINGS).await;
     let mut took = Vec::new();
-    for number in 0..WAKE_UPS {
+    for number in 0..wake_up_count() {
         let call = order(&format!("key-{number}"));
         let gate = format!("gate-{number}");
         let held = call.clone().header("x-test-gate", &gate);
@@ -58,7 +61,7 @@ async fn wake_ups(server: SocketAddr) -> Vec<Duration> {
         assert_eq!((duplicate.status.as_u16(), duplicate.is_replay()), (201, true));
         took.push(woken.saturating_duration_since(recorded));
     }
-    assert_eq!(upstream.total(), WAKE_UPS);
+    assert_eq!(upstream.total(), wake_up_count());
     took.sort_unstable();
     took
 }
@@ -76,12 +79,12 @@ fn tell(by_way_of: &str, took: &[Duration]) {
 
 #[tokio::test]
 async fn a_duplicate_is_woken_by_another_nodes_outcome() {
-    tell("directly", &wake_ups(SERVER.address()).await);
+    tell("directly", &wake_ups(POSTGRES_15.address()).await);
 }
 
 #[tokio::test]
 async fn a_duplicate_is_woken_through_pgbouncer() {
-    let pooler = spawn_blocking(|| Pooler::start(&SERVER)).await.expect("no panic").expect("starts");
+    let pooler = spawn_blocking(|| Pooler::start(&POSTGRES_15)).await.expect("no panic").expect("starts");
     tell("through PgBouncer", &wake_ups(pooler.address()).await);
 }
 
@@ -90,8 +93,8 @@ async fn a_duplicate_is_woken_through_pgbouncer() {
 async fn three_hundred_waiters_cost_the_server_one_statement_a_look() {
     const KEYS: usize = 150;
     let (upstream, database) = (CountingUpstream::start().await, database().await);
-    let cutter = CommitCutter::start(SERVER.address()).await;
-    let one = Gateway::on_server(&SERVER.url(&database), &upstream.url(), SETTINGS).await;
+    let cutter = CommitCutter::start(POSTGRES_15.address()).await;
+    let one = Gateway::on_server(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
     let two = Gateway::on_server(&cutter.url(&database), &upstream.url(), SETTINGS).await;
     let looks = || cutter.statements(LOOK);
     let calls: Vec<_> = (0..KEYS).map(|number| order(&format!("key-{number}"))).collect();
@@ -116,7 +119,7 @@ async fn three_hundred_waiters_cost_the_server_one_statement_a_look() {
         assert!(u128::from(looks) <= took.as_millis() / LOOKS_APART.as_millis() + 2, "{looks} looks in {took:?}");
         let few = "DO $$ BEGIN ASSERT (SELECT count(*) FROM pg_stat_activity \
             WHERE datname = current_database() AND application_name = 'oncekey') <= 8; END $$";
-        SERVER.execute(&database, few).await.expect("four connections for each of the two");
+        POSTGRES_15.execute(&database, few).await.expect("four connections for each of the two");
         upstream.open("shut");
     };
     let duplicates = async {

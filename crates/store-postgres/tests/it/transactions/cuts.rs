@@ -6,10 +6,11 @@ use oncekey_core::State;
 use oncekey_store::{Closed, Ending, StoreError};
 use oncekey_store_postgres::{PostgresStore, TransactionOptions};
 use oncekey_store_test::samples;
+use oncekey_testkit::shared::PGBOUNCER;
 use oncekey_testkit::{CommitCutter, CutAt, FaultProxy, PostgresServer, Release};
 
 use super::{Driver, Stage, Where, claim, everywhere, in_time, transactions};
-use crate::place::{POOLER, Raw, clock, migrated, options};
+use crate::place::{Raw, clock, migrated, options};
 
 everywhere! {
     a_commit_that_is_cut_is_settled
@@ -23,7 +24,7 @@ const DRIVERS: [Driver; 2] = [Driver::TokioPostgres, Driver::Sqlx];
 /// A stage whose transactions go through a cutter.
 async fn cut_stage(driver: Driver, place: Where) -> (Stage, CommitCutter) {
     let database = migrated(place.server()).await;
-    let target = if place == Where::Pooled { POOLER.address() } else { place.server().address() };
+    let target = if place == Where::Pooled { PGBOUNCER.address() } else { place.server().address() };
     let cutter = CommitCutter::start(target).await;
     let direct = place.server().url(&database);
     let stage = Stage::at(driver, &cutter.url(&database), &direct, 5, TransactionOptions::default()).await;
@@ -74,7 +75,7 @@ async fn rows_that_are_committed_apart_are_noticed() {
     }
 }
 
-const END: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+const END: &str = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
                    WHERE datname = current_database() AND state = 'idle in transaction'";
 
 async fn a_session_that_is_ended_under_its_handler_runs_again(driver: Driver, place: Where) {
@@ -102,7 +103,7 @@ async fn a_session_that_is_ended_under_its_handler_runs_again(driver: Driver, pl
 /// The connection is there, and nothing gets through any more: the session is ended from aside, and then it is known.
 async fn a_commit_that_never_arrives_is_settled(driver: Driver, place: Where) {
     let database = migrated(place.server()).await;
-    let target = if place == Where::Pooled { POOLER.address() } else { place.server().address() };
+    let target = if place == Where::Pooled { PGBOUNCER.address() } else { place.server().address() };
     let proxy = FaultProxy::start(target).await;
     let direct = place.server().url(&database);
     let mut hurried = options(&direct).with_clock(clock());
@@ -129,7 +130,7 @@ async fn connections_that_broke_in_the_pool_are_passed_over(driver: Driver, plac
     for running in [one, two] {
         assert!(matches!(running.end(Ending::RollBack).await, Ok(Closed::RolledBack)));
     }
-    let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+    let end = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
                WHERE datname = current_database() AND pid <> pg_backend_pid() AND state = 'idle'";
     stage.raw.client.batch_execute(end).await.expect("ended");
     let mut running = stage.open_soon(&claim("order")).await;

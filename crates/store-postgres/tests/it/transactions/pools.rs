@@ -7,11 +7,12 @@ use deadpool_postgres::{Hook, HookError, Manager, Pool};
 use oncekey_store::{Closed, Ending, Store, StoreError};
 use oncekey_store_postgres::{PgTransactions, TransactionOptions};
 use oncekey_store_test::{START, samples};
+use oncekey_testkit::shared::POSTGRES_15;
 use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
 use super::{Driver, Stage, Where, claim, everywhere, in_time, told, transactions};
-use crate::place::{OLD, clock, migrated, open};
+use crate::place::{clock, migrated, open};
 
 everywhere! {
     a_wait_for_a_connection_is_bounded
@@ -97,8 +98,8 @@ async fn a_pool_elsewhere_is_refused(driver: Driver, place: Where) {
 /// Another node's sweep comes between the mark that is put into the store's database and the look for it.
 #[tokio::test]
 async fn a_pool_is_the_stores_own_whoever_sweeps() {
-    let database = migrated(&OLD).await;
-    let store = Arc::new(open(&OLD.url(&database), clock()).await);
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let sweeping = Arc::clone(&store);
     let sweep = Hook::async_fn(move |_, _| {
         let store = Arc::clone(&sweeping);
@@ -107,7 +108,7 @@ async fn a_pool_is_the_stores_own_whoever_sweeps() {
             Ok(())
         })
     });
-    let manager = Manager::new(OLD.url(&database).parse().expect("a URL"), NoTls);
+    let manager = Manager::new(POSTGRES_15.url(&database).parse().expect("a URL"), NoTls);
     let pool = Pool::builder(manager).post_create(sweep).build().expect("a pool");
     let made = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await;
     assert!(made.is_ok(), "{:?}", made.err());

@@ -84,7 +84,7 @@ async fn jumping(release: Release, sweeps: Sweeps) -> Result<Tally, String> {
 
 #[tokio::test]
 async fn a_clock_that_jumps_expires_and_deletes_nothing_early() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         let tally = jumping(release, Sweeps::Gateways).await.expect("nothing is wrong");
         assert_eq!((tally.executions as usize, tally.keys), (KEYS + 2, KEYS + 2), "{release:?}");
     }

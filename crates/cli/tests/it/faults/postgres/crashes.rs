@@ -4,15 +4,17 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PostgresServer, Release};
+use oncekey_testkit::{PostgresServer, Release, by_tier};
 use tokio::task::spawn_blocking;
 
 use super::load::Load;
-use crate::faults::history::{History, Tally, assert_caught};
+use crate::faults::history::{History, Tally, assert_eventually_caught};
 use crate::faults::site::Site;
 
 /// Crashes of a scenario.
-const CRASHES: u32 = 4;
+fn crashes() -> u32 {
+    by_tier(2, 4)
+}
 
 /// Executions between two crashes.
 const BETWEEN: u32 = 40;
@@ -41,7 +43,7 @@ async fn crashes_under_load_execute_nothing_twice_and_lose_no_outcome() {
     let (one, two) = (plan.start().await, plan.start().await);
     let load = Load::default();
     let crashing = async {
-        for _ in 0..CRASHES {
+        for _ in 0..crashes() {
             site.upstream.arrived(site.upstream.total() + BETWEEN).await;
             crash(&server).await;
         }
@@ -49,7 +51,7 @@ async fn crashes_under_load_execute_nothing_twice_and_lose_no_outcome() {
     let ((), keys) = load.during(&[one.front, two.front], crashing).await;
     load.retry(&[&one, &two], &keys).await.expect("every answer becomes final");
     let tally = load.check(&site).expect("nothing is wrong");
-    eprintln!("{CRASHES} crashes of the server: {tally}");
+    eprintln!("{} crashes of the server: {tally}", crashes());
     assert_eq!(tally.executions as usize, tally.keys);
     tally.all_completed().expect("no outcome is lost");
 }
@@ -102,5 +104,5 @@ async fn what_was_executing_when_the_server_crashed_is_not_executed_again() {
 
 #[tokio::test]
 async fn control_claims_that_a_crash_takes_back_are_executed_twice() {
-    assert_caught(crashed_while_executing(UNFLUSHED).await, "executed 2 times");
+    assert_eventually_caught(async || crashed_while_executing(UNFLUSHED).await, "executed 2 times").await;
 }

@@ -1,19 +1,21 @@
 //! Crowds at two gateways: one execution a key (E1), also where the server has next to no connections to give.
 
 use futures_util::future::join_all;
-use oncekey_testkit::{Client, Pooler};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Client, Pooler, by_tier};
 use tokio::task::spawn_blocking;
 
 use super::site;
 use crate::faults::barrier::rounds_at;
 use crate::faults::history::{History, assert_caught};
 use crate::faults::site::Site;
-use crate::server::{SERVER, database};
+use crate::server::database;
 
 /// Keys that a crowd asks for, one after the other. `ONCEKEY_TEST_KEYS` says how many, for a longer run than CI's.
 #[expect(clippy::disallowed_methods, reason = "a switch of this test; not a setting")]
 fn keys() -> usize {
-    std::env::var("ONCEKEY_TEST_KEYS").map_or(300, |keys| keys.parse().expect("ONCEKEY_TEST_KEYS is a number"))
+    std::env::var("ONCEKEY_TEST_KEYS")
+        .map_or(by_tier(20, 300), |keys| keys.parse().expect("ONCEKEY_TEST_KEYS is a number"))
 }
 
 #[tokio::test]
@@ -25,8 +27,9 @@ async fn sixty_four_clients_at_each_of_two_gateways_are_one_execution_a_key() {
 
 #[tokio::test]
 async fn the_server_alone_keeps_executions_apart() {
-    let tally = rounds_at(&site().await, 2, 32, 20, "no_flights").await.expect("the server decides");
-    assert_eq!((tally.completed, tally.replays), (20, 20 * 32));
+    let keys = by_tier(6, 20);
+    let tally = rounds_at(&site().await, 2, 32, keys, "no_flights").await.expect("the server decides");
+    assert_eq!((tally.completed, tally.replays), (keys, keys * 32));
 }
 
 #[tokio::test]
@@ -39,7 +42,7 @@ async fn control_claims_that_are_granted_to_everyone_are_caught_on_a_server() {
 #[tokio::test]
 async fn two_connections_to_the_server_serve_five_hundred_clients() {
     const CLIENTS: usize = 500;
-    let pooler = spawn_blocking(|| Pooler::start_with(&SERVER, 2)).await.expect("no panic").expect("starts");
+    let pooler = spawn_blocking(|| Pooler::start_with(&POSTGRES_15, 2)).await.expect("no panic").expect("starts");
     let database = database().await;
     let site = Site::on_store(pooler.url(&database)).await;
     let plan = site.gateway().set("lease", "30s").set("max_waiters", "1000");
@@ -57,7 +60,7 @@ async fn two_connections_to_the_server_serve_five_hundred_clients() {
     });
     let counting = async {
         site.upstream.arrived(50).await;
-        SERVER
+        POSTGRES_15
             .execute(
                 &database,
                 "DO $$ BEGIN ASSERT (SELECT count(*) FROM pg_stat_activity \

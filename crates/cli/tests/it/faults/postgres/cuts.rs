@@ -1,12 +1,13 @@
 //! Connections cut right before and right after the commit of claims, outcomes and sweeps, under load (D2, D3, D5). On more
 //! than one thread, so that the cutter goes on while `records list` is waited for.
 
-use oncekey_testkit::{CommitCutter, CutAt};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{CommitCutter, CutAt, by_tier};
 
 use super::load::Load;
 use crate::faults::history::{Tally, assert_caught};
 use crate::faults::site::Site;
-use crate::server::{SERVER, database};
+use crate::server::database;
 
 /// What tells the statements apart.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
@@ -15,20 +16,22 @@ const MARK: &str = "FROM lapsed";
 const DELETE: &str = "USING expired";
 
 /// Cuts of a scenario.
-const CUTS: u32 = 24;
+fn cut_count() -> u32 {
+    by_tier(8, 24)
+}
 
 /// Cuts that a gateway that breaks a rule must not get away with.
 const CUTS_TO_BE_CAUGHT: u32 = 8;
 
 /// A load on two gateways, of whose statements of these kinds every third is cut.
 async fn cut(statements: &[&'static str], at: CutAt, broken: &str) -> Result<Tally, String> {
-    let cutter = CommitCutter::start(SERVER.address()).await;
+    let cutter = CommitCutter::start(POSTGRES_15.address()).await;
     let site = Site::on_store(cutter.url(&database().await)).await;
     let mut plan = site.gateway().set("lease", "30s").set("sweep_every", "100ms").breaking(broken);
-    let mut cuts = CUTS;
+    let mut cuts = cut_count();
     if !broken.is_empty() {
         // What is left behind lapses soon.
-        plan = plan.set("upstream_timeout", "2s").set("wait", "1s");
+        plan = plan.set("lease", "5s").set("upstream_timeout", "2s").set("wait", "1s");
         cuts = CUTS_TO_BE_CAUGHT;
     }
     // One after the other: they share their address space, and the cutter is quiet as yet.
@@ -75,13 +78,16 @@ async fn sweeps_that_are_cut_cost_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_a_sweep_that_takes_what_has_not_expired_is_caught() {
     let database = database().await;
-    let site = Site::on_store(SERVER.url(&database)).await;
+    let site = Site::on_store(POSTGRES_15.url(&database)).await;
     let plan = site.gateway().set("lease", "30s").set("cache_for", "0s");
     let (one, two) = (plan.start().await, plan.start().await);
     let load = Load::default();
     let sweeping = async {
         site.upstream.arrived(40).await;
-        SERVER.execute(&database, "DELETE FROM idempotency_keys WHERE status = 'completed'").await.expect("deleted");
+        POSTGRES_15
+            .execute(&database, "DELETE FROM idempotency_keys WHERE status = 'completed'")
+            .await
+            .expect("deleted");
     };
     let ((), keys) = load.during(&[one.front, two.front], sweeping).await;
     load.retry(&[&one, &two], &keys).await.expect("every answer becomes final");

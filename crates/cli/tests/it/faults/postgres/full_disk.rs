@@ -40,9 +40,9 @@ async fn claim_until_refused(site: &Site, history: &History, gateway: &Gateway) 
 async fn full(release: Release, broken: &str) -> Result<Tally, String> {
     let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK));
     let server = server.await.expect("no panic").expect("starts");
-    let site = Site::on_store(server.url(&server.database().await.expect("a new database"))).await;
+    let site = Site::on_store(server.url(&server.database_on_small_disk().await.expect("a new database"))).await;
     let history = History::default();
-    let lease = if broken.is_empty() { "1m" } else { "1s" };
+    let lease = if broken.is_empty() { "1m" } else { "5s" };
     let plan = site.gateway().set("lease", lease).set("record_timeout", "300ms").breaking(broken);
     let (one, two) = (plan.start().await, plan.start().await);
 
@@ -80,7 +80,7 @@ async fn full(release: Release, broken: &str) -> Result<Tally, String> {
 
 #[tokio::test]
 async fn a_full_disk_refuses_claims_and_loses_no_outcome() {
-    for release in [Release::V15, Release::V18] {
+    for release in Release::for_tier() {
         let tally = full(release, "").await.expect("nothing is wrong");
         assert_eq!(tally.executions as usize, tally.keys, "{release:?}");
     }

@@ -1,13 +1,18 @@
 //! Gateways that are killed and paused while another one shares their server (E1–E4, E7, E10). Kills at each step of an
 //! execution are in `kills`.
 
+use futures_util::future::join_all;
+use oncekey_testkit::by_tier;
+
 use super::load::Load;
 use super::site;
 use crate::faults::history::{SCOPE, assert_caught};
 use crate::faults::pauses::{Broken, called_unknown_at};
 
 /// Kills, and pauses, of a scenario.
-const TIMES: u32 = 6;
+fn fault_count() -> u32 {
+    by_tier(2, 6)
+}
 
 /// Executions before each.
 const BETWEEN: u32 = 30;
@@ -20,7 +25,7 @@ async fn gateways_killed_in_turn_under_load_execute_nothing_twice() {
     let fronts = gateways.each_ref().map(|gateway| gateway.front);
     let load = Load::default();
     let killing = async {
-        for number in 0..TIMES {
+        for number in 0..fault_count() {
             site.upstream.arrived(site.upstream.total() + BETWEEN).await;
             let victim = &mut gateways[number as usize % 2];
             victim.process.kill9().await.expect("the gateway lives until it is killed");
@@ -30,7 +35,7 @@ async fn gateways_killed_in_turn_under_load_execute_nothing_twice() {
     let ((), keys) = load.during(&fronts, killing).await;
     load.retry(&gateways.each_ref(), &keys).await.expect("every answer becomes final");
     let tally = load.check(&site).expect("nothing is wrong");
-    eprintln!("{TIMES} kills: {tally}");
+    eprintln!("{} kills: {tally}", fault_count());
     assert_eq!(tally.completed + tally.unknown, tally.keys, "{tally:?}");
 }
 
@@ -45,7 +50,7 @@ async fn gateways_paused_past_their_lease_lose_no_outcome() {
     let load = Load::default();
     let pausing = async {
         let mut held = Vec::new();
-        for number in 0..TIMES {
+        for number in 0..fault_count() {
             let (owner, rival) = if number % 2 == 0 { (&mut one, &two) } else { (&mut two, &one) };
             let key = format!("held-{number}");
             let (front, script) = (owner.front, [("x-test-gate", key.as_str())]);
@@ -69,18 +74,19 @@ async fn gateways_paused_past_their_lease_lose_no_outcome() {
     keys.extend(held);
     load.retry(&[&one, &two], &keys).await.expect("every answer becomes final");
     let tally = load.check(&site).expect("nothing is wrong");
-    eprintln!("{TIMES} pauses: {tally}");
-    assert!(tally.called_unknown >= TIMES as usize, "{tally:?}");
+    eprintln!("{} pauses: {tally}", fault_count());
+    assert!(tally.called_unknown >= fault_count() as usize, "{tally:?}");
     tally.all_completed().expect("no outcome is lost");
 }
 
 #[tokio::test]
 async fn a_gateway_that_wakes_at_any_step_is_heard_on_a_server() {
-    for place in ["before_send@2", "after_check@2", "before_record"] {
+    join_all(["before_send@2", "after_check@2", "before_record"].map(async |place| {
         let judged = called_unknown_at(site().await, place, Broken::default()).await;
         let tally = judged.unwrap_or_else(|why| panic!("{place}: {why}"));
         assert_eq!((tally.executions, tally.completed, tally.called_unknown), (1, 1, 1), "{place}");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]

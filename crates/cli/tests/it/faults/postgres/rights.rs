@@ -2,20 +2,21 @@
 
 use futures_util::future::join_all;
 use oncekey_testkit::PostgresServer;
+use oncekey_testkit::shared::POSTGRES_15;
 
 use crate::faults::history::{History, Tally, assert_caught};
 use crate::faults::site::Site;
-use crate::server::{SERVER, database};
+use crate::server::database;
 
 /// A role without the right to change records while eight executions end.
 async fn revoked_at_the_outcome(broken: &str) -> Result<Tally, String> {
     let database = database().await;
     let role = format!("role_of_{database}");
-    let sql = async |sql: String| SERVER.execute(&database, &sql).await.expect("done");
+    let sql = async |sql: String| POSTGRES_15.execute(&database, &sql).await.expect("done");
     sql(format!("CREATE ROLE {role} LOGIN; GRANT CREATE ON SCHEMA public TO {role}")).await;
-    let url = PostgresServer::url_by(SERVER.address(), &database).replace("//postgres@", &format!("//{role}@"));
+    let url = PostgresServer::url_by(POSTGRES_15.address(), &database).replace("//postgres@", &format!("//{role}@"));
     let (site, history) = (Site::on_store(url).await, History::default());
-    let lease = if broken.is_empty() { "1m" } else { "1s" };
+    let lease = if broken.is_empty() { "1m" } else { "5s" };
     let plan = site.gateway().set("lease", lease).set("record_timeout", "300ms").breaking(broken);
     let (one, two) = (plan.start().await, plan.start().await);
     // The tables are the role's, as the gateways made them; so is what it may do with them.

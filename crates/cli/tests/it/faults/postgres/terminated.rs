@@ -2,15 +2,18 @@
 //! are between their arrival and their commit (D2, D3).
 
 use futures_util::future::join_all;
-use oncekey_testkit::PostgresServer;
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{PostgresServer, by_tier};
 
 use super::load::Load;
 use crate::faults::history::{History, Tally, assert_caught};
 use crate::faults::site::Site;
-use crate::server::{SERVER, database};
+use crate::server::database;
 
 /// Storms of a scenario; each ends every connection there is.
-const STORMS: u32 = 24;
+fn storms() -> u32 {
+    by_tier(8, 24)
+}
 
 /// Executions between two of them.
 const BETWEEN: u32 = 10;
@@ -22,7 +25,7 @@ const STORM: &str = "DO $$ BEGIN IF (SELECT count(pg_terminate_backend(pid)) FRO
 /// A site, and its database.
 async fn site() -> (Site, String) {
     let database = database().await;
-    let site = Site::on_store(PostgresServer::url_by(SERVER.address(), &database)).await;
+    let site = Site::on_store(PostgresServer::url_by(POSTGRES_15.address(), &database)).await;
     (site, database)
 }
 
@@ -33,15 +36,15 @@ async fn connections_that_are_ended_again_and_again_cost_no_outcome() {
     let (one, two) = (plan.start().await, plan.start().await);
     let load = Load::default();
     let storming = async {
-        for _ in 0..STORMS {
+        for _ in 0..storms() {
             site.upstream.arrived(site.upstream.total() + BETWEEN).await;
-            SERVER.execute(&database, STORM).await.expect("connections were ended");
+            POSTGRES_15.execute(&database, STORM).await.expect("connections were ended");
         }
     };
     let ((), keys) = load.during(&[one.front, two.front], storming).await;
     load.retry(&[&one, &two], &keys).await.expect("every answer becomes final");
     let tally = load.check(&site).expect("nothing is wrong");
-    eprintln!("{STORMS} storms: {tally}");
+    eprintln!("{} storms: {tally}", storms());
     assert_eq!(tally.executions as usize, tally.keys);
     tally.all_completed().expect("no outcome is lost");
 }
@@ -50,27 +53,28 @@ async fn connections_that_are_ended_again_and_again_cost_no_outcome() {
 /// sweep, come when they like and are passed over.
 const END_A_WAITER: &str = "BEGIN; LOCK TABLE idempotency_keys IN SHARE MODE; DO $$ BEGIN \
     WHILE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
-        WHERE relation = 'idempotency_keys'::regclass AND NOT granted \
+        WHERE relation = 'idempotency_keys'::regclass AND NOT granted AND datname = current_database() \
         AND CASE WHEN query ~ 'SET replays = k.replays|FROM lapsed|USING expired' THEN FALSE ELSE pg_terminate_backend(pid) END) \
     LOOP PERFORM pg_sleep(0.005); PERFORM pg_stat_clear_snapshot(); END LOOP; END $$; COMMIT";
 
 /// Until writers are kept waiting.
 const KEPT: &str = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'idempotency_keys'::regclass \
+    AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
     AND mode = 'ShareLock' AND granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$";
 
 /// The connection of the claim, or else of the outcome, of an operation is ended before it is committed.
 async fn ended_before_commit(at_claim: bool, broken: &str) -> Result<Tally, String> {
     let (site, database) = site().await;
     let history = History::default();
-    let lease = if broken.is_empty() { "1m" } else { "1s" };
+    let lease = if broken.is_empty() { "1m" } else { "5s" };
     let plan = site.gateway().set("lease", lease).set("record_timeout", "1s").breaking(broken);
     let (one, two) = (plan.start().await, plan.start().await);
     // Its statements are prepared by then: a connection that ends before that has claimed nothing, and says so.
     for _ in 0..2 {
         history.send(one.front, "before", &[]).await;
     }
-    let ending = async { SERVER.execute(&database, END_A_WAITER).await.expect("a connection was ended") };
-    let kept = async { SERVER.execute(&database, KEPT).await.expect("writers wait") };
+    let ending = async { POSTGRES_15.execute(&database, END_A_WAITER).await.expect("a connection was ended") };
+    let kept = async { POSTGRES_15.execute(&database, KEPT).await.expect("writers wait") };
     let script = [("x-test-gate", "shut")];
     if at_claim {
         site.upstream.open("shut");

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Call, CountingUpstream, RedisRelease, RedisServer};
 use tokio::task::spawn_blocking;
 
 use super::{FIRST, KEY_1};
 use crate::gateway::stand::Gateway;
-use crate::server::{self, SERVER};
+use crate::server;
 
 /// What stays readable has none: scope, key and path.
 fn call(key: &str) -> Call {
@@ -76,10 +77,10 @@ async fn no_file_of_sqlite_holds_a_canary() {
 async fn in_postgres(settings: &str) -> usize {
     let (upstream, database) = (CountingUpstream::start().await, server::database().await);
     let gateway =
-        Gateway::on_server_within(&[KEY_1, ACCEPTING], &SERVER.url(&database), &upstream.url(), settings).await;
+        Gateway::on_server_within(&[KEY_1, ACCEPTING], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
     fill(&gateway).await;
     gateway.end().await;
-    canaries(SERVER.dump(&database).expect("dumped").as_bytes())
+    canaries(POSTGRES_15.dump(&database).expect("dumped").as_bytes())
 }
 
 #[tokio::test]
@@ -103,7 +104,7 @@ async fn in_redis(mode: &str, settings: &str) -> (usize, usize) {
     let (upstream, database) = (CountingUpstream::start().await, server::database().await);
     let (store, settings) = match mode {
         "" => (server.url(), settings.to_owned()),
-        _ => (SERVER.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url())),
+        _ => (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url())),
     };
     let environment = if mode == "lock" { vec![KEY_1] } else { vec![KEY_1, ACCEPTING] };
     let gateway = Gateway::on_server_within(&environment, &store, &upstream.url(), &settings).await;
@@ -118,7 +119,7 @@ async fn in_redis(mode: &str, settings: &str) -> (usize, usize) {
     for gateway in [gateway, other] {
         gateway.end().await;
     }
-    let behind = canaries(SERVER.dump(&database).expect("dumped").as_bytes());
+    let behind = canaries(POSTGRES_15.dump(&database).expect("dumped").as_bytes());
     (canaries(&dump) + canaries(&log), behind)
 }
 

@@ -3,13 +3,15 @@
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use oncekey_testkit::{Client, CountingUpstream, until};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Client, CountingUpstream, by_tier, until};
 use tokio::task::JoinSet;
 
 use super::{FIRST, KEY_1, KEY_2, SECOND};
 use crate::gateway::stand::{Gateway, order};
-use crate::server::{self, SERVER, Variant, redis};
+use crate::server::{self, Variant, redis};
 
 const OLD_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_1\", \"env:ONCEKEY_KEY_2\"]\n";
 const NEW_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_2\", \"env:ONCEKEY_KEY_1\"]\n";
@@ -34,6 +36,8 @@ impl Load {
                     for nth in 0..2 {
                         executed(&targets, number, number + nth).await;
                     }
+                    // Limits the request rate; the rotation itself mostly waits for gateways to drain.
+                    tokio::time::sleep(Duration::from_millis(by_tier(50, 0))).await;
                 }
             });
         }
@@ -130,7 +134,7 @@ async fn on_sqlite_nothing_is_lost_and_nothing_runs_twice() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_postgres_nothing_is_lost_and_nothing_runs_twice() {
-    rotate(Some(SERVER.url(&server::database().await)), "").await;
+    rotate(Some(POSTGRES_15.url(&server::database().await)), "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -142,7 +146,7 @@ async fn on_redis_nothing_is_lost_and_nothing_runs_twice() {
 async fn behind_redis_nothing_is_lost_and_nothing_runs_twice() {
     for mode in ["cache", "lock"] {
         let top = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(Variant::Redis).await);
-        rotate(Some(SERVER.url(&server::database().await)), &top).await;
+        rotate(Some(POSTGRES_15.url(&server::database().await)), &top).await;
     }
 }
 

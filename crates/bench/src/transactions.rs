@@ -62,7 +62,8 @@ const WAYS: [(&str, &str, &str); 5] = [
 
 /// Runs the benchmark.
 pub(super) async fn run(course: &Course, release: bool) -> Result<Outcome> {
-    let program = workspace::build_example("oncekey", "transactions_bench", &["postgres", "sqlite"], release)?;
+    let example = ["--package", "oncekey", "--example", "transactions_bench", "--features", "postgres,sqlite"];
+    let program = workspace::build(&example, release)?.join("examples/transactions_bench");
     let server = spawn_blocking(|| PostgresServer::start_with(Release::V15, SETTINGS, &[])).await??;
     let database = server.database().await?;
     // Beside the results, on the disk that the repository is on.

@@ -1,33 +1,42 @@
-//! `cargo xtask bench`: what oncekey costs, measured beside what one would have without it.
+//! `cargo xtask bench`: measures oncekey against the same setup without it.
 //!
-//! Benchmarks run in release builds, this program included: it is the load, the proxy to compare with and the upstream.
-//! `--quick` runs the same course on whatever is built, to see that it still runs; its numbers mean nothing.
+//! This program is also the load generator, the baseline proxy and the upstream, so it is built with
+//! the `dist` profile like the gateway. `--quick` uses debug builds and only checks that the
+//! benchmarks still run.
+
+#![allow(clippy::print_stdout, reason = "results are printed to stdout")]
 
 mod gateway;
 mod growth;
 mod load;
 mod memory;
-pub(crate) mod naive;
-pub(crate) mod plain;
+mod naive;
+mod plain;
 mod postgres;
 mod redis;
 mod report;
 mod transactions;
+mod workspace;
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::ExitCode;
 
-use clap::ValueEnum as _;
+use clap::{Parser, ValueEnum as _};
 
 use self::report::Outcome;
-use crate::{Result, workspace};
 
-/// What `cargo xtask bench` takes.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Arguments {
+type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+/// Runs the benchmarks and writes the results to target/bench/.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask bench", disable_help_subcommand = true)]
+struct Arguments {
+    #[command(subcommand)]
+    server: Option<Server>,
     /// The benchmark to run; all but `growth`, when none is named.
     name: Option<Name>,
-    /// A short course in debug builds: shows that the benchmark works, and no numbers worth reading.
+    /// Run briefly with debug builds to check that the benchmark works. The results are not meaningful.
     #[arg(long)]
     quick: bool,
     /// How many records `growth` goes up to.
@@ -50,22 +59,50 @@ enum Name {
     Redis,
     /// Transactional mode on PostgreSQL and SQLite, beside the same handler without oncekey.
     Transactions,
-    /// Claims, replays and sweeps on PostgreSQL, as its table grows. Takes long and much of the disk: only when named.
+    /// Claims, replays and sweeps on PostgreSQL, as its table grows. Slow and needs a lot of disk space, so it runs only when named.
     Growth,
 }
 
-/// Runs a benchmark.
-pub(crate) fn run(arguments: &Arguments) -> Result {
+/// Servers that a benchmark starts as child processes.
+#[derive(Debug, clap::Subcommand)]
+enum Server {
+    /// The reverse proxy that the gateway is compared with.
+    #[command(hide = true)]
+    PlainProxy {
+        upstream: SocketAddr,
+        /// Store keys in this database, with two commits per request.
+        #[arg(long, value_name = "URL")]
+        naive: Option<String>,
+    },
+    #[command(hide = true)]
+    PlainUpstream,
+}
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    let result = match &arguments.server {
+        Some(Server::PlainProxy { upstream, naive: None }) => plain::proxy(*upstream),
+        Some(Server::PlainProxy { upstream, naive: Some(store) }) => naive::proxy(*upstream, store),
+        Some(Server::PlainUpstream) => plain::upstream(),
+        None => run(&arguments),
+    };
+    if let Err(error) = result {
+        eprintln!("error: {error}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+fn run(arguments: &Arguments) -> Result {
     if cfg!(debug_assertions) && !arguments.quick {
-        let this = workspace::build("xtask", "xtask", true)?;
-        return workspace::run(Command::new(this).args(std::env::args_os().skip(1)));
+        return Err("a debug build gives misleading results; run `cargo xtask bench` or pass --quick".into());
     }
     let usual = || Name::value_variants().iter().copied().filter(|name| !matches!(name, Name::Growth)).collect();
     let names: Vec<_> = arguments.name.map_or_else(usual, |name| vec![name]);
     let gateway = match &arguments.gateway {
         Some(path) => path.clone(),
         None if matches!(names[..], [Name::Transactions]) => PathBuf::new(),
-        None => workspace::build("oncekey-cli", "oncekey", !arguments.quick)?,
+        None => workspace::build(&["--package", "oncekey-cli"], !arguments.quick)?.join("oncekey"),
     };
     let outcomes: Result<Vec<_>> = names.into_iter().map(|name| measure(name, &gateway, arguments)).collect();
     report::write(&outcomes?)

@@ -245,7 +245,7 @@ impl Pgbench {
     }
 
     fn command(&self, server: &PostgresServer, database: &str, clients: usize, span: Duration) -> Command {
-        let mut command = Command::new("/usr/lib/postgresql/15/bin/pgbench");
+        let mut command = Command::new(server.program("pgbench"));
         command.args(["-n", "-M", "prepared", "-j", "2", "-h", "127.0.0.1", "-U", "postgres"]);
         command.args(["-p", &server.address().port().to_string(), "-c", &clients.to_string()]);
         command

@@ -1,0 +1,27 @@
+//! Workspace paths, and builds of the programs to measure.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::Result;
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in crates/bench")
+}
+
+/// Returns a path inside the workspace's `target` directory.
+pub(crate) fn target(path: &str) -> PathBuf {
+    root().join("target").join(path)
+}
+
+/// Runs `cargo build` with the `dist` or the `dev` profile and returns the output directory.
+pub(crate) fn build(args: &[&str], optimized: bool) -> Result<PathBuf> {
+    let (profile, directory) = if optimized { ("dist", "dist") } else { ("dev", "debug") };
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    if !cargo.args(["build", "--profile", profile]).args(args).current_dir(root()).status()?.success() {
+        return Err(format!("`cargo build {}` failed", args.join(" ")).into());
+    }
+    let executable = std::env::current_exe()?;
+    let target = executable.ancestors().nth(2).ok_or("run the benchmarks with `cargo xtask bench`")?;
+    Ok(target.join(directory))
+}

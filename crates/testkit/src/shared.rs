@@ -1,0 +1,141 @@
+//! Servers that all tests of a run share.
+//!
+//! `cargo xtask test` starts them once, through the `with-servers` program, and passes their
+//! addresses in environment variables. If a variable is not set, as under plain `cargo test`, the
+//! first use blocks while it starts a server that lives as long as the process. It panics if the
+//! server cannot start.
+//!
+//! Isolate each test with [`Postgres::database`] or [`key_prefix`]. A test that stops, pauses or
+//! reconfigures a server starts its own [`PostgresServer`] or [`RedisServer`].
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::{fs, io, mem, thread};
+
+use parking_lot::Mutex;
+
+use crate::loopback::unique_id;
+use crate::{
+    Pooler, Postgres, PostgresServer, Redis, RedisCluster, RedisRelease, RedisSentinels, RedisServer, Release,
+};
+
+/// The oldest supported PostgreSQL.
+pub static POSTGRES_15: LazyLock<Postgres> = LazyLock::new(|| postgres("POSTGRES_15", Release::V15));
+
+/// The newest supported PostgreSQL.
+pub static POSTGRES_18: LazyLock<Postgres> = LazyLock::new(|| postgres("POSTGRES_18", Release::V18));
+
+/// PgBouncer in transaction mode, in front of [`POSTGRES_15`].
+pub static PGBOUNCER: LazyLock<Postgres> = LazyLock::new(|| {
+    let describe = |pooler: &Pooler| (pooler.address().to_string(), vec![pooler.log_file()]);
+    Postgres::new(parse(&find_or_start("PGBOUNCER", || Pooler::start(&POSTGRES_15), describe)), Release::V15)
+});
+
+/// The oldest supported Redis.
+pub static REDIS_7: LazyLock<Redis> = LazyLock::new(|| redis("REDIS_7", RedisRelease::Redis7));
+
+/// The newest supported Valkey.
+pub static VALKEY_9: LazyLock<Redis> = LazyLock::new(|| redis("VALKEY_9", RedisRelease::Valkey9));
+
+/// The URL of a Redis 7 master with one replica and three sentinels.
+pub static SENTINEL_URL: LazyLock<String> = LazyLock::new(|| {
+    let start = || RedisSentinels::start(RedisRelease::Redis7, 1, "");
+    find_or_start("SENTINEL", start, |group| (group.url(), group.servers.iter().map(RedisServer::log_file).collect()))
+});
+
+/// The URL of a Redis 7 cluster with three masters and three replicas.
+pub static REDIS_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("REDIS_CLUSTER", RedisRelease::Redis7));
+
+/// The URL of a Valkey 9 cluster with three masters and three replicas.
+pub static VALKEY_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("VALKEY_CLUSTER", RedisRelease::Valkey9));
+
+/// A server, or a group of servers, that this process started.
+struct Started {
+    name: &'static str,
+    location: String,
+    logs: Vec<PathBuf>,
+}
+
+static STARTED: Mutex<Vec<Started>> = Mutex::new(Vec::new());
+
+/// Returns a Redis key prefix that no other test uses: `test-` and 16 hexadecimal digits.
+pub fn key_prefix() -> String {
+    format!("test-{}", unique_id())
+}
+
+/// Starts all shared servers and returns the environment variables that point tests to them.
+///
+/// # Panics
+/// If a server cannot start.
+pub fn start_all() -> Vec<(String, String)> {
+    thread::scope(|scope| {
+        for postgres in [&POSTGRES_15, &POSTGRES_18, &PGBOUNCER] {
+            scope.spawn(move || LazyLock::force(postgres));
+        }
+        for redis in [&REDIS_7, &VALKEY_9] {
+            scope.spawn(move || LazyLock::force(redis));
+        }
+        for url in [&SENTINEL_URL, &REDIS_CLUSTER_URL, &VALKEY_CLUSTER_URL] {
+            scope.spawn(move || LazyLock::force(url));
+        }
+    });
+    STARTED.lock().iter().map(|server| (variable(server.name), server.location.clone())).collect()
+}
+
+/// Copies the logs of the servers that this process started into `directory`, creating it if needed.
+pub fn save_logs(directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    for server in STARTED.lock().iter() {
+        for (node, log) in server.logs.iter().enumerate() {
+            fs::copy(log, directory.join(format!("{}.{node}.log", server.name.to_lowercase())))?;
+        }
+    }
+    Ok(())
+}
+
+fn postgres(name: &'static str, release: Release) -> Postgres {
+    // Up to four tests per core run at once, and each may open several connection pools.
+    let connections = (100 * thread::available_parallelism().map_or(1, usize::from)).clamp(400, 4000);
+    // Autovacuum would keep visiting the hundreds of databases that finished tests leave behind.
+    let settings = format!("max_connections = {connections}\nautovacuum_naptime = 1d");
+    let start = || PostgresServer::start_with(release, &settings, &[]);
+    let address = find_or_start(name, start, |server| (server.address().to_string(), vec![server.log_file()]));
+    Postgres::new(parse(&address), release)
+}
+
+fn redis(name: &'static str, release: RedisRelease) -> Redis {
+    let start = || RedisServer::start(release);
+    Redis::new(parse(&find_or_start(name, start, |server| (server.address().to_string(), vec![server.log_file()]))))
+}
+
+fn cluster(name: &'static str, release: RedisRelease) -> String {
+    let start = || RedisCluster::start(release, "");
+    find_or_start(name, start, |cluster| (cluster.url(), cluster.nodes.iter().map(RedisServer::log_file).collect()))
+}
+
+/// Returns a server's address or URL. `describe` returns that value and the server's log files.
+fn find_or_start<S>(
+    name: &'static str,
+    start: impl FnOnce() -> io::Result<S>,
+    describe: impl FnOnce(&S) -> (String, Vec<PathBuf>),
+) -> String {
+    if let Some(location) = std::env::var_os(variable(name)) {
+        return location.to_string_lossy().into_owned();
+    }
+    let server = start().unwrap_or_else(|error| panic!("cannot start the shared server {name}: {error}"));
+    let (location, logs) = describe(&server);
+    // A watchdog stops the server and removes its files when this process exits (see `watch`).
+    mem::forget(server);
+    STARTED.lock().push(Started { name, location: location.clone(), logs });
+    location
+}
+
+/// The gateway reads variables that start with `ONCEKEY_` as settings, so these use another prefix.
+fn variable(name: &str) -> String {
+    format!("ONCEKEYTEST_{name}")
+}
+
+fn parse(address: &str) -> SocketAddr {
+    address.parse().unwrap_or_else(|_| panic!("invalid shared server address \"{address}\"; expected IP:PORT"))
+}

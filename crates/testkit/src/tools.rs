@@ -1,0 +1,38 @@
+//! Locates the programs that `cargo xtask setup` installs.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/test-tools");
+
+/// Returns the installation directory of a tool.
+///
+/// Always fails in the quick tier, which must pass on a machine without these tools.
+pub(crate) fn directory(name: &str) -> io::Result<PathBuf> {
+    if crate::tier::is_quick() {
+        let message = format!("this test needs {name}; exclude it from the quick tier in .config/nextest.toml");
+        return Err(io::Error::other(message));
+    }
+    let missing = |error| io::Error::other(format!("{name} is not installed ({error}); run `cargo xtask setup`"));
+    Path::new(TOOLS).join(name).canonicalize().map_err(missing)
+}
+
+/// Returns the Python interpreter that has the packages in `apps/requirements.txt`.
+pub(crate) fn python() -> io::Result<PathBuf> {
+    Ok(directory("python")?.join("bin/python"))
+}
+
+/// Returns a Node.js command that can load the packages in `apps/package.json`.
+///
+/// Fails if `cargo xtask setup` has not installed them.
+pub fn node() -> io::Result<Command> {
+    let mut command = Command::new(directory("node")?.join("bin/node"));
+    command.env("NODE_PATH", directory("node-apps")?.join("node_modules"));
+    // This directory exists only where the distribution has no Chromium package.
+    match directory("browsers") {
+        Ok(browsers) => command.env("PLAYWRIGHT_BROWSERS_PATH", browsers),
+        Err(_) => command.env_remove("PLAYWRIGHT_BROWSERS_PATH"),
+    };
+    Ok(command)
+}

@@ -1,0 +1,14 @@
+"""Installs conda-forge packages without a conda client: conda_install.py PREFIX SPEC..."""
+
+import asyncio
+import sys
+
+from rattler import VirtualPackage, install, solve
+
+
+async def main(prefix, specs):
+    records = await solve(["conda-forge"], specs, virtual_packages=VirtualPackage.detect())
+    await install(records, target_prefix=prefix, show_progress=False)
+
+
+asyncio.run(main(sys.argv[1], sys.argv[2:]))

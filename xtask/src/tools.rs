@@ -1,0 +1,236 @@
+//! Installs the servers and tools that the tests need.
+//!
+//! Programs whose version matters come from conda-forge, because each distribution ships a different
+//! one. They are installed in a cache that all clones share and are linked into `target/test-tools`,
+//! where `oncekey-testkit` finds them. The remaining programs come from apt.
+
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::Result;
+use crate::workspace::{cargo, read, root, run};
+
+/// The oldest and newest supported servers, as directory names and conda package specifications.
+const SERVERS: [(&str, &str); 4] = [
+    ("postgres-15", "postgresql=15"),
+    ("postgres-18", "postgresql=18"),
+    ("redis-7", "redis-server=7.0"),
+    ("valkey-9", "valkey-server=9"),
+];
+
+/// The version to install. It must satisfy `nextest-version` in `.config/nextest.toml`.
+const NEXTEST_VERSION: &str = "0.9.132";
+
+/// The conda project's installer library, used when `micromamba` is not available.
+const RATTLER: &str = "py-rattler==0.28.0";
+
+/// The test applications and their lock files.
+const APPS: &str = "crates/testkit/apps";
+
+struct SystemPackage {
+    name: &'static str,
+    /// A command that succeeds if the package is installed.
+    probe: &'static [&'static str],
+}
+
+const PYTHON: SystemPackage =
+    SystemPackage { name: "python3-venv", probe: &["python3", "-c", "import venv, ensurepip"] };
+
+const CHROMIUM: SystemPackage = SystemPackage { name: "chromium", probe: &["chromium", "--version"] };
+
+const SYSTEM_PACKAGES: [SystemPackage; 7] = [
+    PYTHON,
+    SystemPackage { name: "curl", probe: &["curl", "--version"] },
+    SystemPackage { name: "faketime", probe: &["faketime", "--version"] },
+    SystemPackage { name: "nghttp2-client", probe: &["h2load", "--version"] },
+    SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] },
+    SystemPackage { name: "prometheus", probe: &["promtool", "--version"] },
+    SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
+];
+
+/// Installs everything that the default and full tiers need.
+pub(crate) fn install_all() -> Result {
+    apt_install(&SYSTEM_PACKAGES)?;
+    if !is_root() && !succeeds(&["unshare", "--user", "--map-root-user", "--mount", "true"]) {
+        eprintln!(
+            "warning: the PostgreSQL full-disk tests will fail, because user namespaces are unavailable; \
+             on Ubuntu, enable them with `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`"
+        );
+    }
+    nextest()?;
+    install_servers()?;
+    install_python_apps()?;
+    let node = conda_install("node", "nodejs=22")?;
+    let node_apps = install_node_apps(&node)?;
+    install_browser(&node, &node_apps)
+}
+
+/// Installs PostgreSQL, Redis and Valkey.
+pub(crate) fn install_servers() -> Result {
+    SERVERS.iter().try_for_each(|(name, spec)| conda_install(name, spec).map(drop))
+}
+
+/// Returns the cargo-nextest executable, installing it unless a recent one is on `PATH`.
+pub(crate) fn nextest() -> Result<PathBuf> {
+    if succeeds(&["cargo-nextest", "nextest", "show-config", "version"]) {
+        return Ok("cargo-nextest".into());
+    }
+    let directory = install_once("nextest", NEXTEST_VERSION, |directory| {
+        conda_create(directory, &format!("cargo-nextest={NEXTEST_VERSION}")).or_else(|error| {
+            eprintln!("warning: building cargo-nextest from source, because {error}");
+            let install = ["install", "--locked", "cargo-nextest", "--version", NEXTEST_VERSION, "--root"];
+            run(cargo().args(install).arg(directory))
+        })
+    })?;
+    Ok(directory.join("bin/cargo-nextest"))
+}
+
+fn install_python_apps() -> Result<PathBuf> {
+    let requirements = root().join(APPS).join("requirements.txt");
+    let spec = "python=3.12";
+    let python = conda_install("cpython", spec)?.join("bin/python");
+    install_once("python", (spec, fs::read(&requirements)?), |directory| {
+        run(create_venv(&python, directory)?.arg("--requirement").arg(&requirements))
+    })
+}
+
+fn install_node_apps(node: &Path) -> Result<PathBuf> {
+    let apps = root().join(APPS);
+    install_once("node-apps", fs::read(apps.join("package-lock.json"))?, |directory| {
+        fs::create_dir(directory)?;
+        for file in ["package.json", "package-lock.json"] {
+            fs::copy(apps.join(file), directory.join(file))?;
+        }
+        let mut npm = Command::new(node.join("bin/node"));
+        npm.arg(node.join("bin/npm")).current_dir(directory);
+        run(npm.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]))
+    })
+}
+
+/// Installs Debian's Chromium. Ubuntu has it only as a snap, so Playwright's build is used there.
+fn install_browser(node: &Path, node_apps: &Path) -> Result {
+    let is_ubuntu = fs::read_to_string("/etc/os-release").is_ok_and(|release| release.contains("ubuntu"));
+    if !is_ubuntu {
+        return apt_install(&[CHROMIUM]);
+    }
+    install_once("browsers", node_apps, |directory| {
+        let mut playwright = Command::new(node.join("bin/node"));
+        playwright
+            .arg(node_apps.join("node_modules/playwright-core/cli.js"))
+            .env("PLAYWRIGHT_BROWSERS_PATH", directory);
+        run(playwright.args(["install", "--with-deps", "--only-shell", "chromium"]))
+    })?;
+    Ok(())
+}
+
+/// Installs the packages that are missing, as root or through sudo.
+fn apt_install(packages: &[SystemPackage]) -> Result {
+    let missing: Vec<_> =
+        packages.iter().filter(|package| !succeeds(package.probe)).map(|package| package.name).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    if !succeeds(&["apt-get", "--version"]) || !(is_root() || succeeds(&["sudo", "--version"])) {
+        return Err(
+            format!("apt-get or sudo is unavailable; install these packages manually: {}", missing.join(" ")).into()
+        );
+    }
+    let apt_get = || {
+        let mut command = Command::new(if is_root() { "env" } else { "sudo" });
+        command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "--quiet"]);
+        command
+    };
+    run(apt_get().arg("update"))?;
+    run(apt_get().args(["install", "--yes", "--no-install-recommends"]).args(missing))?;
+    match packages.iter().find(|package| !succeeds(package.probe)) {
+        Some(package) => Err(format!("installed {}, but `{}` fails", package.name, package.probe.join(" ")).into()),
+        None => Ok(()),
+    }
+}
+
+fn conda_install(name: &str, spec: &str) -> Result<PathBuf> {
+    install_once(name, spec, |directory| conda_create(directory, spec))
+}
+
+/// Creates a conda environment that contains one conda-forge package and its dependencies.
+fn conda_create(prefix: &Path, spec: &str) -> Result {
+    if succeeds(&["micromamba", "--version"]) {
+        let create = ["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"];
+        return run(Command::new("micromamba").args(create).arg(prefix).arg(spec));
+    }
+    apt_install(&[PYTHON])?;
+    let venv = install_once("rattler", (python_version()?, RATTLER), |directory| {
+        run(create_venv(Path::new("python3"), directory)?.arg(RATTLER))
+    })?;
+    run(Command::new(venv.join("bin/python")).arg(root().join("xtask/src/conda_install.py")).arg(prefix).arg(spec))
+}
+
+/// Creates a Python virtual environment and returns a `pip install` command for it.
+fn create_venv(python: &Path, directory: &Path) -> Result<Command> {
+    run(Command::new(python).args(["-m", "venv"]).arg(directory))?;
+    let mut pip = Command::new(directory.join("bin/pip"));
+    pip.args(["install", "--quiet"]);
+    Ok(pip)
+}
+
+/// A virtual environment works only with the interpreter that created it.
+fn python_version() -> Result<String> {
+    read(Command::new("python3").arg("--version"))
+}
+
+/// Returns the cache directory for one version of a tool and links it to `target/test-tools/NAME`.
+///
+/// Calls `install` to create the directory, unless an earlier installation finished.
+fn install_once(name: &str, version: impl Hash, install: impl FnOnce(&Path) -> Result) -> Result<PathBuf> {
+    let cache = cache_dir()?;
+    fs::create_dir_all(&cache).map_err(|error| format!("cannot create {}: {error}", cache.display()))?;
+    // Another clone may be installing the same tool.
+    let lock = File::create(cache.join(format!("{name}.lock")))?;
+    lock.lock()?;
+
+    let mut hasher = DefaultHasher::new();
+    version.hash(&mut hasher);
+    let directory = cache.join(format!("{name}-{:016x}", hasher.finish()));
+    let marker = directory.join(".installed");
+    if !marker.exists() {
+        if directory.exists() {
+            fs::remove_dir_all(&directory)?;
+        }
+        install(&directory)?;
+        File::create(marker)?;
+    }
+
+    let links = root().join("target/test-tools");
+    let link = links.join(name);
+    if !link.read_link().is_ok_and(|target| target == directory) {
+        fs::create_dir_all(links)?;
+        if link.is_symlink() {
+            fs::remove_file(&link)?;
+        }
+        symlink(&directory, link)?;
+    }
+    Ok(directory)
+}
+
+fn cache_dir() -> Result<PathBuf> {
+    let base = if is_root() {
+        // PostgreSQL then runs as an unprivileged user, who cannot read root's home directory.
+        PathBuf::from("/var/cache")
+    } else if let Some(base) = std::env::var_os("XDG_CACHE_HOME").filter(|base| !base.is_empty()) {
+        base.into()
+    } else {
+        std::env::home_dir().ok_or("cannot find the home directory; set XDG_CACHE_HOME")?.join(".cache")
+    };
+    Ok(base.join("oncekey-test-tools"))
+}
+
+fn is_root() -> bool {
+    read(Command::new("id").arg("-u")).is_ok_and(|id| id.trim() == "0")
+}
+
+fn succeeds(command: &[&str]) -> bool {
+    read(Command::new(command[0]).args(&command[1..]).current_dir(root())).is_ok()
+}
