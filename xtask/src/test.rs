@@ -203,9 +203,7 @@ fn doctests() -> Result {
 }
 
 fn doc() -> Result {
-    // `--examples` enables dev-dependencies, so Cargo resolves the same features as in the other steps.
-    let targets = ["--no-deps", "--lib", "--examples", "--bin=example-*", "--bin=oncekey-bench", "--bin=xtask"];
-    workspace::run(cargo().arg("doc").args(WORKSPACE).args(targets).env("RUSTDOCFLAGS", "-D warnings"))
+    workspace::run(cargo().arg("doc").args(WORKSPACE).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings"))
 }
 
 /// Checks the feature sets that users build: the gateway without test features, and the library
