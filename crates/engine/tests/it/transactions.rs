@@ -1,17 +1,11 @@
 //! Transactional mode (G3): rows and record together or not at all, and what is answered when the transaction ends otherwise.
 
-#[path = "transactions/controls.rs"]
 #[cfg(feature = "fault-points")]
 mod controls;
-#[path = "transactions/deferring.rs"]
 mod deferring;
-#[path = "transactions/ends.rs"]
 mod ends;
-#[path = "transactions/in_the_way.rs"]
 mod in_the_way;
-#[path = "transactions/jobs.rs"]
 mod jobs;
-#[path = "transactions/traced.rs"]
 mod traced;
 
 use std::sync::Arc;

@@ -20,19 +20,12 @@ use tokio_postgres::NoTls;
 
 use crate::place::{Raw, clock, migrated, open};
 
-#[path = "transactions/cuts.rs"]
 mod cuts;
-#[path = "transactions/drivers.rs"]
 mod drivers;
-#[path = "transactions/endings.rs"]
 mod endings;
-#[path = "transactions/meetings.rs"]
 mod meetings;
-#[path = "transactions/misuse.rs"]
 mod misuse;
-#[path = "transactions/pools.rs"]
 mod pools;
-#[path = "transactions/suite.rs"]
 mod suite;
 
 /// Who speaks to the server.

@@ -1,6 +1,5 @@
 //! Transactional mode: the work of handlers in the batches of the writer, its rows and their records.
 
-#[path = "transactions/batched.rs"]
 mod batched;
 
 use std::any::Any;

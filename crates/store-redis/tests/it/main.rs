@@ -1,21 +1,13 @@
 //! The store against real servers: the shared suite on the oldest and the newest release, on single servers, behind sentinels and
 //! on clusters, and what only this store can show.
 
-#[path = "it/accepted.rs"]
 mod accepted;
-#[path = "it/failovers.rs"]
 mod failovers;
-#[path = "it/faults.rs"]
 mod faults;
-#[path = "it/place.rs"]
 mod place;
-#[path = "it/records.rs"]
 mod records;
-#[path = "it/sealing.rs"]
 mod sealing;
-#[path = "it/shadow.rs"]
 mod shadow;
-#[path = "it/tls.rs"]
 mod tls;
 
 mod redis_7 {

@@ -1,12 +1,8 @@
 //! The sealed store: the suites of all stores, with keys that are being rotated, and what only it can show.
 
-#[path = "it/forging.rs"]
 mod forging;
-#[path = "it/hiding.rs"]
 mod hiding;
-#[path = "it/place.rs"]
 mod place;
-#[path = "it/rekeying.rs"]
 mod rekeying;
 
 mod memory {

@@ -2,9 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
 
-#[path = "it/kills.rs"]
 mod kills;
-#[path = "it/points.rs"]
 mod points;
 
 use std::collections::BTreeSet;

@@ -1,39 +1,23 @@
 //! The store against real servers: the shared suite on the oldest and the newest release, directly and through PgBouncer, and
 //! what only this store can show.
 
-#[path = "it/accepting.rs"]
 mod accepting;
-#[path = "it/batching.rs"]
 mod batching;
-#[path = "it/cuts.rs"]
 mod cuts;
-#[path = "it/faults.rs"]
 mod faults;
-#[path = "it/place.rs"]
 mod place;
-#[path = "it/plans.rs"]
 mod plans;
-#[path = "it/prepared.rs"]
 mod prepared;
-#[path = "it/schema.rs"]
 mod schema;
-#[path = "it/scopes.rs"]
 mod scopes;
-#[path = "it/sealing.rs"]
 mod sealing;
-#[path = "it/seed.rs"]
 mod seed;
-#[path = "it/standbys.rs"]
 mod standbys;
 #[cfg(feature = "tower")]
-#[path = "it/steps.rs"]
 mod steps;
-#[path = "it/tls.rs"]
 mod tls;
 #[cfg(feature = "sqlx")]
-#[path = "it/transactions.rs"]
 mod transactions;
-#[path = "it/transitions.rs"]
 mod transitions;
 
 mod postgres_15 {

@@ -2,11 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
 
-#[path = "it/kills.rs"]
 mod kills;
-#[path = "it/readme.rs"]
 mod readme;
-#[path = "it/site.rs"]
 mod site;
 
 use oncekey_testkit::{Answer, Call, Client};

@@ -1,14 +1,9 @@
 //! Redis in front of durable stores: the shared suite on each, and what only two tiers can show.
 
-#[path = "it/accepted.rs"]
 mod accepted;
-#[path = "it/nodes.rs"]
 mod nodes;
-#[path = "it/place.rs"]
 mod place;
-#[path = "it/sealing.rs"]
 mod sealing;
-#[path = "it/staleness.rs"]
 mod staleness;
 
 mod memory_redis_7 {

@@ -6,10 +6,8 @@
 )]
 
 #[cfg(all(feature = "postgres", feature = "tower"))]
-#[path = "it/postgres.rs"]
 mod postgres;
 #[cfg(all(feature = "sqlite", feature = "tower"))]
-#[path = "it/transactions.rs"]
 mod transactions;
 
 #[cfg(feature = "sqlite")]
