@@ -1,6 +1,7 @@
 """Installs conda-forge packages without a conda client: conda_install.py PREFIX SPEC..."""
 
 import asyncio
+import os
 import sys
 
 from rattler import VirtualPackage, install, solve
@@ -12,3 +13,5 @@ async def main(prefix, specs):
 
 
 asyncio.run(main(sys.argv[1], sys.argv[2:]))
+# Skip interpreter shutdown, which can crash while rattler's native threads are still running.
+os._exit(0)
