@@ -1,4 +1,4 @@
-//! Who may ask the admin listener: the token, or a loopback listener that no web page can reach.
+//! Access control for the admin server.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,30 +12,31 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-use crate::answer::Refused;
 use crate::dashboard;
-use crate::options::Admin;
+use crate::options::AdminState;
+use crate::response::ApiError;
 
-/// The admin token, kept as its SHA-256: that makes all comparisons the same length, and leaves no credential in memory.
+/// An admin token. Only its SHA-256 is retained, so comparisons have a fixed length and the secret
+/// is not held in memory.
 #[derive(Clone)]
 pub struct AdminToken([u8; 32]);
 
-/// An empty token would let everyone in who sends an empty one.
+/// The token is empty, so it would accept requests with an empty credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the admin token is empty")]
-pub struct EmptyToken;
+pub struct EmptyTokenError;
 
 impl AdminToken {
-    /// The token that clients must present; white space around it (a file's last newline) is no part of it.
-    pub fn new(secret: &str) -> Result<Self, EmptyToken> {
+    /// Creates a token, trimming surrounding whitespace such as a file's final newline.
+    pub fn new(secret: &str) -> Result<Self, EmptyTokenError> {
         match secret.trim() {
-            "" => Err(EmptyToken),
+            "" => Err(EmptyTokenError),
             secret => Ok(Self(Sha256::digest(secret).into())),
         }
     }
 
-    /// Takes the same time for every wrong token, whatever its length.
-    fn is(&self, presented: &[u8]) -> bool {
+    /// Compares digests in constant time.
+    fn matches(&self, presented: &[u8]) -> bool {
         let presented: [u8; 32] = Sha256::digest(presented).into();
         self.0.ct_eq(&presented).into()
     }
@@ -47,149 +48,149 @@ impl std::fmt::Debug for AdminToken {
     }
 }
 
-/// The tokens of the two roles. Without any, a loopback listener asks for none.
+/// The configured tokens. If neither is set, a loopback listener requires no authentication.
 #[derive(Clone, Debug, Default)]
 pub struct Tokens {
-    /// Of those who may look and change.
-    pub act: Option<AdminToken>,
-    /// Of those who may only look. Alone, it makes a listener on which nobody may change anything.
-    pub read: Option<AdminToken>,
+    /// Grants read and write access.
+    pub read_write: Option<AdminToken>,
+    /// Grants read access. If it is the only token, the API allows no changes.
+    pub read_only: Option<AdminToken>,
 }
 
-/// One token for both roles would let everyone act who should only look.
+/// Both roles have the same token, which would give read-only users write access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the admin tokens for looking and for acting are the same")]
-pub struct SameTokens;
+#[error("the read-only and read-write admin tokens must differ")]
+pub struct IdenticalTokensError;
 
-/// Who asks: put into every request that got through, and noted with what it changes.
+/// The authorized caller. Added to the request extensions and recorded in the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
     pub(crate) role: Role,
-    /// Where the connection came from, which behind a proxy is the proxy.
-    pub(crate) from: Option<IpAddr>,
+    /// The peer address. Behind a proxy, this is the proxy's address.
+    pub(crate) address: Option<IpAddr>,
 }
 
-/// What a caller may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// Look only.
-    Read,
-    /// Look and change, by the token.
-    Act,
-    /// Look and change, being on this machine.
+    ReadOnly,
+    ReadWrite,
+    /// Read-write access over loopback, without a token.
     Local,
 }
 
 impl Role {
-    /// As it stands in the trail, and as the dashboard is told.
+    /// The name used in the audit log and by the dashboard.
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Self::Read => "read_token",
-            Self::Act => "token",
+            Self::ReadOnly => "read_token",
+            Self::ReadWrite => "token",
             Self::Local => "local",
         }
     }
 }
 
-/// What the listener serves, and to whom.
+/// The access policy of an admin listener.
 #[derive(Clone, Debug)]
 pub enum Access {
-    /// Everything, to whoever presents a token in `Authorization: Bearer`: changes by that of the acting role only.
+    /// API requests need a token in `Authorization: Bearer`. Changes need the read-write token.
     Tokens(Tokens),
-    /// Everything, to local programs. A web page is kept out by its `Host` (it was led here by DNS), its `Origin`, or the
-    /// `Content-Type` that it can't send without asking first.
+    /// Local programs have full access. Other sites' web pages are blocked by checking `Host`
+    /// (against DNS rebinding) and `Origin`, and by requiring a `Content-Type` that triggers a CORS
+    /// preflight.
     Loopback,
-    /// Health and metrics only: the address is reachable from elsewhere and there is no token.
+    /// Only health checks and metrics are served, because the listener is remotely reachable and
+    /// has no token.
     HealthOnly,
 }
 
 impl Access {
-    /// What an admin listener may serve.
-    pub fn new(tokens: Tokens, loopback: bool) -> Result<Self, SameTokens> {
-        match (&tokens.act, &tokens.read) {
+    /// Selects the policy for a listener. Fails if the two tokens are equal.
+    pub fn new(tokens: Tokens, loopback: bool) -> Result<Self, IdenticalTokensError> {
+        match (&tokens.read_write, &tokens.read_only) {
             (None, None) => Ok(if loopback { Self::Loopback } else { Self::HealthOnly }),
-            (Some(act), Some(read)) if act.0 == read.0 => Err(SameTokens),
+            (Some(read_write), Some(read_only)) if read_write.0 == read_only.0 => Err(IdenticalTokensError),
             _ => Ok(Self::Tokens(tokens)),
         }
     }
 
-    /// The role in which a request may go on; `None` where it doesn't matter.
-    fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<Option<Role>, Refused> {
-        match (self, Area::of(path)) {
-            (_, Area::Health) | (Self::Tokens(_) | Self::HealthOnly, Area::Metrics) | (Self::Tokens(_), Area::Page) => {
-                Ok(None)
-            }
-            (Self::HealthOnly, Area::Page | Area::Rest) => Err(Refused::new(
+    /// Authorizes a request and returns its role, or `None` for a public route.
+    fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<Option<Role>, ApiError> {
+        match (self, RouteKind::from_path(path)) {
+            (_, RouteKind::Health)
+            | (Self::Tokens(_) | Self::HealthOnly, RouteKind::Metrics)
+            | (Self::Tokens(_), RouteKind::Dashboard) => Ok(None),
+            (Self::HealthOnly, RouteKind::Dashboard | RouteKind::Api) => Err(ApiError::new(
                 StatusCode::FORBIDDEN,
-                "Without a token this address serves /healthz, /readyz and /metrics only; set admin.token \
-                 (ONCEKEY_ADMIN_TOKEN), or let admin.listen be a loopback address.",
+                "Without a token, this address serves only /healthz, /readyz and /metrics; set admin.token \
+                 (ONCEKEY_ADMIN_TOKEN), or set admin.listen to a loopback address.",
             )),
-            (Self::Tokens(tokens), Area::Rest) => check_tokens(tokens, method, headers).map(Some),
-            (Self::Loopback, Area::Metrics | Area::Page | Area::Rest) => {
+            (Self::Tokens(tokens), RouteKind::Api) => check_tokens(tokens, method, headers).map(Some),
+            (Self::Loopback, RouteKind::Metrics | RouteKind::Dashboard | RouteKind::Api) => {
                 check_local(method, headers).map(|()| Some(Role::Local))
             }
         }
     }
 }
 
-/// The parts of the listener that differ in who may see them.
-enum Area {
-    /// Tells nothing, so it may be asked by anyone and under any name: probes often send none.
+/// Groups of routes with different access rules.
+enum RouteKind {
+    /// Exposes nothing sensitive. `Host` is not checked because health probes often omit it.
     Health,
     Metrics,
-    /// The dashboard's files: the same for everyone, and without data.
-    Page,
-    Rest,
+    /// Static files that contain no data.
+    Dashboard,
+    Api,
 }
 
-impl Area {
-    fn of(path: &str) -> Self {
+impl RouteKind {
+    fn from_path(path: &str) -> Self {
         match path {
             "/healthz" | "/readyz" => Self::Health,
             "/metrics" => Self::Metrics,
-            path if dashboard::serves(path) => Self::Page,
-            _ => Self::Rest,
+            path if dashboard::is_asset(path) => Self::Dashboard,
+            _ => Self::Api,
         }
     }
 }
 
-/// Where a connection came from; the accept loop puts it into each request.
+/// The peer address, which the accept loop adds to each request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Peer(pub(crate) IpAddr);
 
-/// Runs the check before every handler.
-pub(crate) async fn guard(State(admin): State<Arc<Admin>>, mut request: Request, next: Next) -> Response {
-    let checked = admin.options.access.borrow().check(request.method(), request.uri().path(), request.headers());
-    match checked {
+/// Middleware that enforces the access policy.
+pub(crate) async fn authorize(State(admin): State<Arc<AdminState>>, mut request: Request, next: Next) -> Response {
+    let result = admin.options.access.borrow().check(request.method(), request.uri().path(), request.headers());
+    match result {
         Ok(role) => {
-            let from = request.extensions().get::<Peer>().map(|peer| peer.0);
+            let address = request.extensions().get::<Peer>().map(|peer| peer.0);
             if let Some(role) = role {
-                request.extensions_mut().insert(Caller { role, from });
+                request.extensions_mut().insert(Caller { role, address });
             }
             next.run(request).await
         }
-        Err(refused) if refused.status == StatusCode::UNAUTHORIZED => {
-            let mut response = refused.into_response();
+        Err(error) if error.status == StatusCode::UNAUTHORIZED => {
+            let mut response = error.into_response();
             let challenge = HeaderValue::from_static("Bearer realm=\"oncekey admin\"");
             response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
             response
         }
-        Err(refused) => refused.into_response(),
+        Err(error) => error.into_response(),
     }
 }
 
-fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result<Role, Refused> {
-    let presented = only(headers, &AUTHORIZATION).and_then(|value| bearer(value.as_bytes())).unwrap_or_default();
-    let is = |token: &Option<AdminToken>| token.as_ref().is_some_and(|token| token.is(presented));
-    // Both are always compared: how long it takes must not tell which of them was nearer.
-    match (is(&tokens.act), is(&tokens.read)) {
-        (true, _) => Ok(Role::Act),
-        (false, true) if method.is_safe() => Ok(Role::Read),
+fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result<Role, ApiError> {
+    let presented =
+        single_header(headers, &AUTHORIZATION).and_then(|value| bearer(value.as_bytes())).unwrap_or_default();
+    let matches = |token: &Option<AdminToken>| token.as_ref().is_some_and(|token| token.matches(presented));
+    // Always compare both tokens so that timing reveals nothing about either.
+    match (matches(&tokens.read_write), matches(&tokens.read_only)) {
+        (true, _) => Ok(Role::ReadWrite),
+        (false, true) if method.is_safe() => Ok(Role::ReadOnly),
         (false, true) => {
-            Err(Refused::new(StatusCode::FORBIDDEN, "This token may look, not change; changes need admin.token."))
+            Err(ApiError::new(StatusCode::FORBIDDEN, "This token is read-only; changes require admin.token."))
         }
         (false, false) => {
-            Err(Refused::new(StatusCode::UNAUTHORIZED, "Send an admin token as `Authorization: Bearer TOKEN`."))
+            Err(ApiError::new(StatusCode::UNAUTHORIZED, "Send an admin token as `Authorization: Bearer TOKEN`."))
         }
     }
 }
@@ -199,33 +200,35 @@ fn bearer(value: &[u8]) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"Bearer ").then(|| rest.trim_ascii())
 }
 
-fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), Refused> {
-    let host = only(headers, &HOST).and_then(|host| host.to_str().ok()).filter(|host| is_loopback(host));
+fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
+    let host = single_header(headers, &HOST).and_then(|host| host.to_str().ok()).filter(|host| is_loopback(host));
     let Some(host) = host else {
-        return Err(Refused::new(
+        return Err(ApiError::new(
             StatusCode::FORBIDDEN,
-            "Ask for this listener as 127.0.0.1, [::1] or localhost, or set admin.token.",
+            "The Host header must be 127.0.0.1, [::1] or localhost unless admin.token is set.",
         ));
     };
-    if headers.contains_key(ORIGIN) && !only(headers, &ORIGIN).is_some_and(|origin| is_own(origin, host)) {
-        return Err(Refused::new(StatusCode::FORBIDDEN, "Without admin.token no other origin may ask this listener."));
+    if headers.contains_key(ORIGIN)
+        && !single_header(headers, &ORIGIN).is_some_and(|origin| is_same_origin(origin, host))
+    {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "Cross-origin requests require admin.token."));
     }
-    if !method.is_safe() && !only(headers, &CONTENT_TYPE).is_some_and(is_json) {
-        return Err(Refused::new(
+    if !method.is_safe() && !single_header(headers, &CONTENT_TYPE).is_some_and(is_json) {
+        return Err(ApiError::new(
             StatusCode::UNSUPPORTED_MEDIA_TYPE,
-            "Without admin.token every change needs `Content-Type: application/json`, also one without a body.",
+            "Without admin.token, every change requires `Content-Type: application/json`, even if it has no body.",
         ));
     }
     Ok(())
 }
 
-/// The value of a field that came once; two of them leave open which one another reader would believe.
-fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a HeaderValue> {
+/// Returns a header that occurs exactly once. Intermediaries may disagree on which of several values applies.
+fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a HeaderValue> {
     let mut values = headers.get_all(name).iter();
     values.next().filter(|_| values.next().is_none())
 }
 
-/// Any port: a forwarded one is as local as the listener's own.
+/// Ignores the port so that port forwarding works.
 fn is_loopback(host: &str) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };
     if host.contains('@') {
@@ -236,7 +239,7 @@ fn is_loopback(host: &str) -> bool {
     name.eq_ignore_ascii_case("localhost") || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-fn is_own(origin: &HeaderValue, host: &str) -> bool {
+fn is_same_origin(origin: &HeaderValue, host: &str) -> bool {
     let origin = origin.to_str().unwrap_or_default();
     origin.strip_prefix("http://").is_some_and(|authority| authority.eq_ignore_ascii_case(host))
 }

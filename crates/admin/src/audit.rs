@@ -1,74 +1,74 @@
-//! `GET /api/audit`: the trail of what operators did.
+//! `GET /api/audit`: the audit log of operator actions.
 
 use std::fmt;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
-use oncekey_store::{AuditFilter, AuditLine, Change, Cursor};
+use oncekey_store::{AuditChange, AuditEntry, AuditFilter, Cursor};
 use serde::Serialize;
 
-use crate::answer::{Refused, json};
-use crate::listing;
-use crate::options::Admin;
-use crate::records::{Pairs, pairs};
+use crate::options::AdminState;
+use crate::query;
+use crate::records::{QueryParams, query_pairs};
+use crate::response::{ApiError, json};
 
-const NAMES: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
+const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
 
-/// One line of the trail. Null where it says nothing: a sweep is about no record, a purged record became nothing.
+/// An audit log entry. Fields that do not apply are null, such as the record fields of a sweep.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub struct AuditView {
-    /// When, by the store's clock.
+    /// The time of the action, from the store's clock.
     pub at: String,
     /// `resolve`, `purge` or `sweep`.
     pub action: &'static str,
     /// The record's operation id.
     pub id: Option<String>,
-    /// Its namespace.
+    /// The record's namespace.
     pub namespace: Option<String>,
-    /// Its scope.
+    /// The record's scope value.
     pub scope: Option<String>,
-    /// Where its scope was read from.
+    /// The source of the scope.
     pub scope_source: Option<String>,
-    /// Its key.
+    /// The record's key.
     pub key: Option<String>,
-    /// The route of its request.
+    /// The record's route.
     pub route: Option<String>,
-    /// What it counted as.
+    /// The effective state before the action.
     pub before: Option<&'static str>,
-    /// What it became; null for a purge: it is gone.
+    /// The state after the action. Null for a purge.
     pub after: Option<&'static str>,
-    /// Status of the response that retries got since.
+    /// The status of the response that the operator supplied for replay.
     pub response_status: Option<u16>,
     /// Expired records that a sweep deleted.
     pub deleted: Option<u64>,
-    /// Lapsed claims that a sweep marked `unknown`.
+    /// Expired claims that a sweep marked `unknown`.
     pub lapsed: Option<u64>,
-    /// The role that was presented to the API, or the user that ran the command.
+    /// The API role, or the user who ran the command.
     pub who: String,
     /// `api` or `cli`.
     pub via: String,
-    /// Where a call of the API came from.
+    /// The peer address of an API call.
     pub from: Option<String>,
-    /// The operator's own words.
+    /// The reason given by the operator.
     pub reason: Option<String>,
-    /// The same for all that one call or command did.
+    /// An ID shared by all entries from the same call or command.
     pub call: String,
 }
 
 impl fmt::Debug for AuditView {
-    /// Names no scope and no key; debug output ends in logs (P2).
+    /// Omits the scope and key to keep them out of logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "AuditView({} {})", self.action, self.id.as_deref().unwrap_or("-"))
     }
 }
 
 impl AuditView {
-    /// The view of a line.
-    pub fn of(line: AuditLine) -> Self {
-        let operator = line.operator;
-        let nothing = Self {
-            at: line.at.to_string(),
+    /// Creates the view of an entry.
+    pub fn new(entry: AuditEntry) -> Self {
+        let operator = entry.operator;
+        let base = Self {
+            at: entry.at.to_string(),
             action: "sweep",
             id: None,
             namespace: None,
@@ -81,15 +81,17 @@ impl AuditView {
             response_status: None,
             deleted: None,
             lapsed: None,
-            who: operator.who,
+            who: operator.name,
             via: operator.via,
-            from: operator.from,
+            from: operator.address,
             reason: operator.reason,
-            call: operator.call,
+            call: operator.call_id,
         };
-        match line.change {
-            Change::Swept { deleted, lapsed } => Self { deleted: Some(deleted), lapsed: Some(lapsed), ..nothing },
-            Change::Record { subject, before, after, response_status } => Self {
+        match entry.change {
+            AuditChange::Sweep { deleted, marked_unknown: lapsed } => {
+                Self { deleted: Some(deleted), lapsed: Some(lapsed), ..base }
+            }
+            AuditChange::Record { subject, before, after, response_status } => Self {
                 action: if after.is_some() { "resolve" } else { "purge" },
                 id: Some(subject.id.to_string()),
                 namespace: Some(subject.namespace),
@@ -100,46 +102,47 @@ impl AuditView {
                 before: Some(before.name()),
                 after: after.map(oncekey_core::State::name),
                 response_status,
-                ..nothing
+                ..base
             },
         }
     }
 }
 
-/// A part of the trail.
+/// A page of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AuditListView {
-    /// The lines, newest first.
+    /// The entries, newest first.
     pub audit: Vec<AuditView>,
-    /// The cursor of the next part; null at the end.
+    /// The cursor for the next page. Null on the last page.
     pub next: Option<String>,
 }
 
 /// `GET /api/audit`.
-pub(crate) async fn list(State(admin): State<Arc<Admin>>, query: Pairs) -> Result<Response, Refused> {
-    let (filter, cursor, limit) = parse(pairs(query)?)?;
-    let page = admin.ask(admin.store().audit(&filter, cursor, limit)).await?;
-    let audit = page.lines.into_iter().map(AuditView::of).collect();
-    Ok(json(&AuditListView { audit, next: page.next.as_ref().map(|cursor| listing::seal(PART_OF, cursor)) }))
+pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
+    let (filter, cursor, limit) = parse(query_pairs(query)?)?;
+    let page = admin.call_store(admin.store().audit_log(&filter, cursor, limit)).await?;
+    let audit = page.entries.into_iter().map(AuditView::new).collect();
+    Ok(json(&AuditListView { audit, next: page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor)) }))
 }
 
-/// What a cursor of the trail is sealed as: one of a listing of records isn't taken.
-const PART_OF: &str = "audit";
+/// Distinguishes audit cursors from record cursors.
+const CURSOR_KIND: &str = "audit";
 
-fn parse(pairs: Vec<(String, String)>) -> Result<(AuditFilter, Option<Cursor>, u32), Refused> {
-    let (mut filter, mut cursor, mut limit) = (AuditFilter::default(), None, listing::DEFAULT_LIMIT);
-    for (name, value) in listing::distinct(pairs, &NAMES)? {
+fn parse(pairs: Vec<(String, String)>) -> Result<(AuditFilter, Option<Cursor>, u32), ApiError> {
+    let (mut filter, mut cursor, mut limit) = (AuditFilter::default(), None, query::DEFAULT_LIMIT);
+    for (name, value) in query::validate_params(pairs, &PARAMETERS)? {
         match name.as_str() {
             "id" => {
-                let wrong =
-                    |_| Refused::bad_request("`id` is no operation id, like 0f0e0d0c-0b0a-8908-8706-050403020100.");
-                filter.id = Some(value.parse().map_err(wrong)?);
+                let invalid = |_| {
+                    ApiError::bad_request("`id` must be an operation ID like 0f0e0d0c-0b0a-8908-8706-050403020100.")
+                };
+                filter.id = Some(value.parse().map_err(invalid)?);
             }
             "namespace" => filter.namespace = Some(value),
             "scope" => filter.scope = Some(value),
             "key" => filter.key = Some(value),
-            "limit" => limit = listing::limit(&value)?,
-            _ => cursor = Some(listing::unseal(PART_OF, &value)?),
+            "limit" => limit = query::parse_limit(&value)?,
+            _ => cursor = Some(query::decode_cursor(CURSOR_KIND, &value)?),
         }
     }
     Ok((filter, cursor, limit))

@@ -1,7 +1,8 @@
-//! `POST /api/records/resolve` and `/purge`: what a filter matches, in bounded portions.
+//! `POST /api/records/resolve` and `/api/records/purge`: bulk changes by filter.
 //!
-//! A call looks first and changes then, a portion a transaction: what it has changed stays changed, and the same call goes on
-//! where an earlier one ended, since what was changed no longer matches.
+//! A call finds the matching records and then changes them in batches, one transaction each.
+//! Finished batches are not rolled back. Changed records no longer match, so repeating a call
+//! resumes it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,28 +13,28 @@ use axum::extract::{Extension, State};
 use axum::response::Response;
 use http::StatusCode;
 use oncekey_core::RecordId;
-use oncekey_store::{Acted, Filter, Operator};
+use oncekey_store::{ActionResult, Filter, Operator};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
 use crate::access::Caller;
-use crate::answer::{Refused, json};
-use crate::changes::{Work, gather, portions};
-use crate::listing;
-use crate::options::Admin;
-use crate::records::{operator, unreadable_body};
-use crate::resolution::{Ended, ResponseJson, Verdict, checked_reason};
-use crate::view::ChangedView;
+use crate::changes::{RecordAction, batches, find_matches};
+use crate::options::AdminState;
+use crate::query;
+use crate::records::{body_error, operator};
+use crate::resolution::{ResolveRequest, ResponseJson, TargetState, validate_reason};
+use crate::response::{ApiError, json};
+use crate::view::BulkResultView;
 
-/// Records that one call changes at most.
-const AT_ONCE: usize = 10_000;
+/// Maximum number of records changed by one call.
+const MAX_RECORDS: usize = 10_000;
 
-/// When a call begins no further portion: well before it would be given up.
-const ENOUGH: Duration = Duration::from_secs(40);
+/// No new batch starts after this time, which is well below the API timeout.
+const TIME_LIMIT: Duration = Duration::from_secs(40);
 
-/// Ids that an answer names; the counts are of all.
-const NAMED: usize = 100;
+/// Maximum number of IDs in a response. The counts include all records.
+const MAX_REPORTED_IDS: usize = 100;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -42,7 +43,7 @@ struct ResolveJson {
     #[serde(default)]
     all: bool,
     #[serde(rename = "as")]
-    verdict: Ended,
+    state: TargetState,
     response: Option<ResponseJson>,
     reason: Option<String>,
     #[serde(default)]
@@ -60,7 +61,7 @@ struct PurgeJson {
     dry_run: bool,
 }
 
-/// A filter; each member is read as the parameter of that name in a listing.
+/// Each field has the same meaning as the query parameter of `GET /api/records`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FilterJson {
@@ -73,9 +74,9 @@ struct FilterJson {
 }
 
 impl FilterJson {
-    /// A namespace narrows nothing where there is only one, so it isn't enough. An empty text is refused: in a script it is a
-    /// variable that wasn't set.
-    fn read(self, all: bool) -> Result<Filter, Refused> {
+    /// Validates the filter. A namespace alone is not selective enough, since it may be the only
+    /// one. Empty strings are rejected because they usually come from an unset script variable.
+    fn into_filter(self, all: bool) -> Result<Filter, ApiError> {
         let members = [
             ("namespace", self.namespace),
             ("scope", self.scope),
@@ -89,137 +90,133 @@ impl FilterJson {
         for (name, value) in members {
             let Some(value) = value else { continue };
             if value.is_empty() {
-                return Err(Refused::bad_request(format!("`filter.{name}` is empty; leave it out to match any.")));
+                return Err(ApiError::bad_request(format!("`filter.{name}` is empty; omit it to match any value.")));
             }
             narrows |= name != "namespace";
-            listing::set_filter(&mut filter, name, value)?;
+            query::set_filter(&mut filter, name, value)?;
         }
         match (narrows, all) {
-            (false, false) => Err(Refused::bad_request(
-                "An empty `filter` would match every record; name a scope, key, state, route or age in it, or say \"all\": \
-                 true beside it. Nothing was changed.",
+            (false, false) => Err(ApiError::bad_request(
+                "An empty `filter` would match every record; set scope, key, state, route or older_than, or \
+                 pass \"all\": true. Nothing was changed.",
             )),
             (true, true) => {
-                Err(Refused::bad_request("\"all\": true and a `filter` contradict each other. Nothing was changed."))
+                Err(ApiError::bad_request("\"all\": true and a `filter` contradict each other. Nothing was changed."))
             }
             _ => Ok(filter),
         }
     }
 }
 
-/// What a call is about.
-struct Bulk {
+struct BulkRequest {
     filter: Filter,
-    work: Work,
+    action: RecordAction,
     dry_run: bool,
     operator: Operator,
 }
 
 /// `POST /api/records/resolve`.
 pub(crate) async fn resolve(
-    State(admin): State<Arc<Admin>>,
+    State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, Refused> {
-    let asked: ResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
-    let invalid = |error: crate::resolution::InvalidVerdict| Refused::bad_request(error.to_string());
-    let work = Work::Resolve(Verdict::read(asked.verdict, asked.response).map_err(invalid)?);
-    let operator = operator(&caller, checked_reason(asked.reason).map_err(invalid)?)?;
-    let filter = asked.filter.unwrap_or_default().read(asked.all)?;
-    run(&admin, Bulk { filter, work, dry_run: asked.dry_run, operator }).await
+) -> Result<Response, ApiError> {
+    let request: ResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
+    let invalid = |error: crate::resolution::ResolveRequestError| ApiError::bad_request(error.to_string());
+    let action = RecordAction::Resolve(ResolveRequest::new(request.state, request.response).map_err(invalid)?);
+    let operator = operator(&caller, validate_reason(request.reason).map_err(invalid)?)?;
+    let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
+    run(&admin, BulkRequest { filter, action, dry_run: request.dry_run, operator }).await
 }
 
 /// `POST /api/records/purge`.
 pub(crate) async fn purge(
-    State(admin): State<Arc<Admin>>,
+    State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, Refused> {
-    let asked: PurgeJson = parse(body, "{\"filter\":{…}")?;
-    let reason = checked_reason(asked.reason).map_err(|error| Refused::bad_request(error.to_string()))?;
+) -> Result<Response, ApiError> {
+    let request: PurgeJson = parse(body, "{\"filter\":{…}")?;
+    let reason = validate_reason(request.reason).map_err(|error| ApiError::bad_request(error.to_string()))?;
     let operator = operator(&caller, reason)?;
-    let filter = asked.filter.unwrap_or_default().read(asked.all)?;
-    run(&admin, Bulk { filter, work: Work::Purge, dry_run: asked.dry_run, operator }).await
+    let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
+    run(&admin, BulkRequest { filter, action: RecordAction::Purge, dry_run: request.dry_run, operator }).await
 }
 
-fn parse<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) -> Result<T, Refused> {
-    let body = body.map_err(|rejection| unreadable_body(&rejection))?;
+fn parse<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) -> Result<T, ApiError> {
+    let body = body.map_err(|rejection| body_error(&rejection))?;
     serde_json::from_slice(&body).map_err(|error| {
-        Refused::bad_request(format!(
-            "{error}; this call takes {shape}}}, with an optional \"reason\" and \"dry_run\": true, and \"all\": true in \
-             place of a filter. Nothing was changed."
+        ApiError::bad_request(format!(
+            "{error}; expected {shape}}}, optionally with \"reason\" or \"dry_run\": true, or with \"all\": \
+             true instead of a filter. Nothing was changed."
         ))
     })
 }
 
-async fn run(admin: &Admin, bulk: Bulk) -> Result<Response, Refused> {
-    if let Some(why) = bulk.work.refuses(&bulk.filter) {
-        return Err(Refused::bad_request(why));
+async fn run(admin: &AdminState, bulk: BulkRequest) -> Result<Response, ApiError> {
+    if let Some(reason) = bulk.action.validation_error(&bulk.filter) {
+        return Err(ApiError::bad_request(reason));
     }
-    let enough = Instant::now() + ENOUGH;
-    let looking = gather(admin.store(), &bulk.filter, &bulk.work, admin.trusts_clock(), AT_ONCE);
-    let gathered = admin.ask_within(ENOUGH, looking).await?;
-    let mut answer = Answer { matched: gathered.ids.len(), changed: Vec::new(), more: gathered.more };
+    let deadline = Instant::now() + TIME_LIMIT;
+    let search = find_matches(admin.store(), &bulk.filter, &bulk.action, admin.trusts_clock(), MAX_RECORDS);
+    let matches = admin.call_store_with_timeout(TIME_LIMIT, search).await?;
+    let mut progress = Progress { matched: matches.ids.len(), changed: Vec::new(), more: matches.more };
     if bulk.dry_run {
-        return Ok(json(&answer.view(&bulk.work, &gathered.ids, 0)));
+        return Ok(json(&progress.view(&bulk.action, &matches.ids, 0)));
     }
-    let order = bulk.work.order_for(&bulk.filter, bulk.operator.clone()).map_err(|_| no_randomness())?;
-    for portion in portions(&gathered.ids) {
-        if Instant::now() >= enough {
-            answer.more = true;
+    let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone()).map_err(|_| rng_error())?;
+    for batch in batches(&matches.ids) {
+        if Instant::now() >= deadline {
+            progress.more = true;
             break;
         }
-        let acted = admin.ask(admin.store().operate(portion, &order)).await;
-        for id in portion {
-            (admin.options.node.changed)(*id);
+        let results = admin.call_store(admin.store().apply(batch, &command)).await;
+        for id in batch {
+            (admin.options.node.invalidate)(*id);
         }
-        let acted = acted.map_err(|refused| answer.interrupted(&refused))?;
-        let done = portion.iter().zip(acted).filter(|(_, acted)| *acted == Acted::Done);
-        answer.changed.extend(done.map(|(id, _)| *id));
+        let results = results.map_err(|error| progress.interrupted(&error))?;
+        let done = batch.iter().zip(results).filter(|(_, result)| *result == ActionResult::Done);
+        progress.changed.extend(done.map(|(id, _)| *id));
     }
-    // Escaped: the reason is free text and must not forge a log line.
     tracing::info!(
-        change = bulk.work.verb(),
-        matched = answer.matched,
-        changed = answer.changed.len(),
-        call = bulk.operator.call,
+        change = bulk.action.verb(),
+        matched = progress.matched,
+        changed = progress.changed.len(),
+        call = bulk.operator.call_id,
         "an operator changed records"
     );
-    let changed = answer.changed.len();
-    Ok(json(&answer.view(&bulk.work, &answer.changed, changed)))
+    let changed = progress.changed.len();
+    Ok(json(&progress.view(&bulk.action, &progress.changed, changed)))
 }
 
-/// The machine gives no random bytes.
-pub(crate) fn no_randomness() -> Refused {
-    Refused::new(StatusCode::INTERNAL_SERVER_ERROR, "This machine gives no random bytes; nothing was changed.")
+pub(crate) fn rng_error() -> ApiError {
+    ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
 }
 
-/// What a call has come to.
-struct Answer {
+struct Progress {
     matched: usize,
     changed: Vec<RecordId>,
     more: bool,
 }
 
-impl Answer {
-    fn view(&self, work: &Work, ids: &[RecordId], changed: usize) -> ChangedView {
-        ChangedView {
+impl Progress {
+    fn view(&self, action: &RecordAction, ids: &[RecordId], changed: usize) -> BulkResultView {
+        BulkResultView {
             matched: self.matched,
             changed,
-            ids: ids.iter().take(NAMED).map(RecordId::to_string).collect(),
+            ids: ids.iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
             more: self.more,
-            retry: work.retry(),
+            retry: action.retry_message(),
         }
     }
 
-    /// What was changed stays changed, so it is told.
-    fn interrupted(&self, refused: &Refused) -> Refused {
+    /// Adds the progress to an error, since finished batches are not rolled back.
+    fn interrupted(&self, error: &ApiError) -> ApiError {
         let (changed, matched) = (self.changed.len(), self.matched);
-        Refused::new(
-            refused.status,
+        ApiError::new(
+            error.status,
             format!(
-                "{} Before that, {changed} of {matched} records were changed; the same call goes on.",
-                refused.detail()
+                "{} Before the error, {changed} of {matched} records were changed; repeat the call to continue.",
+                error.detail()
             ),
         )
     }

@@ -1,29 +1,30 @@
-//! Changing records by hand: what the API and the command line share, so that both do the same and say the same.
+//! Manual changes to records. The API and the CLI share this module so that they behave the same.
 
 use bytes::Bytes;
 use oncekey_core::{RecordId, RecordedResponse, State};
-use oncekey_store::{Acted, Cursor, Deed, Filter, Operator, Order, Store, StoreError, TOGETHER};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, Cursor, Filter, MAX_ADMIN_BATCH, Operator, Store, StoreError,
+};
 
-use crate::resolution::Verdict;
+use crate::resolution::ResolveRequest;
 use crate::view::RecordView;
 
-/// Records that are looked at at a time.
-const PART: u32 = 1000;
+const PAGE_SIZE: u32 = 1000;
 
-/// Longest body of a response that is given to many records: each of them keeps a copy.
+/// Maximum response body size for a bulk resolution, in bytes. Each record stores its own copy.
 pub const MAX_SHARED_BODY: usize = 64 * 1024;
 
-/// What is to be done to records.
+/// An operator's action on one or more records.
 #[derive(Clone, Debug)]
-pub enum Work {
-    /// Settle those that are unknown (A3).
-    Resolve(Verdict),
-    /// Delete those that aren't being executed.
+pub enum RecordAction {
+    /// Resolves records whose outcome is unknown.
+    Resolve(ResolveRequest),
+    /// Deletes records that are not being executed.
     Purge,
 }
 
-impl Work {
-    /// The verb.
+impl RecordAction {
+    /// Returns `resolve` or `purge`.
     pub const fn verb(&self) -> &'static str {
         match self {
             Self::Resolve(_) => "resolve",
@@ -31,28 +32,28 @@ impl Work {
         }
     }
 
-    /// What the next retry with the key of a changed record will get.
-    pub fn retry(&self) -> String {
+    /// Describes how the next retry of an affected operation will be handled.
+    pub fn retry_message(&self) -> String {
         match self {
-            Self::Resolve(Verdict { response: Some(response) }) => {
+            Self::Resolve(ResolveRequest { response: Some(response) }) => {
                 format!("The next retry gets the given response (status {}).", response.status.as_u16())
             }
-            Self::Resolve(Verdict { response: None }) => {
+            Self::Resolve(ResolveRequest { response: None }) => {
                 "The next retry of the same request executes again.".to_owned()
             }
-            Self::Purge => "The next request with such a key executes as a new operation.".to_owned(),
+            Self::Purge => "The next request with a purged key executes as a new operation.".to_owned(),
         }
     }
 
-    /// What a changed record is from then on; `None`: gone.
-    pub fn state(&self) -> Option<State> {
+    /// Returns the state after the action, or `None` if the record is deleted.
+    pub fn target_state(&self) -> Option<State> {
         match self {
-            Self::Resolve(verdict) => Some(verdict.state()),
+            Self::Resolve(request) => Some(request.state()),
             Self::Purge => None,
         }
     }
 
-    /// Whether it can be done to a record that counts as `state`.
+    /// Whether the action applies to a record with this effective state.
     pub fn applies_to(&self, state: &str) -> bool {
         match self {
             Self::Resolve(_) => state == State::Unknown.name(),
@@ -60,107 +61,118 @@ impl Work {
         }
     }
 
-    /// The order for one record, whatever it is by then. An error means that the machine has no randomness to give.
-    pub fn order(&self, operator: Operator) -> Result<Order, getrandom::Error> {
-        Ok(Order { deed: self.deed()?, only: None, operator: Some(operator) })
+    /// Builds an unfiltered store command. Fails if the system random number generator does.
+    pub fn command(&self, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
+        Ok(AdminCommand { action: self.store_action()?, filter: None, operator: Some(operator) })
     }
 
-    /// The order for what a filter matches. It can be repeated on any of the records, and is done once to each.
-    pub fn order_for(&self, filter: &Filter, operator: Operator) -> Result<Order, getrandom::Error> {
-        Ok(Order { deed: self.deed()?, only: Some(self.narrowed(filter)), operator: Some(operator) })
-    }
-
-    fn deed(&self) -> Result<Deed, getrandom::Error> {
-        Ok(match self {
-            Self::Resolve(verdict) => Deed::Resolve(verdict.resolution()?),
-            Self::Purge => Deed::Purge,
+    /// Builds an idempotent store command that affects only records that still match `filter`.
+    /// Fails if the system random number generator does.
+    pub fn filtered_command(&self, filter: &Filter, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
+        Ok(AdminCommand {
+            action: self.store_action()?,
+            filter: Some(self.effective_filter(filter)),
+            operator: Some(operator),
         })
     }
 
-    /// Only unknown records are resolved, so only they match.
-    fn narrowed(&self, filter: &Filter) -> Filter {
+    fn store_action(&self) -> Result<AdminAction, getrandom::Error> {
+        Ok(match self {
+            Self::Resolve(request) => AdminAction::Resolve(request.resolution()?),
+            Self::Purge => AdminAction::Purge,
+        })
+    }
+
+    /// Restricts a resolution to unknown records.
+    fn effective_filter(&self, filter: &Filter) -> Filter {
         let state = if matches!(self, Self::Resolve(_)) { Some(State::Unknown) } else { filter.state };
         Filter { state, ..filter.clone() }
     }
 
-    /// Why this can't be asked for with such a filter, if so.
-    pub fn refuses(&self, filter: &Filter) -> Option<String> {
-        let Self::Resolve(verdict) = self else { return None };
+    /// Returns an error message if the action cannot be applied in bulk with `filter`.
+    pub fn validation_error(&self, filter: &Filter) -> Option<String> {
+        let Self::Resolve(request) = self else { return None };
         if let Some(state) = filter.state.filter(|state| *state != State::Unknown) {
             return Some(format!("Only unknown records can be resolved, not {state} ones."));
         }
-        let size = verdict.response.as_deref().map_or(0, body_size);
+        let size = request.response.as_deref().map_or(0, body_size);
         (size > MAX_SHARED_BODY).then(|| {
-            format!("A response for many records may have a body of up to {MAX_SHARED_BODY} bytes; each keeps a copy.")
+            format!(
+                "A bulk resolution allows a body of at most {MAX_SHARED_BODY} bytes, because each record \
+                 stores a copy."
+            )
         })
     }
 
-    /// Why a record was left as it is; `None`: it was changed.
-    pub fn left(&self, id: RecordId, acted: Acted) -> Option<String> {
-        match acted {
-            Acted::Done => None,
-            Acted::NotFound => Some(format!("There is no record {id}, or it has expired.")),
-            Acted::Live => Some(format!("{id} is being executed; purging it could let a retry execute it twice.")),
-            Acted::NotUnknown(state) => Some(format!("{id} is {state}; only unknown records are resolved.")),
-            Acted::Sealed => {
-                Some(format!("{id} is encrypted; a response for it needs the keys of `[encryption]` here."))
+    /// Explains why a record was skipped. Returns `None` if it was changed.
+    pub fn skip_reason(&self, id: RecordId, result: ActionResult) -> Option<String> {
+        match result {
+            ActionResult::Done => None,
+            ActionResult::NotFound => Some(format!("There is no record {id}, or it has expired.")),
+            ActionResult::Live => {
+                Some(format!("{id} is being executed; purging it could let a retry execute it twice."))
             }
-            Acted::Unmatched => Some(format!("{id} changed meanwhile and no longer matches.")),
+            ActionResult::NotUnknown(state) => Some(format!("{id} is {state}; only unknown records can be resolved.")),
+            ActionResult::Encrypted => {
+                Some(format!("{id} is encrypted; configure the `[encryption]` keys to store a response for it."))
+            }
+            ActionResult::Unmatched => Some(format!("{id} changed concurrently and no longer matches.")),
         }
     }
 }
 
 fn body_size(response: &RecordedResponse) -> usize {
-    response.body.kept().map_or(0, Bytes::len)
+    response.body.stored_bytes().map_or(0, Bytes::len)
 }
 
-/// The records that a filter matches and that can be changed, newest claim first.
+/// The records that match a filter and are eligible for an action.
 #[derive(Clone, Debug, Default)]
-pub struct Gathered {
-    /// Their ids.
+pub struct Matches {
+    /// The operation IDs, newest claim first.
     pub ids: Vec<RecordId>,
-    /// Whether there may be more than were asked for.
+    /// Whether the search stopped at the limit.
     pub more: bool,
 }
 
-/// Finds at most `limit` records for `work`. `trust_clock` as in [`oncekey_core::standing`].
-pub async fn gather(
+/// Finds up to `limit` records that `action` applies to. See [`oncekey_core::effective_state`] for
+/// `trust_clock`.
+pub async fn find_matches(
     store: &dyn Store,
     filter: &Filter,
-    work: &Work,
+    action: &RecordAction,
     trust_clock: bool,
     limit: usize,
-) -> Result<Gathered, StoreError> {
-    let filter = work.narrowed(filter);
-    let mut gathered = Gathered::default();
+) -> Result<Matches, StoreError> {
+    let filter = action.effective_filter(filter);
+    let mut matches = Matches::default();
     let mut cursor: Option<Cursor> = None;
     loop {
-        let page = store.list(&filter, cursor.take(), PART).await?;
+        let page = store.list(&filter, cursor.take(), PAGE_SIZE).await?;
         for listed in &page.records {
-            let view = RecordView::of_listed(listed, trust_clock);
-            if !view.is_some_and(|view| work.applies_to(view.state)) {
+            let view = RecordView::from_listed(listed, trust_clock);
+            if !view.is_some_and(|view| action.applies_to(view.state)) {
                 continue;
             }
-            if gathered.ids.len() == limit {
-                gathered.more = true;
-                return Ok(gathered);
+            if matches.ids.len() == limit {
+                matches.more = true;
+                return Ok(matches);
             }
-            gathered.ids.push(listed.record.identity.id());
+            matches.ids.push(listed.record.identity.id());
         }
         match page.next {
             Some(next) => cursor = Some(next),
-            None => return Ok(gathered),
+            None => return Ok(matches),
         }
     }
 }
 
-/// As many of the ids as one order takes.
-pub fn portions(ids: &[RecordId]) -> impl Iterator<Item = &[RecordId]> {
-    ids.chunks(TOGETHER)
+/// Splits IDs into batches that fit in one store command.
+pub fn batches(ids: &[RecordId]) -> impl Iterator<Item = &[RecordId]> {
+    ids.chunks(MAX_ADMIN_BATCH)
 }
 
-/// Who changes something and why. `who` is a role or a user, `via` the way. Draws a number for the call; an error means
-/// that the machine has no randomness to give.
+/// Describes an operator for the audit log and generates a call ID. `who` is a role or user, and
+/// `via` is `api` or `cli`. Fails if the system random number generator does.
 pub fn operator(
     who: impl Into<String>,
     via: &str,
@@ -168,5 +180,5 @@ pub fn operator(
     reason: Option<String>,
 ) -> Result<Operator, getrandom::Error> {
     let call = format!("{:016x}", getrandom::u64()?);
-    Ok(Operator { who: who.into(), via: via.to_owned(), from, reason, call })
+    Ok(Operator { name: who.into(), via: via.to_owned(), address: from, reason, call_id: call })
 }

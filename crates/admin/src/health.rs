@@ -1,4 +1,4 @@
-//! `/healthz` and `/readyz`: whether the process lives, and whether it takes traffic (D4).
+//! Liveness and readiness checks.
 
 use std::sync::Arc;
 
@@ -7,33 +7,34 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use oncekey_core::RecordId;
 
-use crate::options::{Admin, Readiness};
+use crate::options::{AdminState, Readiness};
 
-/// `GET /healthz`: that this is answered says it all.
+/// `GET /healthz`.
 pub(crate) async fn live() -> &'static str {
     "ok\n"
 }
 
-/// `GET /readyz`: not the store's health, or a blip of the store would take every node out at once (D4). `?store` asks it.
-pub(crate) async fn ready(State(admin): State<Arc<Admin>>, query: Query<Vec<(String, String)>>) -> Response {
+/// `GET /readyz`. Checks the store only with `?store`, so that a brief store outage does not take
+/// every node out of service.
+pub(crate) async fn ready(State(admin): State<Arc<AdminState>>, query: Query<Vec<(String, String)>>) -> Response {
     let readiness = *admin.options.readiness.borrow();
     match readiness {
         Readiness::Starting => return starting(),
         Readiness::Draining => return (StatusCode::SERVICE_UNAVAILABLE, "draining\n").into_response(),
         Readiness::Ready => {}
     }
-    if query.iter().any(|(name, _)| name == "store") && !store_answers(&admin).await {
+    if query.iter().any(|(name, _)| name == "store") && !is_store_available(&admin).await {
         return (StatusCode::SERVICE_UNAVAILABLE, "store unavailable\n").into_response();
     }
     "ready\n".into_response()
 }
 
-/// The answer before the first readiness.
+/// The response until the node first becomes ready.
 pub(crate) fn starting() -> Response {
     (StatusCode::SERVICE_UNAVAILABLE, "starting\n").into_response()
 }
 
-/// Looks up an id that no record has: the cheapest call that goes all the way to the data.
-async fn store_answers(admin: &Admin) -> bool {
-    admin.ask(admin.store().read(RecordId::from_bytes([0; 16]))).await.is_ok()
+/// Looks up a nonexistent record, which is the cheapest call that reaches the stored data.
+async fn is_store_available(admin: &AdminState) -> bool {
+    admin.call_store(admin.store().get(RecordId::from_bytes([0; 16]))).await.is_ok()
 }

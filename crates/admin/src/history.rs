@@ -1,19 +1,19 @@
-//! The story of a record, put together from what is stored: the record itself, and the trail of what operators did to it.
-//! Nothing is written for it, so of the attempts before the last only their number is known.
+//! Reconstructs a record's history from the record and the audit log. No history is stored
+//! separately, so earlier attempts are known only by their count.
 
 use oncekey_core::{Record, State, Timestamp};
-use oncekey_store::{AuditLine, Change};
+use oncekey_store::{AuditChange, AuditEntry};
 use serde::Serialize;
 
 use crate::view::RecordView;
 
-/// Lines of the trail that a story takes in at most; the newest.
-pub const LINES: u32 = 50;
+/// The number of most recent audit entries to include in a history.
+pub const MAX_AUDIT_ENTRIES: u32 = 50;
 
-/// Something that happened to a record.
+/// An event in a record's history.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub struct EventView {
-    /// When, by the store's clock; null where nobody wrote it down.
+    /// The time from the store's clock. Null if it was not recorded.
     pub at: Option<String>,
     /// `claimed`, `accepted`, `attempted`, `completed`, `failed`, `unknown`, `resolved`, `purged` or `replayed`.
     pub event: &'static str,
@@ -22,29 +22,32 @@ pub struct EventView {
 }
 
 impl std::fmt::Debug for EventView {
-    /// Without the detail, which may hold an operator's words (P2).
+    /// Omits the detail, which may contain an operator's reason.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "EventView({} {:?})", self.event, self.at)
     }
 }
 
-/// What happened to a record, oldest first; what has no time stands last. `view` is what it counts as; `lines` are those of
-/// the trail about it, newest first. A record that was purged and made anew has the story of the new one, with what was done
-/// to the old one before it.
-pub fn history(record: &Record, view: &RecordView, lines: &[AuditLine]) -> Vec<EventView> {
-    let mut events = begun(record);
-    events.extend(ended(record).filter(|(at, _)| !lines.iter().any(|line| is_verdict(line) && line.at == *at)));
-    events.extend(lines.iter().filter_map(|line| Some((line.at, by_hand(line)?))));
-    // Stable: of two at the same time the record's own come first.
+/// Returns a record's events, oldest first, followed by those without a time.
+///
+/// `view` supplies the effective state, and `entries` are the record's audit entries, newest first.
+/// If the record was purged and recreated, operator actions on the earlier record are included.
+pub fn history(record: &Record, view: &RecordView, entries: &[AuditEntry]) -> Vec<EventView> {
+    let mut events = claim_events(record);
+    events.extend(
+        outcome_event(record).filter(|(at, _)| !entries.iter().any(|entry| is_resolution(entry) && entry.at == *at)),
+    );
+    events.extend(entries.iter().filter_map(|entry| Some((entry.at, operator_event(entry)?))));
+    // The sort is stable, so the record's events precede audit entries with the same time.
     events.sort_by_key(|(at, _)| *at);
-    let timed = |(at, (event, detail)): Event| EventView { at: Some(at.to_string()), event, detail };
-    let mut events: Vec<_> = events.into_iter().map(timed).collect();
+    let to_view = |(at, (event, detail)): Event| EventView { at: Some(at.to_string()), event, detail };
+    let mut events: Vec<_> = events.into_iter().map(to_view).collect();
     if record.state == State::Processing && view.state == State::Unknown.name() {
-        let detail = "Its node is gone or its time is over: it may have taken effect, and nobody can tell.".to_owned();
+        let detail = "The node is gone or the claim expired; the operation may have taken effect.".to_owned();
         events.push(EventView { at: None, event: "unknown", detail });
     }
     if record.replays > 0 {
-        let detail = format!("The recorded response was replayed {}.", times(record.replays));
+        let detail = format!("The recorded response was replayed {}.", format_count(record.replays));
         events.push(EventView { at: None, event: "replayed", detail });
     }
     events
@@ -52,12 +55,12 @@ pub fn history(record: &Record, view: &RecordView, lines: &[AuditLine]) -> Vec<E
 
 type Event = (Timestamp, (&'static str, String));
 
-fn begun(record: &Record) -> Vec<Event> {
+fn claim_events(record: &Record) -> Vec<Event> {
     let (node, times) = (&record.owner, &record.times);
-    if record.is_waiting() {
+    if record.is_queued() {
         let detail = match record.attempts {
-            0 => "Accepted; it waits to be executed.".to_owned(),
-            attempts => format!("Accepted; after {attempts} of its attempts it waits for the next."),
+            0 => "Queued for execution.".to_owned(),
+            attempts => format!("Queued for a retry after attempt {attempts}."),
         };
         return vec![(times.started, ("accepted", detail))];
     }
@@ -65,43 +68,43 @@ fn begun(record: &Record) -> Vec<Event> {
         return vec![(times.created, ("claimed", format!("Claimed and executed by node {node}.")))];
     }
     let detail = format!(
-        "Attempt {} by node {node}: every attempt before it had failed, or its outcome was unknown and an operator or the \
-         route's on_unknown let a retry execute.",
+        "Attempt {} by node {node}. Each earlier attempt failed, or had an unknown outcome that an operator \
+         or the route's on_unknown setting allowed to be retried.",
         record.attempts
     );
     vec![(times.created, ("claimed", "Claimed for the first time.".to_owned())), (times.started, ("attempted", detail))]
 }
 
-fn ended(record: &Record) -> Option<Event> {
+fn outcome_event(record: &Record) -> Option<Event> {
     let detail = match record.state {
         State::Processing => return None,
         State::Completed => {
             let status = record.response_status.map_or_else(String::new, |status| format!(" with status {status}"));
             format!("The outcome was recorded{status}.")
         }
-        State::Failed => "Nothing took effect, or a retry may run: the next one executes.".to_owned(),
-        State::Unknown => "It may have taken effect, and nobody can tell.".to_owned(),
+        State::Failed => "The operation had no effect or may be retried; the next retry executes it.".to_owned(),
+        State::Unknown => "The outcome is unknown; the operation may have taken effect.".to_owned(),
     };
     Some((record.times.ended?, (record.state.name(), detail)))
 }
 
-/// Whether an operator's verdict ended the record: then that tells it.
-fn is_verdict(line: &AuditLine) -> bool {
-    matches!(line.change, Change::Record { after: Some(_), .. })
+/// A resolution is shown instead of the outcome event that it caused.
+fn is_resolution(entry: &AuditEntry) -> bool {
+    matches!(entry.change, AuditChange::Record { after: Some(_), .. })
 }
 
-fn by_hand(line: &AuditLine) -> Option<(&'static str, String)> {
-    let Change::Record { before, after, .. } = &line.change else { return None };
-    let operator = &line.operator;
-    let from = operator.from.as_deref().map_or_else(String::new, |from| format!(" from {from}"));
-    let why = operator.reason.as_deref().map_or_else(String::new, |reason| format!(": {reason}"));
-    let by = format!("by {} ({}{from}){why}", operator.who, operator.via);
+fn operator_event(entry: &AuditEntry) -> Option<(&'static str, String)> {
+    let AuditChange::Record { before, after, .. } = &entry.change else { return None };
+    let operator = &entry.operator;
+    let from = operator.address.as_deref().map_or_else(String::new, |from| format!(" from {from}"));
+    let reason_suffix = operator.reason.as_deref().map_or_else(String::new, |reason| format!(": {reason}"));
+    let attribution = format!("by {} ({}{from}){reason_suffix}", operator.name, operator.via);
     Some(match after {
-        Some(after) => ("resolved", format!("Resolved from {before} as {after} {by}")),
-        None => ("purged", format!("Purged when {before} {by}")),
+        Some(after) => ("resolved", format!("Resolved from {before} as {after} {attribution}")),
+        None => ("purged", format!("Purged while {before} {attribution}")),
     })
 }
 
-fn times(count: u64) -> String {
+fn format_count(count: u64) -> String {
     if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }

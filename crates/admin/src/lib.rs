@@ -1,38 +1,40 @@
-//! The admin listener of oncekey: health, metrics, and an operator's hands on records.
+//! The oncekey admin server: health checks, metrics, record management and the dashboard.
 //!
-//! [`router`] builds the service, [`serve`] runs it on a listener of its own, apart from the guarded traffic. It works on
-//! any [`oncekey_store::Store`] and judges nothing itself: what a record counts as is `oncekey-core`'s to say, what may
-//! change is the store's (A3).
+//! [`router`] builds the service for any [`oncekey_store::Store`], and [`serve()`] runs it on a
+//! listener separate from application traffic. The embedding program supplies readiness and
+//! guarantee levels through [`AdminOptions`].
 //!
-//! The one decision: who may ask is settled by one pure function ([`Access`]) before any handler runs, from the listener
-//! and the tokens alone: one to look, one to look and change. Without any, a loopback listener is open to local programs but
-//! not to web pages, and any other address serves health and metrics only. The price: a reverse proxy in front of a loopback
-//! listener needs a token.
+//! # Access control
 //!
-//! The shapes of records ([`view`]), of an operator's verdict ([`resolution`]) and trail ([`audit`]), and the ways to
-//! change records ([`changes`]), and a look at what happens now ([`mod@tap`]) are shared with the command line, so that
-//! `--json` and the API say and do the same thing.
+//! [`Access`] is checked before any handler runs. There are two optional tokens, read-only and
+//! read-write. If neither is set, a loopback listener accepts local programs but not other sites'
+//! web pages, and any other listener serves only health checks and metrics. A reverse proxy in
+//! front of a loopback listener therefore needs a token.
 //!
-//! The dashboard at `/` is a client of the API like any other; it holds no data, so its files are served without a token.
+//! The dashboard at `/` is an ordinary API client. Its static files contain no data and are served
+//! without a token.
 //!
-//! Left to others: the counters' values (the HTTP layer), readiness and the classes in force (the program).
+//! # Use by the CLI
+//!
+//! The CLI shares [`view`], [`resolution`], [`audit`], [`changes`] and [`mod@tap`], so that its
+//! behavior and `--json` output match the API.
 
 mod access;
-mod answer;
 pub mod audit;
 mod bulk;
 pub mod changes;
 mod dashboard;
 mod health;
 pub mod history;
-mod listing;
 mod maintenance;
 mod metrics;
 mod openapi;
 mod options;
-mod recent;
+mod query;
+mod recent_metrics;
 mod records;
 pub mod resolution;
+mod response;
 mod serve;
 mod status;
 pub mod tap;
@@ -44,22 +46,27 @@ use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::{get, post};
 
-pub use access::{Access, AdminToken, EmptyToken, SameTokens, Tokens};
+pub use access::{Access, AdminToken, EmptyTokenError, IdenticalTokensError, Tokens};
 pub use maintenance::{SweepView, store_now};
-pub use metrics::{install_metrics, keep_metrics, publish_build, publish_class, publish_declared, publish_reload};
-pub use options::{AdminOptions, Node, Readiness};
-pub use recent::Recent;
+pub use metrics::{
+    install_metrics, publish_build, publish_declared, publish_guarantee, publish_reload, run_metrics_upkeep,
+};
+pub use options::{AdminOptions, NodeHooks, Readiness};
+pub use recent_metrics::RecentMetrics;
 pub use serve::serve;
 
-/// The routes of the admin listener before there is a store to show: the process lives, and isn't ready (D4).
-pub fn starting() -> Router {
+/// Builds the router used until the store is open. It reports the process as live but not ready.
+pub fn startup_router() -> Router {
     let not_ready = || async { health::starting() };
-    Router::new().route("/healthz", get(health::live)).fallback(not_ready).layer(from_fn(answer::harden))
+    Router::new()
+        .route("/healthz", get(health::live))
+        .fallback(not_ready)
+        .layer(from_fn(response::add_security_headers))
 }
 
-/// The routes of the admin listener, behind its checks.
+/// Builds the admin router, including access control.
 pub fn router(options: AdminOptions) -> Router {
-    let admin = Arc::new(options::Admin::new(options));
+    let admin = Arc::new(options::AdminState::new(options));
     let api = Router::new()
         .route("/api/records", get(records::list))
         .route("/api/records/{id}", get(records::show).delete(records::purge))
@@ -73,16 +80,16 @@ pub fn router(options: AdminOptions) -> Router {
         .route("/api/status", get(status::status))
         .route("/api/mismatches", get(status::mismatches))
         .route("/api/tap", get(tap::tap))
-        .layer(from_fn_with_state(Arc::clone(&admin), options::admit));
+        .layer(from_fn_with_state(Arc::clone(&admin), options::limit_calls));
     Router::new()
         .route("/healthz", get(health::live))
         .route("/readyz", get(health::ready))
         .route("/metrics", get(metrics::render))
         .merge(dashboard::routes())
         .merge(api)
-        .fallback(answer::no_such_path)
-        .method_not_allowed_fallback(answer::no_such_method)
-        .layer(from_fn_with_state(Arc::clone(&admin), access::guard))
-        .layer(from_fn(answer::harden))
+        .fallback(response::not_found)
+        .method_not_allowed_fallback(response::method_not_allowed)
+        .layer(from_fn_with_state(Arc::clone(&admin), access::authorize))
+        .layer(from_fn(response::add_security_headers))
         .with_state(admin)
 }

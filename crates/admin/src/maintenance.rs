@@ -8,82 +8,84 @@ use axum::extract::{Extension, State};
 use axum::response::Response;
 use http::StatusCode;
 use oncekey_core::Timestamp;
-use oncekey_store::{Filter, Store, StoreError, Swept};
+use oncekey_store::{Filter, Store, StoreError, SweepStats};
 use serde::Serialize;
 
 use crate::access::Caller;
-use crate::answer::{Refused, json};
-use crate::options::Admin;
-use crate::records::{only_reason, operator};
+use crate::options::AdminState;
+use crate::records::{operator, parse_reason};
+use crate::response::{ApiError, json};
 use crate::view::StatsView;
 
-/// Records that one step of sweeping may mark and delete: few enough not to hold up claims (D5).
+/// Records processed per sweep step. Small enough not to delay claims.
 const SWEEP_BATCH: u32 = 1000;
 
-/// What a whole sweep did.
+/// The totals of a sweep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct SweepView {
     /// Expired records deleted.
     pub deleted: u64,
-    /// Lapsed claims marked `unknown`.
+    /// Expired claims marked `unknown`.
     pub lapsed: u64,
 }
 
 impl SweepView {
-    /// Makes one step of sweeping (D5) and adds to the counts; false when nothing is left to do. `now` is a reading of the
-    /// store's clock, see [`store_now`]. Dropping the future leaves a step that was begun to the store.
+    /// Sweeps one batch, adds it to the totals and returns whether more work remains. `now` is the
+    /// store's time; see [`store_now`].
+    ///
+    /// If the future is dropped, the store may still finish the batch.
     pub async fn step(&mut self, store: &dyn Store, now: Timestamp) -> Result<bool, StoreError> {
-        let swept = store.sweep(now, SWEEP_BATCH).await?;
-        self.deleted += swept.deleted;
-        self.lapsed += swept.lapsed;
-        Ok(swept.more)
+        let stats = store.sweep(now, SWEEP_BATCH).await?;
+        self.deleted += stats.deleted;
+        self.lapsed += stats.marked_unknown;
+        Ok(stats.has_more)
     }
 
-    /// The counts, for the trail.
-    pub fn swept(&self) -> Swept {
-        Swept { deleted: self.deleted, lapsed: self.lapsed, more: false }
+    /// Returns the totals for the audit log.
+    pub fn stats(&self) -> SweepStats {
+        SweepStats { deleted: self.deleted, marked_unknown: self.lapsed, has_more: false }
     }
 }
 
-/// A reading of the store's clock, taken from a listing; `None` if the store has no records, and so nothing to sweep.
+/// Reads the store's clock by listing one record. Returns `None` if the store is empty and needs no sweep.
 pub async fn store_now(store: &dyn Store) -> Result<Option<Timestamp>, StoreError> {
     let page = store.list(&Filter::default(), None, 1).await?;
     Ok(page.records.first().map(|listed| listed.now))
 }
 
-/// `POST /api/sweep`: sweeps until nothing is left, and notes it, also when it was broken off.
+/// `POST /api/sweep`. Sweeps to completion and writes an audit entry, even if the sweep fails partway.
 pub(crate) async fn sweep(
-    State(admin): State<Arc<Admin>>,
+    State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, Refused> {
-    let operator = operator(&caller, only_reason(body)?)?;
-    let mut done = SweepView::default();
-    let swept = sweep_all(&admin, &mut done).await;
-    let noted = admin.ask(admin.store().note_sweep(done.swept(), &operator)).await;
-    swept.and(noted)?;
-    Ok(json(&done))
+) -> Result<Response, ApiError> {
+    let operator = operator(&caller, parse_reason(body)?)?;
+    let mut totals = SweepView::default();
+    let result = sweep_all(&admin, &mut totals).await;
+    let logged = admin.call_store(admin.store().log_sweep(totals.stats(), &operator)).await;
+    result.and(logged)?;
+    Ok(json(&totals))
 }
 
-async fn sweep_all(admin: &Admin, done: &mut SweepView) -> Result<(), Refused> {
-    if let Some(now) = admin.ask(store_now(admin.store())).await? {
-        if !admin.believes(now) {
-            return Err(Refused::new(
+async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), ApiError> {
+    if let Some(now) = admin.call_store(store_now(admin.store())).await? {
+        if !admin.is_store_time_trusted(now) {
+            return Err(ApiError::new(
                 StatusCode::SERVICE_UNAVAILABLE,
-                "The store's clock ran ahead of this node's; until it is believed again, nothing counts as expired.",
+                "The store's clock ran ahead of this node's; no records expire until it is trusted again.",
             ));
         }
-        while admin.ask(done.step(admin.store(), now)).await? {}
+        while admin.call_store(totals.step(admin.store(), now)).await? {}
     }
     Ok(())
 }
 
 /// `GET /api/stats`.
-pub(crate) async fn stats(State(admin): State<Arc<Admin>>) -> Result<Response, Refused> {
-    let stats = admin.ask(admin.store().stats()).await?;
+pub(crate) async fn stats(State(admin): State<Arc<AdminState>>) -> Result<Response, ApiError> {
+    let stats = admin.call_store(admin.store().stats()).await?;
     let view = {
-        let classes = admin.options.classes.borrow();
-        StatsView::of(stats, &classes, admin.store().describe(), &admin.options.version)
+        let guarantees = admin.options.guarantees.borrow();
+        StatsView::new(stats, &guarantees, admin.store().describe(), &admin.options.version)
     };
     Ok(json(&view))
 }

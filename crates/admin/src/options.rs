@@ -1,4 +1,4 @@
-//! What the admin listener needs of its process, and the bounds on what it asks of the store.
+//! Options, shared state and resource limits of the admin server.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,74 +16,74 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::access::Access;
-use crate::answer::Refused;
-use crate::recent::Recent;
-use crate::tap::Tapping;
-use crate::view::Classes;
-use crate::view::Mismatching;
+use crate::recent_metrics::RecentMetrics;
+use crate::response::ApiError;
+use crate::tap::TapSource;
+use crate::view::Guarantees;
+use crate::view::ScopeMismatches;
 
-/// API calls at work at once; more wait. Each may hold a body of up to 16 MiB, and none may crowd out guarded traffic.
-const CALLS_AT_ONCE: usize = 16;
-/// How long an API call may take, its body and its wait for a place included.
+/// Additional calls wait. Each call may buffer 16 MiB, and admin calls must not starve application traffic.
+const MAX_CONCURRENT_CALLS: usize = 16;
+/// Time limit for an API call, including waiting for a permit and reading the body.
 const CALL_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// What the admin listener needs of its process.
+/// Configuration and dependencies of the admin server.
 pub struct AdminOptions {
-    /// Where the records are.
+    /// The record store.
     pub store: Arc<dyn Store>,
-    /// How long one call of the store may take; past it the answer is 503.
+    /// Time limit for one store call. A timeout results in a 503 response.
     pub store_timeout: Duration,
     /// The recorder that `/metrics` shows; see [`crate::install_metrics`].
     pub metrics: PrometheusHandle,
-    /// Whether this node takes traffic (D4).
+    /// Whether this node accepts traffic.
     pub readiness: watch::Receiver<Readiness>,
-    /// The classes in force (G1).
-    pub classes: watch::Receiver<Classes>,
-    /// Who may ask.
+    /// The effective guarantee levels.
+    pub guarantees: watch::Receiver<Guarantees>,
+    /// The access policy.
     pub access: watch::Receiver<Access>,
-    /// What the counters said lately.
-    pub recent: Arc<Recent>,
-    /// What the listener asks of its node.
-    pub node: Node,
+    /// Recent metric samples.
+    pub recent: Arc<RecentMetrics>,
+    /// Callbacks into the running node.
+    pub node: NodeHooks,
     /// This program's version.
     pub version: String,
 }
 
-/// Whether this node takes traffic (D4).
+/// Whether a node accepts traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Readiness {
-    /// Not yet.
+    /// The node has not finished starting.
     Starting,
-    /// Yes.
+    /// The node accepts traffic.
     Ready,
-    /// Not any more.
+    /// The node is shutting down.
     Draining,
 }
 
-/// What the listener asks of the node it belongs to.
-pub struct Node {
-    /// Called after every attempt to change a record, so that this node's own replay cache forgets it at once (R8).
-    pub changed: Box<dyn Fn(RecordId) + Send + Sync>,
-    /// Whether the node trusts the store's clock; while it doesn't, nothing counts as expired and nothing is swept (E9).
+/// Callbacks from the admin server into its node.
+pub struct NodeHooks {
+    /// Evicts a record from the node's replay cache. Called after every attempted change.
+    pub invalidate: Box<dyn Fn(RecordId) + Send + Sync>,
+    /// Whether the node trusts the store's clock. If not, no records expire or are swept.
     pub trusts_clock: Box<dyn Fn() -> bool + Send + Sync>,
-    /// Whether it trusts this reading of the store's clock, just made: the node may not have seen yet that the clock has jumped.
-    pub believes: Box<dyn Fn(Timestamp) -> bool + Send + Sync>,
-    /// The scopes with most mismatches since the start, at most so many, most first.
-    pub mismatches: Box<dyn Fn(usize) -> Vec<Mismatching> + Send + Sync>,
-    /// What becomes of requests, as it happens.
-    pub tapping: Tapping,
+    /// Checks a fresh reading of the store's clock, to detect a jump that the node has not seen yet.
+    pub is_store_time_trusted: Box<dyn Fn(Timestamp) -> bool + Send + Sync>,
+    /// Returns up to the given number of scopes with the most mismatches since startup, in descending order.
+    pub mismatches: Box<dyn Fn(usize) -> Vec<ScopeMismatches> + Send + Sync>,
+    /// The source of live request events.
+    pub tap: TapSource,
 }
 
-/// The state behind all handlers.
-pub(crate) struct Admin {
+/// State shared by all handlers.
+pub(crate) struct AdminState {
     pub(crate) options: AdminOptions,
-    places: Semaphore,
+    permits: Semaphore,
 }
 
-impl Admin {
+impl AdminState {
     pub(crate) fn new(options: AdminOptions) -> Self {
-        Self { options, places: Semaphore::new(CALLS_AT_ONCE) }
+        Self { options, permits: Semaphore::new(MAX_CONCURRENT_CALLS) }
     }
 
     pub(crate) fn store(&self) -> &dyn Store {
@@ -94,71 +94,72 @@ impl Admin {
         (self.options.node.trusts_clock)()
     }
 
-    pub(crate) fn believes(&self, now: Timestamp) -> bool {
-        (self.options.node.believes)(now)
+    pub(crate) fn is_store_time_trusted(&self, now: Timestamp) -> bool {
+        (self.options.node.is_store_time_trusted)(now)
     }
 
-    /// Waits for the store, but not longer than it may take.
-    pub(crate) async fn ask<T>(&self, call: impl Future<Output = Result<T, StoreError>>) -> Result<T, Refused> {
-        self.ask_within(self.options.store_timeout, call).await
+    /// Awaits a store call for up to `store_timeout` and converts its errors.
+    pub(crate) async fn call_store<T>(&self, call: impl Future<Output = Result<T, StoreError>>) -> Result<T, ApiError> {
+        self.call_store_with_timeout(self.options.store_timeout, call).await
     }
 
-    /// As [`Admin::ask`], for what makes several calls of the store.
-    pub(crate) async fn ask_within<T>(
+    /// Like [`Self::call_store`], for a future that makes several store calls.
+    pub(crate) async fn call_store_with_timeout<T>(
         &self,
         limit: Duration,
         call: impl Future<Output = Result<T, StoreError>>,
-    ) -> Result<T, Refused> {
+    ) -> Result<T, ApiError> {
         match timeout(limit, call).await {
             Ok(Ok(value)) => Ok(value),
             Ok(Err(error)) => {
-                tracing::warn!(%error, "the store failed an admin call");
-                Err(refused_by(&error))
+                tracing::warn!(%error, "store call failed in admin request");
+                Err(map_store_error(&error))
             }
             Err(_) => {
-                tracing::warn!("the store took too long for an admin call");
-                Err(Refused::new(
+                tracing::warn!("store call timed out in admin request");
+                Err(ApiError::new(
                     StatusCode::SERVICE_UNAVAILABLE,
-                    "The store took too long. A change may have been applied: look at the record before repeating it.",
+                    "The store timed out. A change may have been applied; check the record before retrying.",
                 ))
             }
         }
     }
 }
 
-/// The store's own words stay in the log: they may name its host or a file.
-fn refused_by(error: &StoreError) -> Refused {
+/// Omits the store's message, which may reveal a host or file name and is only logged.
+fn map_store_error(error: &StoreError) -> ApiError {
     match error {
-        StoreError::NotApplied(_) => {
-            Refused::new(StatusCode::SERVICE_UNAVAILABLE, "The store is not available; nothing was changed. Repeat it.")
-        }
-        StoreError::MayHaveBeenApplied(_) => Refused::new(
+        StoreError::NotApplied(_) => ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
-            "The store failed, and the change may have been applied: look at the record before repeating it.",
+            "The store is unavailable and nothing was changed; try again.",
         ),
-        StoreError::Corrupt(_) => Refused::new(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "The record is there and can't be read; the log says why. It is never taken for absent.",
+        StoreError::MayHaveBeenApplied(_) => ApiError::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "The store failed, and the change may have been applied; check the record before retrying.",
         ),
-        StoreError::Misconfigured(_) => Refused::new(
+        StoreError::Corrupt(_) => ApiError::new(
             StatusCode::INTERNAL_SERVER_ERROR,
-            "The store can't be used as configured; the log says why. Repeating won't help.",
+            "The record exists but cannot be read, and is never treated as absent; see the log for details.",
+        ),
+        StoreError::Misconfigured(_) => ApiError::new(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "The store is misconfigured; see the log for details. Retrying will not help.",
         ),
     }
 }
 
-/// Bounds the API calls at work at once and the time of each. Health and metrics stay outside: they must answer above all
-/// when the API is busy.
-pub(crate) async fn admit(State(admin): State<Arc<Admin>>, request: Request, next: Next) -> Response {
+/// Limits the concurrency and duration of API calls. Health checks and metrics are exempt so that
+/// they respond while the API is busy.
+pub(crate) async fn limit_calls(State(admin): State<Arc<AdminState>>, request: Request, next: Next) -> Response {
     let call = async {
-        // Nobody closes the semaphore, so there is always a place in the end.
-        let _place = admin.places.acquire().await;
+        // Acquiring cannot fail because the semaphore is never closed.
+        let _permit = admin.permits.acquire().await;
         next.run(request).await
     };
     timeout(CALL_TIMEOUT, call).await.unwrap_or_else(|_| {
-        Refused::new(
+        ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
-            "The call took too long and was given up. A change may have been applied: look before repeating it.",
+            "The call timed out. A change may have been applied; check the records before retrying.",
         )
         .into_response()
     })

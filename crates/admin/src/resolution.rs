@@ -1,4 +1,4 @@
-//! An operator's verdict as JSON (A3): read strictly, since what is recorded here is what clients will be answered.
+//! Parses requests to resolve unknown outcomes. Parsing is strict because the result is replayed to clients.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,86 +8,87 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use oncekey_core::policy::Recording;
-use oncekey_core::response::{RecordedBody, strip_own};
+use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::response::{RecordedBody, strip_reserved};
 use oncekey_core::{RecordedResponse, State, Token};
 use oncekey_store::Resolution;
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 
-/// Largest verdict, in bytes of JSON.
+/// Maximum size of a resolve request, in bytes of JSON.
 pub const MAX_BYTES: usize = 16 * 1024 * 1024;
-const MAX_REASON: usize = 1000;
+const MAX_REASON_CHARS: usize = 1000;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// How an operation that nobody could tell ended.
+/// An operator's decision on an unknown outcome.
 #[derive(Clone, Debug)]
-pub struct Verdict {
-    /// The response that retries get; `None` if it did not take effect.
+pub struct ResolveRequest {
+    /// The response to replay, or `None` if the operation did not take effect.
     pub response: Option<Arc<RecordedResponse>>,
 }
 
-/// JSON that is no verdict or no response; each says what to change.
+/// An error from parsing a [`ResolveRequest`] or its response.
 #[derive(Debug, thiserror::Error)]
-pub enum InvalidVerdict {
-    /// Not JSON, or not of the shape.
+pub enum ResolveRequestError {
+    /// The request is not JSON or has the wrong structure.
     #[error(
-        "{0}; a verdict is {{\"as\":\"completed\",\"response\":{{\"status\",\"headers\",\"body\" or \"body_base64\", and \"trailers\" if it had any}}}} or {{\"as\":\"failed\"}}, both with an optional \"reason\""
+        "{0}; expected {{\"as\":\"completed\",\"response\":{{\"status\",\"headers\",\"body\" or \
+         \"body_base64\", optional \"trailers\"}}}} or {{\"as\":\"failed\"}}, each with an optional \
+         \"reason\""
     )]
-    Shape(serde_json::Error),
-    /// `--response` or a file that is not of a response's shape.
-    #[error(
-        "{0}; a response is {{\"status\",\"headers\",\"body\" or \"body_base64\", and \"trailers\" if it had any}}"
-    )]
-    ResponseShape(serde_json::Error),
-    /// Retries must be answered with something.
-    #[error("\"as\":\"completed\" needs the \"response\" that retries will get")]
-    NoResponse,
-    /// It would never be used.
-    #[error("\"as\":\"failed\" takes no \"response\": the next retry executes")]
-    UselessResponse,
-    /// Informational and made-up codes can't end a request.
-    #[error("status {0} can't be recorded; allowed: 200 to 599")]
+    Json(serde_json::Error),
+    /// A standalone response, such as the value of `--response`, has the wrong structure.
+    #[error("{0}; a response is {{\"status\",\"headers\",\"body\" or \"body_base64\", optional \"trailers\"}}")]
+    ResponseJson(serde_json::Error),
+    /// `completed` was given without a response.
+    #[error("\"as\":\"completed\" requires a \"response\" to replay")]
+    MissingResponse,
+    /// `failed` was given with a response, which would never be replayed.
+    #[error("\"as\":\"failed\" takes no \"response\", because the next retry executes again")]
+    UnexpectedResponse,
+    /// The status is not a valid final HTTP status.
+    #[error("status {0} cannot be recorded; allowed: 200 to 599")]
     Status(u16),
     /// A name or value that HTTP doesn't allow.
-    #[error("header {0:?} has a name or value that HTTP doesn't allow")]
+    #[error("header {0:?} has an invalid name or value")]
     Header(String),
-    /// Which of the two counts would be a guess.
-    #[error("give \"body\" or \"body_base64\", not both")]
-    TwoBodies,
+    /// Both `body` and `body_base64` were given.
+    #[error("set \"body\" or \"body_base64\", not both")]
+    ConflictingBodies,
     /// Not standard base64 with padding.
     #[error("\"body_base64\" is not base64: {0}")]
     Base64(base64::DecodeError),
-    /// These statuses never have one.
-    #[error("a response with status {0} has no body")]
+    /// The status does not allow a body.
+    #[error("a response with status {0} must have no body")]
     BodyNotAllowed(u16),
-    /// Longer than a line of the trail should be.
+    /// The reason is too long for an audit entry.
     #[error("\"reason\" is longer than 1000 characters")]
-    Reason,
-    /// Not every store can keep it.
-    #[error("\"reason\" holds a NUL character")]
-    ReasonText,
+    ReasonTooLong,
+    /// The reason contains NUL, which some stores cannot represent.
+    #[error("\"reason\" must not contain a NUL character")]
+    ReasonContainsNul,
 }
 
-impl Verdict {
-    /// Reads the body of `POST /api/records/{id}/resolve`: the verdict, and the operator's own words.
-    pub(crate) fn parse(json: &[u8]) -> Result<(Self, Option<String>), InvalidVerdict> {
-        let VerdictJson { verdict, response, reason } = serde_json::from_slice(json).map_err(InvalidVerdict::Shape)?;
-        Ok((Self::read(verdict, response)?, checked_reason(reason)?))
+impl ResolveRequest {
+    /// Parses the body of `POST /api/records/{id}/resolve` into a request and an optional reason.
+    pub(crate) fn parse(json: &[u8]) -> Result<(Self, Option<String>), ResolveRequestError> {
+        let ResolveJson { state, response, reason } =
+            serde_json::from_slice(json).map_err(ResolveRequestError::Json)?;
+        Ok((Self::new(state, response)?, validate_reason(reason)?))
     }
 
-    pub(crate) fn read(verdict: Ended, response: Option<ResponseJson>) -> Result<Self, InvalidVerdict> {
-        let response = match (verdict, response) {
-            (Ended::Completed, Some(response)) => Some(Arc::new(response.read()?)),
-            (Ended::Completed, None) => return Err(InvalidVerdict::NoResponse),
-            (Ended::Failed, None) => None,
-            (Ended::Failed, Some(_)) => return Err(InvalidVerdict::UselessResponse),
+    pub(crate) fn new(state: TargetState, response: Option<ResponseJson>) -> Result<Self, ResolveRequestError> {
+        let response = match (state, response) {
+            (TargetState::Completed, Some(response)) => Some(Arc::new(response.into_recorded()?)),
+            (TargetState::Completed, None) => return Err(ResolveRequestError::MissingResponse),
+            (TargetState::Failed, None) => None,
+            (TargetState::Failed, Some(_)) => return Err(ResolveRequestError::UnexpectedResponse),
         };
         Ok(Self { response })
     }
 
-    /// What the store is to write. Draws the random token that fences a late outcome (E5); an error means that the machine
-    /// has no randomness to give.
+    /// Builds the store's resolution, generating a token that fences late outcomes. Fails if the
+    /// system random number generator does.
     pub(crate) fn resolution(&self) -> Result<Resolution, getrandom::Error> {
         let Some(response) = &self.response else { return Ok(Resolution::Failed) };
         let mut token = [0; 16];
@@ -95,24 +96,24 @@ impl Verdict {
         Ok(Resolution::Completed { response: Arc::clone(response), token: Token::from_bytes(token) })
     }
 
-    /// What the record becomes.
+    /// Returns the record's resulting state.
     pub(crate) fn state(&self) -> State {
         if self.response.is_some() { State::Completed } else { State::Failed }
     }
 }
 
-/// A reason of a length that a line of the trail can hold.
-pub fn checked_reason(reason: Option<String>) -> Result<Option<String>, InvalidVerdict> {
+/// Checks that a reason can be stored in the audit log.
+pub fn validate_reason(reason: Option<String>) -> Result<Option<String>, ResolveRequestError> {
     match reason {
-        Some(reason) if reason.chars().count() > MAX_REASON => Err(InvalidVerdict::Reason),
-        Some(reason) if reason.contains('\0') => Err(InvalidVerdict::ReasonText),
+        Some(reason) if reason.chars().count() > MAX_REASON_CHARS => Err(ResolveRequestError::ReasonTooLong),
+        Some(reason) if reason.contains('\0') => Err(ResolveRequestError::ReasonContainsNul),
         reason => Ok(reason),
     }
 }
 
-/// Reads a response alone: the `response` member of a verdict.
-pub fn parse_response(json: &[u8]) -> Result<RecordedResponse, InvalidVerdict> {
-    serde_json::from_slice::<ResponseJson>(json).map_err(InvalidVerdict::ResponseShape)?.read()
+/// Parses a standalone response, in the format of a resolve request's `response` member.
+pub fn parse_response(json: &[u8]) -> Result<RecordedResponse, ResolveRequestError> {
+    serde_json::from_slice::<ResponseJson>(json).map_err(ResolveRequestError::ResponseJson)?.into_recorded()
 }
 
 pub(crate) fn body_limit() -> DefaultBodyLimit {
@@ -121,22 +122,21 @@ pub(crate) fn body_limit() -> DefaultBodyLimit {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct VerdictJson {
+struct ResolveJson {
     #[serde(rename = "as")]
-    verdict: Ended,
+    state: TargetState,
     response: Option<ResponseJson>,
     reason: Option<String>,
 }
 
-/// The two verdicts.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Ended {
+pub(crate) enum TargetState {
     Completed,
     Failed,
 }
 
-/// A response as an operator gives it.
+/// A response supplied by an operator.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ResponseJson {
@@ -150,25 +150,25 @@ pub(crate) struct ResponseJson {
 }
 
 impl ResponseJson {
-    fn read(self) -> Result<RecordedResponse, InvalidVerdict> {
+    fn into_recorded(self) -> Result<RecordedResponse, ResolveRequestError> {
         let status = StatusCode::from_u16(self.status).ok().filter(|status| (200..600).contains(&status.as_u16()));
-        let status = status.ok_or(InvalidVerdict::Status(self.status))?;
+        let status = status.ok_or(ResolveRequestError::Status(self.status))?;
         let body = match (self.body, self.body_base64) {
-            (Some(_), Some(_)) => return Err(InvalidVerdict::TwoBodies),
+            (Some(_), Some(_)) => return Err(ResolveRequestError::ConflictingBodies),
             (text, None) => Bytes::from(text.unwrap_or_default()),
-            (None, Some(base64)) => Bytes::from(STANDARD.decode(base64).map_err(InvalidVerdict::Base64)?),
+            (None, Some(base64)) => Bytes::from(STANDARD.decode(base64).map_err(ResolveRequestError::Base64)?),
         };
         if matches!(self.status, 204 | 205 | 304) && !body.is_empty() {
-            return Err(InvalidVerdict::BodyNotAllowed(self.status));
+            return Err(ResolveRequestError::BodyNotAllowed(self.status));
         }
-        // The operator stands in for the upstream, so the same rules apply to what is given (R2, R3). Which route it was,
-        // and so its own settings of them, isn't known here; the built-in ones are the careful ones.
-        let mut headers = self.headers.read()?;
-        strip_own(&mut headers, &KEY_HEADER);
-        let mut trailers = self.trailers.read()?;
-        strip_own(&mut trailers, &KEY_HEADER);
-        let recording = Recording::default();
-        let response = RecordedResponse::of(status, &headers, RecordedBody::Stored(body), &recording);
+        // Filter the headers as for an upstream response. The route is not known here, so use the
+        // conservative defaults.
+        let mut headers = self.headers.into_header_map()?;
+        strip_reserved(&mut headers, &KEY_HEADER);
+        let mut trailers = self.trailers.into_header_map()?;
+        strip_reserved(&mut trailers, &KEY_HEADER);
+        let recording = RecordingPolicy::default();
+        let response = RecordedResponse::new(status, &headers, RecordedBody::Stored(body), &recording);
         Ok(response.with_trailers(&trailers, &recording))
     }
 }
@@ -178,11 +178,11 @@ impl ResponseJson {
 struct HeaderLines(Vec<(String, String)>);
 
 impl HeaderLines {
-    fn read(self) -> Result<HeaderMap, InvalidVerdict> {
+    fn into_header_map(self) -> Result<HeaderMap, ResolveRequestError> {
         let mut headers = HeaderMap::new();
         for (name, value) in self.0 {
             let parsed = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_bytes(value.as_bytes()));
-            let (Ok(parsed_name), Ok(value)) = parsed else { return Err(InvalidVerdict::Header(name)) };
+            let (Ok(parsed_name), Ok(value)) = parsed else { return Err(ResolveRequestError::Header(name)) };
             headers.append(parsed_name, value);
         }
         Ok(headers)

@@ -1,4 +1,4 @@
-//! `GET /api/status`: is it us, the upstream or the store, since when, and what the last half an hour was like here.
+//! `GET /api/status`: the health of the node, upstream and store, with recent metrics.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -8,55 +8,54 @@ use axum::response::Response;
 use serde::Serialize;
 
 use crate::access::Caller;
-use crate::answer::json;
-use crate::options::{Admin, Readiness};
-use crate::recent::{Condition, Sample, Since};
-use crate::view::Mismatching;
+use crate::options::{AdminState, Readiness};
+use crate::recent_metrics::{DependencyStatus, Sample, TimedState};
+use crate::response::json;
+use crate::view::ScopeMismatches;
 
 #[derive(Serialize)]
 struct StatusView {
-    node: Since<Readiness>,
-    upstream: Since<Condition>,
-    store: Since<Condition>,
-    class: Option<Since<&'static str>>,
-    /// The routes that guard nothing.
+    node: TimedState<Readiness>,
+    upstream: TimedState<DependencyStatus>,
+    store: TimedState<DependencyStatus>,
+    class: Option<TimedState<&'static str>>,
+    /// The routes in shadow mode.
     shadow: Vec<String>,
-    /// When this process began, in seconds since 1970.
+    /// The process start time, in Unix seconds.
     started: u64,
     version: String,
-    /// What whoever asks may do.
+    /// The caller's role.
     role: &'static str,
-    /// What the counters said every five seconds, oldest first.
+    /// Metric samples at five-second intervals, oldest first.
     samples: VecDeque<Sample>,
 }
 
-/// Only this node is spoken of, and only from memory: it answers when the store doesn't.
-pub(crate) async fn status(State(admin): State<Arc<Admin>>, Extension(caller): Extension<Caller>) -> Response {
+/// Reports on this node from memory, so it works while the store is unavailable.
+pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(caller): Extension<Caller>) -> Response {
     let options = &admin.options;
-    options.recent.note(*options.readiness.borrow(), options.classes.borrow().lowest());
-    let kept = options.recent.kept();
+    options.recent.record_status(*options.readiness.borrow(), options.guarantees.borrow().lowest());
+    let snapshot = options.recent.snapshot();
     json(&StatusView {
-        node: kept.node,
-        upstream: kept.upstream,
-        store: kept.store,
-        class: kept.class,
-        shadow: options.classes.borrow().shadow().to_vec(),
-        started: kept.started,
+        node: snapshot.node,
+        upstream: snapshot.upstream,
+        store: snapshot.store,
+        class: snapshot.guarantee,
+        shadow: options.guarantees.borrow().shadow().to_vec(),
+        started: snapshot.started,
         version: options.version.clone(),
         role: caller.role.name(),
-        samples: kept.samples,
+        samples: snapshot.samples,
     })
 }
 
-/// Scopes shown.
-const SCOPES: usize = 20;
+const MAX_SCOPES: usize = 20;
 
 #[derive(Serialize)]
 struct MismatchesView {
-    scopes: Vec<Mismatching>,
+    scopes: Vec<ScopeMismatches>,
 }
 
-/// `GET /api/mismatches`: the scopes that sent the same key with another request most, on this node since its start.
-pub(crate) async fn mismatches(State(admin): State<Arc<Admin>>) -> Response {
-    json(&MismatchesView { scopes: (admin.options.node.mismatches)(SCOPES) })
+/// `GET /api/mismatches`: the scopes with the most `key-reused` responses on this node since startup.
+pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Response {
+    json(&MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
 }

@@ -1,5 +1,5 @@
-//! `GET /api/tap`: what becomes of requests on this node, as it happens: a JSON document a line for as long as somebody reads.
-//! Which of them, the query says. Picking and queueing them is the program's ([`crate::Node`]).
+//! `GET /api/tap`: streams this node's request events as newline-delimited JSON. The embedding
+//! program filters and buffers the events through a [`TapSource`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,99 +16,99 @@ use oncekey_core::RecordId;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use crate::answer::Refused;
-use crate::listing::distinct;
-use crate::options::Admin;
+use crate::options::AdminState;
+use crate::query::validate_params;
+use crate::response::ApiError;
 use crate::view::IdentityView;
 
-/// After so long without a decision there is a line all the same: both ends find out that the other one is gone.
-pub const SILENCE: Duration = Duration::from_secs(15);
+/// An idle stream sends a line at this interval, so that each end can detect a disconnect.
+pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
-/// A decision, as it is shown.
+/// Describes how one request was handled.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct DecisionView {
-    /// When it was counted, by the node's clock: RFC 3339, UTC.
+pub struct TapEvent {
+    /// The time of the event from the node's clock, in RFC 3339 format and UTC.
     pub time: String,
-    /// The process that made it, in hex: the `owner` of the records it claims.
+    /// The node's ID in hex, which matches the `owner` of its records.
     pub node: String,
-    /// What was decided.
+    /// The request and its outcome.
     #[serde(flatten)]
-    pub decided: Decided,
-    /// The record that it is about; absent where it has none, or was turned away before that was known.
+    pub request: RequestSummary,
+    /// The record's identity. Absent if there is none or the request was rejected before it was known.
     #[serde(flatten)]
     pub identity: Option<IdentityView>,
-    /// The execution that was made for it.
+    /// The execution started by this request.
     #[serde(flatten)]
-    pub tried: Tried,
-    /// How long it took.
+    pub execution: AttemptSummary,
+    /// The time spent on the request.
     #[serde(flatten)]
-    pub times: Times,
+    pub durations: Durations,
 }
 
-/// The request, and what became of it.
+/// A request and its outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Decided {
-    /// The route's configured path; `-`: no route guards it.
+pub struct RequestSummary {
+    /// The route's configured path, or `-` if no route protects the request.
     pub route: String,
-    /// The outcome that it counts under.
+    /// The outcome label used in metrics.
     pub outcome: String,
-    /// Its method.
+    /// The request method.
     pub method: String,
-    /// Its path, without the query.
+    /// The request path, without the query.
     pub path: String,
-    /// What its client got; null if it was let through, or if its client left before.
+    /// The response status. Null if the request was passed through or the client disconnected first.
     pub status: Option<u16>,
-    /// The problem's code, where it got one.
+    /// The problem code, if any.
     pub problem: Option<String>,
 }
 
-/// An execution.
+/// The execution started by a request, if any.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tried {
-    /// 1 for the operation's first, then 2, …; null: nothing was executed for this request.
+pub struct AttemptSummary {
+    /// The attempt number, starting at 1. Null if this request executed nothing.
     pub attempt: Option<u32>,
-    /// Why it wasn't the first: the state of the record after the one before.
+    /// The record's state after the previous attempt, if any.
     pub follows: Option<String>,
 }
 
 /// How long a request took, in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Times {
-    /// From its head to its answer.
+pub struct Durations {
+    /// Total time from receiving the request headers to responding.
     pub took_ms: f64,
-    /// Of that, waiting for another request's execution.
+    /// Time spent waiting for another request's execution.
     pub waited_ms: f64,
-    /// Of that, its own execution.
+    /// Time spent executing.
     pub executed_ms: f64,
 }
 
-impl Times {
-    /// The same times, to the microsecond.
-    pub fn of(took: Duration, waited: Duration, executed: Duration) -> Self {
+impl Durations {
+    /// Converts durations to milliseconds, rounded to the nearest microsecond.
+    pub fn new(total: Duration, waited: Duration, executed: Duration) -> Self {
         let millis = |time: Duration| (time.as_secs_f64() * 1e6).round() / 1e3;
-        Self { took_ms: millis(took), waited_ms: millis(waited), executed_ms: millis(executed) }
+        Self { took_ms: millis(total), waited_ms: millis(waited), executed_ms: millis(executed) }
     }
 }
 
-/// A line of a tap.
+/// One line of a tap stream.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum TapLine {
-    /// So many were left out here, since they came faster than they were read. 0: the node is still there.
+    /// Events were dropped because the subscriber was too slow. A count of 0 is a keepalive.
     Skipped {
-        /// How many.
+        /// The number of dropped events.
         skipped: u64,
     },
-    /// A decision.
-    Decision(Box<DecisionView>),
+    /// A request event.
+    Event(Box<TapEvent>),
 }
 
-/// Which decisions are wanted: those that everything given holds for.
+/// Selects events that match all fields that are set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TapFilter {
     /// The route's configured path.
     pub route: Option<String>,
-    /// One of these outcomes; empty: any.
+    /// The outcomes to include. An empty list matches all.
     pub outcomes: Vec<&'static str>,
     /// The request's method.
     pub method: Option<String>,
@@ -120,89 +120,89 @@ pub struct TapFilter {
     pub id: Option<RecordId>,
 }
 
-/// Why there is no tap.
+/// An error from opening a tap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NoTap {
-    /// As many are open as may be.
+pub enum TapError {
+    /// The given limit of open taps has been reached.
     TooMany(usize),
-    /// The node ends.
-    Ended,
+    /// The node is shutting down.
+    ShuttingDown,
 }
 
-/// The decisions of a node; it ends when the node does.
-pub type Decisions = BoxStream<'static, TapLine>;
+/// A stream of events that ends when the node shuts down.
+pub type TapStream = BoxStream<'static, TapLine>;
 
-/// What of a node can be looked on at.
-pub struct Tapping {
-    /// All outcomes that there are.
+/// A node's source of request events.
+pub struct TapSource {
+    /// All valid outcome labels.
     pub outcomes: Vec<&'static str>,
     /// Opens a tap.
-    pub open: Box<dyn Fn(TapFilter) -> Result<Decisions, NoTap> + Send + Sync>,
+    pub open: Box<dyn Fn(TapFilter) -> Result<TapStream, TapError> + Send + Sync>,
 }
 
-impl Default for Tapping {
-    /// Of a node that nobody can look on at.
+impl Default for TapSource {
+    /// Returns a source that rejects every subscription.
     fn default() -> Self {
-        Self { outcomes: Vec::new(), open: Box::new(|_| Err(NoTap::Ended)) }
+        Self { outcomes: Vec::new(), open: Box::new(|_| Err(TapError::ShuttingDown)) }
     }
 }
 
 /// `GET /api/tap`.
 pub(crate) async fn tap(
-    State(admin): State<Arc<Admin>>,
+    State(admin): State<Arc<AdminState>>,
     Query(pairs): Query<Vec<(String, String)>>,
-) -> Result<Response, Refused> {
-    let tapping = &admin.options.node.tapping;
-    let filter = filter(pairs, &tapping.outcomes)?;
-    let decisions = (tapping.open)(filter).map_err(refused)?;
-    let lines = unfold(decisions, async |mut decisions| {
-        let next = timeout(SILENCE, decisions.next()).await;
+) -> Result<Response, ApiError> {
+    let source = &admin.options.node.tap;
+    let filter = parse_filter(pairs, &source.outcomes)?;
+    let events = (source.open)(filter).map_err(map_tap_error)?;
+    let lines = unfold(events, async |mut events| {
+        let next = timeout(KEEPALIVE_INTERVAL, events.next()).await;
         let line = next.unwrap_or(Some(TapLine::Skipped { skipped: 0 }))?;
-        let mut text = serde_json::to_vec(&line).expect("it holds strings and finite numbers");
+        let mut text = serde_json::to_vec(&line).expect("tap lines contain only strings and finite numbers");
         text.push(b'\n');
-        Some((Ok::<_, std::convert::Infallible>(Bytes::from(text)), decisions))
+        Some((Ok::<_, std::convert::Infallible>(Bytes::from(text)), events))
     });
     Ok(([(CONTENT_TYPE, "application/x-ndjson")], Body::from_stream(lines)).into_response())
 }
 
-fn refused(why: NoTap) -> Refused {
-    match why {
-        NoTap::TooMany(most) => Refused::new(
+fn map_tap_error(error: TapError) -> ApiError {
+    match error {
+        TapError::TooMany(limit) => ApiError::new(
             StatusCode::TOO_MANY_REQUESTS,
-            format!("{most} taps are open on this node already, as many as may be; end one of them."),
+            format!("{limit} taps are open on this node, which is the limit; close one and try again."),
         ),
-        NoTap::Ended => Refused::new(StatusCode::SERVICE_UNAVAILABLE, "The node is about to end."),
+        TapError::ShuttingDown => ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "The node is shutting down."),
     }
 }
 
-const NAMES: [&str; 6] = ["route", "outcome", "method", "scope", "key", "id"];
+const PARAMETERS: [&str; 6] = ["route", "outcome", "method", "scope", "key", "id"];
 
-fn filter(pairs: Vec<(String, String)>, outcomes: &[&'static str]) -> Result<TapFilter, Refused> {
+fn parse_filter(pairs: Vec<(String, String)>, outcomes: &[&'static str]) -> Result<TapFilter, ApiError> {
     let mut filter = TapFilter::default();
-    for (name, value) in distinct(pairs, &NAMES)? {
+    for (name, value) in validate_params(pairs, &PARAMETERS)? {
         match name.as_str() {
             "route" => filter.route = Some(value),
-            "outcome" => filter.outcomes = wanted(&value, outcomes)?,
+            "outcome" => filter.outcomes = parse_outcomes(&value, outcomes)?,
             "method" => filter.method = Some(value.to_ascii_uppercase()),
             "scope" => filter.scope = Some(value),
             "key" => filter.key = Some(value),
-            _ => filter.id = Some(id(&value)?),
+            _ => filter.id = Some(parse_id(&value)?),
         }
     }
     Ok(filter)
 }
 
-/// Outcomes between commas.
-fn wanted(value: &str, outcomes: &[&'static str]) -> Result<Vec<&'static str>, Refused> {
-    let known = |name: &str| outcomes.iter().copied().find(|outcome| *outcome == name);
-    let wanted = value.split(',').map(|name| {
-        known(name.trim()).ok_or_else(|| {
-            Refused::bad_request(format!("`outcome` is `{}`; allowed: {}.", name.trim(), outcomes.join(", ")))
+/// Parses a comma-separated list.
+fn parse_outcomes(value: &str, outcomes: &[&'static str]) -> Result<Vec<&'static str>, ApiError> {
+    let lookup = |name: &str| outcomes.iter().copied().find(|outcome| *outcome == name);
+    let parsed = value.split(',').map(|name| {
+        lookup(name.trim()).ok_or_else(|| {
+            ApiError::bad_request(format!("`outcome` is `{}`; allowed: {}.", name.trim(), outcomes.join(", ")))
         })
     });
-    wanted.collect()
+    parsed.collect()
 }
 
-fn id(value: &str) -> Result<RecordId, Refused> {
-    value.parse().map_err(|_| Refused::bad_request("`id` is no operation id, such as records have."))
+fn parse_id(value: &str) -> Result<RecordId, ApiError> {
+    value.parse().map_err(|_| ApiError::bad_request("`id` is not a valid operation ID."))
 }

@@ -1,5 +1,6 @@
-//! What an operator sees: the JSON shapes of records, listings and statistics, shared by the API and the command line.
-//! Keys and scopes are in them, since operators look for them; they belong in answers and never in logs (P2).
+//! JSON representations of records and statistics, shared by the API and the CLI.
+//!
+//! They include keys and scopes, which operators need but which must never be logged.
 
 use std::collections::BTreeMap;
 
@@ -8,38 +9,38 @@ use base64::engine::general_purpose::STANDARD;
 use http::{HeaderMap, HeaderValue};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{
-    Fingerprint, Identity, PromiseClass, Record, RecordedResponse, Standing, State, Timestamp, standing,
+    EffectiveState, Fingerprint, GuaranteeLevel, Identity, Record, RecordedResponse, State, Timestamp, effective_state,
 };
-use oncekey_store::{Found, Listed, Stats};
+use oncekey_store::{ListedRecord, RecordSnapshot, Stats};
 use serde::{Deserialize, Serialize};
 
 pub use crate::history::EventView;
 
-/// A record as it counts at the moment of reading.
+/// A record with its effective state at the time it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RecordView {
-    /// Which operation it is.
+    /// The record's identity.
     #[serde(flatten)]
     pub identity: IdentityView,
-    /// What the record counts as: a lapsed `processing` is `unknown` (E4).
+    /// The effective state. A `processing` record with an expired claim is `unknown`.
     pub state: &'static str,
-    /// Which request made it.
+    /// The request that created the record.
     #[serde(flatten)]
     pub origin: OriginView,
-    /// When what happened.
+    /// Lifecycle timestamps.
     #[serde(flatten)]
     pub times: TimesView,
-    /// Status of the recorded response, where there is one.
+    /// The status of the recorded response, if any.
     pub response_status: Option<u16>,
     /// Executions granted so far.
     pub attempts: u32,
-    /// Replays counted so far; trails by about a second.
+    /// The number of replays, which lags by about a second.
     pub replays: u64,
-    /// The process that made the governing claim, in hex.
+    /// The hex ID of the process that made the current claim.
     pub owner: String,
 }
 
-/// The parts of a record's name, apart from each other (S3).
+/// The components of a record's identity.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentityView {
     /// The operation id.
@@ -55,13 +56,13 @@ pub struct IdentityView {
 }
 
 impl std::fmt::Debug for IdentityView {
-    /// The id only; debug output ends in logs (P2).
+    /// Omits the scope and key to keep them out of logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "IdentityView({})", self.id)
     }
 }
 
-/// The request that made the record.
+/// The request that created a record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct OriginView {
     /// The route's configured path.
@@ -70,36 +71,36 @@ pub struct OriginView {
     pub method: String,
     /// The request's path.
     pub path: String,
-    /// The digest of its fingerprint, in hex.
+    /// The fingerprint digest, in hex.
     pub fingerprint: String,
 }
 
-/// Points in time by the store's clock: RFC 3339, UTC, microseconds.
+/// Timestamps from the store's clock, in RFC 3339 format and UTC with microsecond precision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct TimesView {
-    /// The first claim.
+    /// When the record was first claimed.
     pub created_at: String,
-    /// The governing claim; null while an accepted operation waits to be executed.
+    /// When the current claim was granted. Null while the operation is queued.
     pub started_at: Option<String>,
-    /// When it became `completed` or `failed`; null while nobody knows how it ended.
+    /// When the record became `completed` or `failed`. Null in other states.
     pub completed_at: Option<String>,
-    /// When it counts as absent; null while `processing`.
+    /// When the record expires. Null while `processing`.
     pub expires_at: Option<String>,
 }
 
 impl RecordView {
-    /// The view of a record read at `now`, or `None` if it counts as absent. `owner_alive` and `trust_clock` as in
-    /// [`standing`].
-    pub fn of(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> Option<Self> {
-        let state = match standing(record, now, owner_alive, trust_clock) {
-            Standing::Absent => return None,
-            Standing::Waiting | Standing::Processing => State::Processing,
-            Standing::Completed => State::Completed,
-            Standing::Failed => State::Failed,
-            Standing::Unknown => State::Unknown,
+    /// Creates the view of a record at `now`, or returns `None` if it has expired. See
+    /// [`effective_state`] for the parameters.
+    pub fn new(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> Option<Self> {
+        let state = match effective_state(record, now, owner_alive, trust_clock) {
+            EffectiveState::Absent => return None,
+            EffectiveState::Queued | EffectiveState::Processing => State::Processing,
+            EffectiveState::Completed => State::Completed,
+            EffectiveState::Failed => State::Failed,
+            EffectiveState::Unknown => State::Unknown,
         };
         Some(Self {
-            identity: IdentityView::of(&record.identity),
+            identity: IdentityView::new(&record.identity),
             state: state.name(),
             origin: origin(record),
             times: times(record, state),
@@ -110,20 +111,20 @@ impl RecordView {
         })
     }
 
-    /// The view of a record that was read alone.
-    pub fn of_found(found: &Found, trust_clock: bool) -> Option<Self> {
-        Self::of(&found.record, found.now, found.owner_alive, trust_clock)
+    /// Like [`Self::new`], for a record fetched by ID.
+    pub fn from_snapshot(snapshot: &RecordSnapshot, trust_clock: bool) -> Option<Self> {
+        Self::new(&snapshot.record, snapshot.now, snapshot.owner_alive, trust_clock)
     }
 
-    /// The view of a record in a listing.
-    pub fn of_listed(listed: &Listed, trust_clock: bool) -> Option<Self> {
-        Self::of(&listed.record, listed.now, listed.owner_alive, trust_clock)
+    /// Like [`Self::new`], for a record from a list.
+    pub fn from_listed(listed: &ListedRecord, trust_clock: bool) -> Option<Self> {
+        Self::new(&listed.record, listed.now, listed.owner_alive, trust_clock)
     }
 }
 
 impl IdentityView {
-    /// The view of a record's name.
-    pub fn of(identity: &Identity) -> Self {
+    /// Creates the view of an identity.
+    pub fn new(identity: &Identity) -> Self {
         Self {
             id: identity.id().to_string(),
             namespace: identity.namespace().as_str().to_owned(),
@@ -143,16 +144,17 @@ fn origin(record: &Record) -> OriginView {
     }
 }
 
-fn times(record: &Record, counts_as: State) -> TimesView {
+fn times(record: &Record, state: State) -> TimesView {
     let times = &record.times;
-    let ended = times.ended.filter(|_| matches!(counts_as, State::Completed | State::Failed));
-    // A lapse that nobody wrote down yet has no expiry on record; it is counted from the claim's deadline (`standing`).
-    let lapsed = (counts_as == State::Unknown).then(|| times.deadline.after(record.lifetimes.unknown_ttl));
+    let ended = times.ended.filter(|_| matches!(state, State::Completed | State::Failed));
+    // An expired claim that is not yet marked unknown has no stored expiry. Derive it from the
+    // deadline, as `effective_state` does.
+    let implicit_expiry = (state == State::Unknown).then(|| times.deadline.after(record.lifetimes.unknown_ttl));
     TimesView {
         created_at: times.created.to_string(),
-        started_at: (!record.is_waiting()).then(|| times.started.to_string()),
+        started_at: (!record.is_queued()).then(|| times.started.to_string()),
         completed_at: ended.map(|ended| ended.to_string()),
-        expires_at: times.expires.or(lapsed).map(|expires| expires.to_string()),
+        expires_at: times.expires.or(implicit_expiry).map(|expires| expires.to_string()),
     }
 }
 
@@ -161,57 +163,57 @@ fn hex(fingerprint: &Fingerprint) -> String {
     digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }
 
-/// A record that is shown alone: with its story, and with what a retry gets where that was asked for (A4).
+/// A record with its history and, if requested, its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RecordDetail {
     /// The record.
     #[serde(flatten)]
     pub record: RecordView,
-    /// What happened to it, oldest first.
+    /// The record's events, oldest first.
     pub history: Vec<EventView>,
-    /// The recorded response; null where there is none, absent where it wasn't asked for.
+    /// The recorded response. Null if there is none, and omitted if it was not requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub response: Option<Option<ResponseView>>,
 }
 
-/// What a change by hand did.
+/// The result of a bulk resolve or purge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ChangedView {
-    /// Records that matched and could be changed when they were looked for.
+pub struct BulkResultView {
+    /// The number of eligible records that matched the filter.
     pub matched: usize,
-    /// Those that were changed. Fewer than `matched`: the others changed meanwhile, and were left.
+    /// The number of records changed. Records that were modified concurrently are skipped.
     pub changed: usize,
-    /// The first hundred of those that were changed; in a dry run, that matched.
+    /// The IDs of the first 100 changed records, or matched records in a dry run.
     pub ids: Vec<String>,
-    /// Whether there may be more, for which the call has to be made again.
+    /// Whether the call must be repeated to process more records.
     pub more: bool,
-    /// What the next retry with the key of a changed record gets.
+    /// Describes how the next retry of an affected operation will be handled.
     pub retry: String,
 }
 
-/// A recorded response, in the shape in which a verdict takes one ([`crate::resolution`]).
+/// A recorded response, in the format that [`crate::resolution`] accepts.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub struct ResponseView {
     /// The status.
     pub status: u16,
-    /// The header lines, those of one name in their order.
+    /// The headers. Values with the same name keep their order.
     pub headers: Vec<(String, String)>,
     /// The body.
     #[serde(flatten)]
     pub body: BodyView,
-    /// The trailers in their order, each as `[name, value]`; not there when there are none.
+    /// The trailers in order, each as `[name, value]`. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trailers: Vec<(String, String)>,
 }
 
 impl std::fmt::Debug for ResponseView {
-    /// The status only (P2).
+    /// Omits the headers and body to keep them out of logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "ResponseView({})", self.status)
     }
 }
 
-/// A recorded body; the member's name tells how it is written.
+/// A recorded body. The JSON member name indicates the encoding.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BodyView {
@@ -219,19 +221,19 @@ pub enum BodyView {
     Body(String),
     /// Any other bytes, in base64.
     BodyBase64(String),
-    /// `false`: the body was streamed and not kept (R5). A verdict doesn't take this member, so that a response without
-    /// its body can't be mistaken for an empty one.
+    /// Always `false`: the body was streamed and not stored. Resolve requests reject this member,
+    /// so a missing body cannot be mistaken for an empty one.
     BodyStored(bool),
-    /// `false`: the whole response is encrypted, and none of the keys here opens it, or it is damaged.
+    /// Always `false`: the response is encrypted with an unavailable key, or the ciphertext is corrupt.
     BodyReadable(bool),
 }
 
 impl ResponseView {
     /// The view of a recorded response. Header values that are not UTF-8 are shown with replacement characters.
-    pub fn of(response: &RecordedResponse) -> Self {
+    pub fn new(response: &RecordedResponse) -> Self {
         let body = match &response.body {
             RecordedBody::NotStored => BodyView::BodyStored(false),
-            RecordedBody::Sealed(_) => BodyView::BodyReadable(false),
+            RecordedBody::Encrypted(_) => BodyView::BodyReadable(false),
             RecordedBody::Stored(bytes) => match std::str::from_utf8(bytes) {
                 Ok(text) => BodyView::Body(text.to_owned()),
                 Err(_) => BodyView::BodyBase64(STANDARD.encode(bytes)),
@@ -247,38 +249,38 @@ fn header_lines(headers: &HeaderMap) -> Vec<(String, String)> {
     headers.iter().map(|(name, value)| (name.as_str().to_owned(), text(value))).collect()
 }
 
-/// A part of a listing.
+/// A page of records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ListView {
     /// The records, newest claim first.
     pub records: Vec<RecordView>,
-    /// The cursor of the next part; null at the end.
+    /// The cursor for the next page. Null on the last page.
     pub next: Option<String>,
 }
 
-/// A scope, and how often it sent a key with another request (F8).
+/// How often a scope reused a key for a different request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Mismatching {
+pub struct ScopeMismatches {
     /// The scope's value.
     pub scope: String,
-    /// Its mismatches since the node's start: this many, or fewer by up to `over`.
+    /// The estimated number of mismatches since the node started.
     pub count: u64,
-    /// How many of them may be another scope's.
+    /// The maximum amount by which `count` is overestimated.
     pub over: u64,
 }
 
-/// The classes in force (G1).
+/// The effective guarantee levels of a node's routes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Classes {
-    lowest: PromiseClass,
-    routes: BTreeMap<String, PromiseClass>,
+pub struct Guarantees {
+    lowest: GuaranteeLevel,
+    routes: BTreeMap<String, GuaranteeLevel>,
     declared: BTreeMap<&'static str, &'static str>,
     shadow: Vec<String>,
 }
 
-impl Classes {
-    /// The classes of routes on a store that promises `store`, which is what counts where no route is known.
-    pub fn new(store: PromiseClass, routes: BTreeMap<String, PromiseClass>) -> Self {
+impl Guarantees {
+    /// Combines per-route levels. The `store` level applies if there are no routes.
+    pub fn new(store: GuaranteeLevel, routes: BTreeMap<String, GuaranteeLevel>) -> Self {
         Self {
             lowest: routes.values().copied().min().unwrap_or(store),
             routes,
@@ -287,67 +289,67 @@ impl Classes {
         }
     }
 
-    /// The same, resting on these settings and values of the store that were declared and not read (G4).
+    /// Sets the declared, unverified store settings that the levels depend on.
     #[must_use]
-    pub fn resting_on(self, declared: BTreeMap<&'static str, &'static str>) -> Self {
+    pub fn with_declared(self, declared: BTreeMap<&'static str, &'static str>) -> Self {
         Self { declared, ..self }
     }
 
-    /// The same, beside routes in shadow, which promise nothing.
+    /// Sets the routes in shadow mode, which provide no guarantee.
     #[must_use]
-    pub fn beside_shadows(self, shadow: Vec<String>) -> Self {
+    pub fn with_shadow_routes(self, shadow: Vec<String>) -> Self {
         Self { shadow, ..self }
     }
 
-    /// The routes in shadow.
+    /// Returns the routes in shadow mode.
     pub fn shadow(&self) -> &[String] {
         &self.shadow
     }
 
-    /// The settings of the store that were declared and not read, with their values.
+    /// Returns the declared, unverified store settings and their values.
     pub const fn declared(&self) -> &BTreeMap<&'static str, &'static str> {
         &self.declared
     }
 
-    /// The lowest class in force.
-    pub const fn lowest(&self) -> PromiseClass {
+    /// Returns the lowest effective level.
+    pub const fn lowest(&self) -> GuaranteeLevel {
         self.lowest
     }
 }
 
-/// Counts and sizes.
+/// Store statistics and guarantee levels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct StatsView {
     /// Records by stored state.
     pub records: BTreeMap<&'static str, u64>,
-    /// Bytes that the store takes.
+    /// The size of the store in bytes.
     pub bytes: u64,
-    /// The lowest class in force.
+    /// The lowest effective guarantee level.
     pub class: &'static str,
-    /// The class of each route, as far as routes are known.
+    /// The guarantee level of each known route.
     pub classes: BTreeMap<String, &'static str>,
-    /// What the classes rest on though it was declared and not read (G4); absent if that is nothing.
+    /// Declared, unverified store settings that the levels depend on. Omitted if empty.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub declared: BTreeMap<&'static str, &'static str>,
-    /// The routes in shadow, which guard nothing; absent if there are none.
+    /// The routes in shadow mode, which are not protected. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shadow: Vec<String>,
-    /// Kind and place of the store, without credentials.
+    /// The type and location of the store, without credentials.
     pub store: String,
-    /// The version that answers.
+    /// The oncekey version.
     pub version: String,
 }
 
 impl StatsView {
-    /// The view of what a store counted; `store` is its [`oncekey_store::Store::describe`].
-    pub fn of(stats: Stats, classes: &Classes, store: String, version: &str) -> Self {
+    /// Creates the view. `store` is the output of [`oncekey_store::Store::describe`].
+    pub fn new(stats: Stats, guarantees: &Guarantees, store: String, version: &str) -> Self {
         Self {
             records: stats.records,
             bytes: stats.bytes,
-            class: classes.lowest.name(),
-            classes: classes.routes.iter().map(|(route, class)| (route.clone(), class.name())).collect(),
-            declared: classes.declared.clone(),
-            shadow: classes.shadow.clone(),
+            class: guarantees.lowest.name(),
+            classes: guarantees.routes.iter().map(|(route, level)| (route.clone(), level.name())).collect(),
+            declared: guarantees.declared.clone(),
+            shadow: guarantees.shadow.clone(),
             store,
             version: version.to_owned(),
         }

@@ -1,5 +1,5 @@
-//! The load: clients that each keep one connection and send their next request when they have the last answer (a closed
-//! loop). Every answer is checked; a benchmark of wrong answers is none.
+//! A closed-loop load generator. Each client has one connection and one request in flight, and
+//! validates every response.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -34,47 +34,46 @@ pub(super) struct Keys {
 enum Kind {
     None,
     Fresh(String),
-    Around(u64),
+    Cycle(u64),
     Once(&'static str, u64),
 }
 
 impl Keys {
-    /// None at all.
     pub(super) fn none() -> Self {
-        Self::of(Kind::None)
+        Self::new(Kind::None)
     }
 
-    /// A new key for each request; `name` tells these from all others.
+    /// Uses a new key for each request. `name` must be unique within the run.
     pub(super) fn fresh(name: String) -> Self {
-        Self::of(Kind::Fresh(name))
+        Self::new(Kind::Fresh(name))
     }
 
-    /// The hot keys, again and again.
+    /// Cycles through the hot keys.
     pub(super) fn hot(count: u64) -> Self {
-        Self::of(Kind::Around(count))
+        Self::new(Kind::Cycle(count))
     }
 
-    /// The hot keys, each once; the load ends when they are used up.
+    /// Uses each hot key once, then stops.
     pub(super) fn hot_once(count: u64) -> Self {
-        Self::of(Kind::Once("hot", count))
+        Self::new(Kind::Once("hot", count))
     }
 
-    /// The many keys, each once; the load ends when they are used up.
-    pub(super) fn old_once(count: u64) -> Self {
-        Self::of(Kind::Once("old", count))
+    /// Uses each cold key once, then stops.
+    pub(super) fn cold_once(count: u64) -> Self {
+        Self::new(Kind::Once("old", count))
     }
 
-    fn of(kind: Kind) -> Self {
+    fn new(kind: Kind) -> Self {
         Self { kind, used: AtomicU64::new(0) }
     }
 
-    /// The next request, or nothing when the keys are used up.
+    /// Returns `None` when the keys are exhausted.
     fn next(&self) -> Option<Request<Full<Bytes>>> {
         let number = self.used.fetch_add(1, Ordering::Relaxed);
         let key = match &self.kind {
             Kind::None => None,
             Kind::Fresh(name) => Some(format!("fresh-{name}-{number}")),
-            Kind::Around(count) => Some(format!("hot-{}", number % count)),
+            Kind::Cycle(count) => Some(format!("hot-{}", number % count)),
             Kind::Once(name, count) if number < *count => Some(format!("{name}-{number}")),
             Kind::Once(..) => return None,
         };
@@ -83,7 +82,7 @@ impl Keys {
         if let Some(key) = key {
             request = request.header("idempotency-key", key);
         }
-        Some(request.body(Full::new(Bytes::from_static(REQUEST))).expect("these fields are valid"))
+        Some(request.body(Full::new(Bytes::from_static(REQUEST))).expect("valid headers"))
     }
 }
 
@@ -91,22 +90,21 @@ impl Keys {
 #[derive(Debug)]
 pub(super) struct Clients {
     senders: Vec<SendRequest<Full<Bytes>>>,
-    /// Whether their answers must be replays, or mustn't.
-    replayed: bool,
+    /// Whether every response must be a replay. If false, none may be.
+    expect_replay: bool,
     _drivers: JoinSet<hyper::Result<()>>,
 }
 
-/// What a load measured.
 #[derive(Debug)]
-pub(super) struct Measured {
+pub(super) struct Measurement {
     pub(super) requests: u64,
-    pub(super) took: Duration,
-    /// Microseconds from a request to its whole answer.
+    pub(super) elapsed: Duration,
+    /// Microseconds from sending a request to the end of its response.
     pub(super) latency: Histogram<u64>,
 }
 
 impl Clients {
-    pub(super) async fn connect(address: SocketAddr, count: usize, replayed: bool) -> Result<Self> {
+    pub(super) async fn connect(address: SocketAddr, count: usize, expect_replay: bool) -> Result<Self> {
         let (mut senders, mut drivers) = (Vec::new(), JoinSet::new());
         for _ in 0..count {
             let stream = TcpStream::connect(address).await?;
@@ -115,34 +113,34 @@ impl Clients {
             drivers.spawn(driver);
             senders.push(sender);
         }
-        Ok(Self { senders, replayed, _drivers: drivers })
+        Ok(Self { senders, expect_replay, _drivers: drivers })
     }
 
-    /// Sends requests for a while, or until the keys are used up. Fails on the first wrong answer.
-    pub(super) async fn drive(&mut self, keys: &Arc<Keys>, span: Duration) -> Result<Measured> {
+    /// Sends requests for `duration` or until the keys are exhausted. Fails on an unexpected response.
+    pub(super) async fn drive(&mut self, keys: &Arc<Keys>, duration: Duration) -> Result<Measurement> {
         let start = Instant::now();
         let mut running = JoinSet::new();
         for sender in self.senders.drain(..) {
-            running.spawn(drive_one(sender, Arc::clone(keys), start + span, self.replayed));
+            running.spawn(drive_one(sender, Arc::clone(keys), start + duration, self.expect_replay));
         }
         let mut latency = histogram();
-        while let Some(ended) = running.join_next().await {
-            let (sender, measured) = ended??;
+        while let Some(result) = running.join_next().await {
+            let (sender, measured) = result??;
             latency.add(measured)?;
             self.senders.push(sender);
         }
-        Ok(Measured { requests: latency.len(), took: start.elapsed(), latency })
+        Ok(Measurement { requests: latency.len(), elapsed: start.elapsed(), latency })
     }
 }
 
 async fn drive_one(
     mut sender: SendRequest<Full<Bytes>>,
     keys: Arc<Keys>,
-    end: Instant,
-    replayed: bool,
+    deadline: Instant,
+    expect_replay: bool,
 ) -> Result<(SendRequest<Full<Bytes>>, Histogram<u64>)> {
     let mut latency = histogram();
-    while Instant::now() < end
+    while Instant::now() < deadline
         && let Some(request) = keys.next()
     {
         let start = Instant::now();
@@ -151,14 +149,14 @@ async fn drive_one(
         let body = body.collect().await?.to_bytes();
         latency.record(u64::try_from(start.elapsed().as_micros())?)?;
         let is_replay = head.headers.contains_key("idempotent-replayed");
-        if head.status != StatusCode::CREATED || body != ORDER || is_replay != replayed {
+        if head.status != StatusCode::CREATED || body != ORDER || is_replay != expect_replay {
             let body = String::from_utf8_lossy(&body);
-            return Err(format!("a wrong answer ends the benchmark: {head:?} {body}").into());
+            return Err(format!("unexpected response: {head:?} {body}").into());
         }
     }
     Ok((sender, latency))
 }
 
 fn histogram() -> Histogram<u64> {
-    Histogram::new(3).expect("three digits are within what a histogram can do")
+    Histogram::new(3).expect("a supported precision")
 }

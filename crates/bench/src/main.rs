@@ -34,12 +34,12 @@ type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + 
 struct Arguments {
     #[command(subcommand)]
     server: Option<Server>,
-    /// The benchmark to run; all but `growth`, when none is named.
+    /// The benchmark to run. Defaults to all except `growth`.
     name: Option<Name>,
     /// Run briefly with debug builds to check that the benchmark works. The results are not meaningful.
     #[arg(long)]
     quick: bool,
-    /// How many records `growth` goes up to.
+    /// The maximum number of records for `growth`.
     #[arg(long, default_value_t = 10_000_000, value_name = "RECORDS")]
     up_to: u64,
     /// Measure this program instead of building one.
@@ -49,17 +49,18 @@ struct Arguments {
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Name {
-    /// Unguarded, first execution and replay, beside a plain proxy and the direct upstream.
+    /// Unprotected requests, first executions and replays, compared with a plain proxy and the upstream.
     Gateway,
-    /// Memory after the start, and with ten thousand clients at once.
+    /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// First execution and replay on PostgreSQL, beside two commits a request in the plain proxy and in pgbench.
+    /// First executions and replays on PostgreSQL, compared with a naive two-commit proxy and pgbench.
     Postgres,
-    /// First execution and replay on Redis, beside the plain proxy.
+    /// First executions and replays on Redis, compared with a plain proxy.
     Redis,
-    /// Transactional mode on PostgreSQL and SQLite, beside the same handler without oncekey.
+    /// Transactional mode on PostgreSQL and SQLite, compared with the same handler without oncekey.
     Transactions,
-    /// Claims, replays and sweeps on PostgreSQL, as its table grows. Slow and needs a lot of disk space, so it runs only when named.
+    /// Claims, replays and sweeps as the PostgreSQL table grows. Slow and needs a lot of disk
+    /// space, so it runs only when named.
     Growth,
 }
 
@@ -97,8 +98,9 @@ fn run(arguments: &Arguments) -> Result {
     if cfg!(debug_assertions) && !arguments.quick {
         return Err("a debug build gives misleading results; run `cargo xtask bench` or pass --quick".into());
     }
-    let usual = || Name::value_variants().iter().copied().filter(|name| !matches!(name, Name::Growth)).collect();
-    let names: Vec<_> = arguments.name.map_or_else(usual, |name| vec![name]);
+    let default_names =
+        || Name::value_variants().iter().copied().filter(|name| !matches!(name, Name::Growth)).collect();
+    let names: Vec<_> = arguments.name.map_or_else(default_names, |name| vec![name]);
     let gateway = match &arguments.gateway {
         Some(path) => path.clone(),
         None if matches!(names[..], [Name::Transactions]) => PathBuf::new(),
@@ -118,12 +120,12 @@ fn measure(name: Name, gateway: &Path, arguments: &Arguments) -> Result<Outcome>
         }
         Name::Redis => runtime.block_on(redis::run(gateway, if quick { &postgres::QUICK } else { &postgres::FULL })),
         Name::Transactions => {
-            let course = if quick { &transactions::QUICK } else { &transactions::FULL };
-            runtime.block_on(transactions::run(course, !quick))
+            let config = if quick { &transactions::QUICK } else { &transactions::FULL };
+            runtime.block_on(transactions::run(config, !quick))
         }
         Name::Growth => {
-            let course = if quick { growth::QUICK } else { growth::FULL.up_to(arguments.up_to) };
-            runtime.block_on(growth::run(gateway, &course))
+            let config = if quick { growth::QUICK } else { growth::FULL.up_to(arguments.up_to) };
+            runtime.block_on(growth::run(gateway, &config))
         }
     }
 }

@@ -1,5 +1,4 @@
-//! What the gateway is measured against, each a process of its own: the plainest reverse proxy that hyper makes, and an
-//! upstream that costs next to nothing.
+//! The baseline processes: a minimal hyper reverse proxy and a minimal upstream.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -19,10 +18,10 @@ use tokio::task::JoinSet;
 
 use crate::Result;
 
-/// What stands before the address on the line that says that a process is ready.
+/// The prefix of the readiness line, which ends with the address.
 pub(super) const READY: &str = "listening on ";
 
-/// The upstream's answer to everything: an order as a real API would give it, some 200 bytes.
+/// The upstream's response body: a realistic order of about 200 bytes.
 pub(super) const ORDER: &[u8] = br#"{"order_id":"9f1c2d3e-4b5a-6978-8796-a5b4c3d2e1f0","account_id":"bench","amount":1200,"currency":"EUR","items":[{"sku":"tea-green-100","qty":2},{"sku":"cup-white","qty":1}],"status":"created"}"#;
 
 type Pool<B> = Client<HttpConnector, B>;
@@ -30,7 +29,7 @@ pub(super) type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// Runs the upstream until it is killed.
 pub(crate) fn upstream() -> Result {
-    super::runtime()?.block_on(serve(take_order))
+    super::runtime()?.block_on(serve(create_order))
 }
 
 /// Runs the proxy until it is killed: everything goes to one upstream, bodies stream, connections are pooled.
@@ -38,7 +37,7 @@ pub(crate) fn proxy(upstream: SocketAddr) -> Result {
     let authority: Authority = upstream.to_string().parse()?;
     super::runtime()?.block_on(async {
         let pool = pool();
-        serve(move |request| pass_on(pool.clone(), authority.clone(), request)).await
+        serve(move |request| forward(pool.clone(), authority.clone(), request)).await
     })
 }
 
@@ -49,7 +48,7 @@ pub(super) fn pool<B: Body<Data: Send> + Send>() -> Pool<B> {
     Client::builder(TokioExecutor::new()).build(connector)
 }
 
-async fn take_order(request: Request<Incoming>) -> std::result::Result<Response<Full<Bytes>>, Error> {
+async fn create_order(request: Request<Incoming>) -> std::result::Result<Response<Full<Bytes>>, Error> {
     // The body is read, as any application would.
     request.into_body().collect().await?;
     let mut response = Response::new(Full::new(Bytes::from_static(ORDER)));
@@ -58,8 +57,7 @@ async fn take_order(request: Request<Incoming>) -> std::result::Result<Response<
     Ok(response)
 }
 
-/// Passes a request on as it is.
-pub(super) async fn pass_on<B>(
+pub(super) async fn forward<B>(
     pool: Pool<B>,
     authority: Authority,
     mut request: Request<B>,
@@ -76,8 +74,8 @@ where
     Ok(response)
 }
 
-/// Serves HTTP/1.1 on a free loopback port, says which on stdout, and goes on until the process is killed.
-pub(super) async fn serve<A, F, B>(answer: A) -> Result
+/// Serves HTTP/1.1 on a free loopback port until killed. Prints the address to stdout.
+pub(super) async fn serve<A, F, B>(handler: A) -> Result
 where
     A: Fn(Request<Incoming>) -> F + Clone + Send + 'static,
     F: Future<Output = std::result::Result<Response<B>, Error>> + Send + 'static,
@@ -91,7 +89,7 @@ where
             accepted = listener.accept() => {
                 let (stream, _) = accepted?;
                 stream.set_nodelay(true)?;
-                connections.spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(answer.clone())));
+                connections.spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(handler.clone())));
             }
             Some(_) = connections.join_next() => {}
         }

@@ -1,4 +1,4 @@
-//! What a benchmark says: `target/bench/results.json` for programs, `target/bench/results.md` (and stdout) for people.
+//! Writes benchmark results to `target/bench/results.json`, `target/bench/results.md` and stdout.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::gateway::{Course, Target};
-use super::load::Measured;
+use super::gateway::{Config, Target};
+use super::load::Measurement;
 use crate::{Result, workspace};
 
-/// What one benchmark found, for programs and for people.
+/// The results of one benchmark as JSON and Markdown.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) json: Value,
@@ -22,10 +22,10 @@ pub(super) fn write(outcomes: &[Outcome]) -> Result {
     let json: Vec<_> = outcomes.iter().map(|outcome| &outcome.json).collect();
     let markdown: Vec<_> = outcomes.iter().map(|outcome| outcome.markdown.as_str()).collect();
     let markdown = markdown.join("\n");
-    let folder = workspace::target("bench");
-    std::fs::create_dir_all(&folder)?;
-    std::fs::write(folder.join("results.json"), serde_json::to_string_pretty(&json)?)?;
-    std::fs::write(folder.join("results.md"), &markdown)?;
+    let dir = workspace::target("bench");
+    std::fs::create_dir_all(&dir)?;
+    std::fs::write(dir.join("results.json"), serde_json::to_string_pretty(&json)?)?;
+    std::fs::write(dir.join("results.md"), &markdown)?;
     print!("{markdown}");
     Ok(())
 }
@@ -42,12 +42,12 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// Nothing when nothing was measured.
+    /// Returns `None` if no request completed.
     #[expect(clippy::cast_precision_loss, reason = "counts and microseconds far below 2^52")]
-    pub(super) fn new(measured: &Measured, cpu: Duration) -> Option<Self> {
+    pub(super) fn new(measured: &Measurement, cpu: Duration) -> Option<Self> {
         let requests = measured.requests as f64;
         (measured.requests > 0).then(|| Self {
-            per_second: requests / measured.took.as_secs_f64(),
+            per_second: requests / measured.elapsed.as_secs_f64(),
             p50: measured.latency.value_at_quantile(0.5) as f64,
             p99: measured.latency.value_at_quantile(0.99) as f64,
             cpu: cpu.as_secs_f64() * 1e6 / requests,
@@ -58,7 +58,7 @@ impl Sample {
 /// All samples: by number of clients, by target, one per round.
 #[derive(Debug)]
 pub(super) struct Report<'a> {
-    course: &'a Course,
+    config: &'a Config,
     samples: BTreeMap<usize, Vec<(Target, Vec<Sample>)>>,
 }
 
@@ -68,12 +68,12 @@ struct Row {
     clients: usize,
     median: Sample,
     /// Requests per second, as a share of the plain proxy's in the same round.
-    of_plain: f64,
+    ratio_to_plain: f64,
 }
 
 impl<'a> Report<'a> {
-    pub(super) fn new(course: &'a Course) -> Self {
-        Self { course, samples: BTreeMap::new() }
+    pub(super) fn new(config: &'a Config) -> Self {
+        Self { config, samples: BTreeMap::new() }
     }
 
     pub(super) fn add(&mut self, target: Target, clients: usize, sample: Sample) {
@@ -83,7 +83,6 @@ impl<'a> Report<'a> {
         }
     }
 
-    /// What it says.
     pub(super) fn outcome(&self) -> Outcome {
         Outcome { json: self.json(), markdown: self.markdown() }
     }
@@ -92,21 +91,22 @@ impl<'a> Report<'a> {
         self.samples.iter().flat_map(|(clients, targets)| {
             let plain = targets.iter().find(|(target, _)| *target == Target::Plain).map_or(&[][..], |(_, it)| it);
             targets.iter().map(move |(target, samples)| {
-                let of = |field: fn(&Sample) -> f64| median(samples.iter().map(field));
-                let (per_second, p50, p99) = (of(|it| it.per_second), of(|it| it.p50), of(|it| it.p99));
+                let median_of = |field: fn(&Sample) -> f64| median(samples.iter().map(field));
+                let (per_second, p50, p99) =
+                    (median_of(|it| it.per_second), median_of(|it| it.p50), median_of(|it| it.p99));
                 let ratios = samples.iter().zip(plain).map(|(sample, plain)| sample.per_second / plain.per_second);
-                let median_sample = Sample { per_second, p50, p99, cpu: of(|it| it.cpu) };
-                Row { target: *target, clients: *clients, median: median_sample, of_plain: median(ratios) }
+                let median_sample = Sample { per_second, p50, p99, cpu: median_of(|it| it.cpu) };
+                Row { target: *target, clients: *clients, median: median_sample, ratio_to_plain: median(ratios) }
             })
         })
     }
 
     fn markdown(&self) -> String {
         let mut text = self.introduction();
-        text.push_str("\n| clients | target | requests/s | of the plain proxy | p50 ms | p99 ms | CPU µs/request |\n");
+        text.push_str("\n| clients | target | requests/s | vs. plain proxy | p50 ms | p99 ms | CPU µs/request |\n");
         text.push_str("|---:|---|---:|---:|---:|---:|---:|\n");
-        for Row { target, clients, median: Sample { per_second, p50, p99, cpu }, of_plain } in self.rows() {
-            let (name, share, p50, p99) = (target.name(), of_plain * 100.0, p50 / 1e3, p99 / 1e3);
+        for Row { target, clients, median: Sample { per_second, p50, p99, cpu }, ratio_to_plain } in self.rows() {
+            let (name, share, p50, p99) = (target.name(), ratio_to_plain * 100.0, p50 / 1e3, p99 / 1e3);
             let _ = writeln!(
                 text,
                 "| {clients} | {name} | {per_second:.0} | {share:.0} % | {p50:.2} | {p99:.2} | {cpu:.1} |"
@@ -116,36 +116,36 @@ impl<'a> Report<'a> {
     }
 
     fn introduction(&self) -> String {
-        let Course { rounds, span, .. } = self.course;
-        let warning = if cfg!(debug_assertions) { " **A debug build: these numbers mean nothing.**" } else { "" };
+        let Config { rounds, duration, .. } = self.config;
+        let warning = if cfg!(debug_assertions) { " **Debug build: these results are not meaningful.**" } else { "" };
         format!(
-            "`{}`: POST /orders with a JSON body, {} bytes of JSON back, by closed-loop HTTP/1.1 clients in one \
-             process; SQLite store on disk; {} CPUs shared by load, proxy and upstream. Medians of {rounds} rounds of {} s \
-             per cell, interleaved; shares are of the plain hyper proxy's requests/s in the same round; CPU is that of \
-             the process that was asked.{warning}\n",
+            "`{}`: closed-loop HTTP/1.1 clients in one process send POST /orders with a JSON body and receive \
+             {} bytes of JSON. SQLite store on disk; {} CPUs shared by load, proxy and upstream. Medians of \
+             {rounds} interleaved rounds of {} s per cell. Ratios compare with the plain hyper proxy in the \
+             same round. CPU time is that of the target process.{warning}\n",
             command_line(),
             super::plain::ORDER.len(),
             cpus(),
-            span.as_secs_f64(),
+            duration.as_secs_f64(),
         )
     }
 
     fn json(&self) -> Value {
         let rows =
-            self.rows().map(|Row { target, clients, median: Sample { per_second, p50, p99, cpu }, of_plain }| {
+            self.rows().map(|Row { target, clients, median: Sample { per_second, p50, p99, cpu }, ratio_to_plain }| {
                 let samples =
                     self.samples[&clients].iter().find(|(other, _)| *other == target).map(|(_, samples)| samples);
                 let rates: Vec<_> = samples.into_iter().flatten().map(|sample| sample.per_second).collect();
                 json!({
                     "target": target.name(), "clients": clients, "requests_per_second": per_second,
-                    "share_of_plain_proxy": of_plain, "p50_us": p50, "p99_us": p99, "cpu_us_per_request": cpu,
+                    "share_of_plain_proxy": ratio_to_plain, "p50_us": p50, "p99_us": p99, "cpu_us_per_request": cpu,
                     "requests_per_second_by_round": rates,
                 })
             });
         json!({
             "benchmark": "gateway", "command": command_line(), "release_build": !cfg!(debug_assertions),
-            "compared_with": Target::Plain.name(), "rounds": self.course.rounds,
-            "seconds_per_cell": self.course.span.as_secs_f64(), "cpus": cpus(), "results": rows.collect::<Vec<_>>(),
+            "compared_with": Target::Plain.name(), "rounds": self.config.rounds,
+            "seconds_per_cell": self.config.duration.as_secs_f64(), "cpus": cpus(), "results": rows.collect::<Vec<_>>(),
         })
     }
 }
@@ -159,7 +159,7 @@ pub(super) fn cpus() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// The middle value; of an even number of them, the upper of the two in the middle. Not a number when there are none.
+/// Returns the upper median, or NaN if there are no values.
 pub(super) fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<_> = values.collect();
     values.sort_by(f64::total_cmp);
@@ -176,24 +176,24 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_taken_within_each_round_before_the_median() {
+    fn ratios_are_computed_per_round() {
         let mut report = Report::new(&QUICK);
-        // The machine halves its speed after the first round; the share stays what it is.
+        // The machine halves its speed after the first round, which must not change the ratio.
         for speed in [1.0, 0.5, 0.5] {
             for target in Target::ALL {
-                let own = if target == Target::First { 60.0 } else { 100.0 };
-                report.add(target, 32, sample(own * speed));
+                let rate = if target == Target::First { 60.0 } else { 100.0 };
+                report.add(target, 32, sample(rate * speed));
             }
         }
         let rows: Vec<_> = report.rows().collect();
         let first = rows.iter().find(|row| row.target == Target::First).unwrap();
-        assert!((first.of_plain - 0.6).abs() < 1e-9);
+        assert!((first.ratio_to_plain - 0.6).abs() < 1e-9);
         assert!((first.median.per_second - 30.0).abs() < 1e-9);
         assert_eq!(rows.len(), Target::ALL.len());
     }
 
     #[test]
-    fn the_table_and_the_file_name_every_target() {
+    fn reports_include_every_target() {
         let mut report = Report::new(&QUICK);
         for target in Target::ALL {
             report.add(target, 1, sample(100.0));
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn the_median_is_the_middle_value() {
+    fn median_returns_middle_value_or_nan() {
         assert!((median([3.0, 1.0, 2.0].into_iter()) - 2.0).abs() < 1e-9);
         assert!(median(std::iter::empty()).is_nan());
     }

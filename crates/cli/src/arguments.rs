@@ -1,4 +1,4 @@
-//! The command line: its names, and nothing of what the commands do. Wrong usage exits 64.
+//! Command-line definition. Usage errors exit with status 64.
 
 mod records;
 mod tap;
@@ -10,7 +10,9 @@ use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
-pub(crate) use records::{Change, OneRecord, RecordFilter, RecordsCommand, Selection, Trail, Verdict};
+pub(crate) use records::{
+    AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
+};
 pub(crate) use tap::TapArguments;
 
 use crate::settings::{Environment, Flag, Purpose, Sources};
@@ -25,26 +27,26 @@ pub(crate) struct Arguments {
     pub(crate) command: Command,
 }
 
-/// How the program talks, on stderr.
+/// Logging options. Logs go to stderr.
 #[derive(Clone, Copy, Debug, Args)]
 #[command(next_help_heading = "Logs")]
 pub(crate) struct LoggingArguments {
-    /// How logs are written [default: text on a terminal, json otherwise]
+    /// Log format [default: text on a terminal, json otherwise]
     #[arg(long, global = true, value_enum, value_name = "FORMAT")]
     pub(crate) log_format: Option<LogFormat>,
-    /// What is logged; beats RUST_LOG [default: info]
+    /// Log level; overrides RUST_LOG [default: info]
     #[arg(long, global = true, value_enum, value_name = "LEVEL")]
     pub(crate) log_level: Option<LogLevel>,
 }
 
-/// How logs are written.
+/// Log output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
     Text,
     Json,
 }
 
-/// The least that is logged.
+/// Minimum level to log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogLevel {
     Off,
@@ -55,103 +57,107 @@ pub(crate) enum LogLevel {
     Trace,
 }
 
-/// The commands.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Run the gateway in front of an API
     Serve(ServeArguments),
-    /// Show the whole thing on this machine: an orders API with the gateway in front of it
+    /// Run a local demo: a sample orders API behind the gateway
     Demo,
-    /// Check a configuration and print the effective one, with where each value came from
+    /// Validate a configuration and print the effective settings with their sources
     CheckConfig {
-        /// The configuration file; without one, the environment and the built-in values are shown
+        /// The configuration file; if omitted, only the environment and defaults are used
         file: Option<PathBuf>,
     },
-    /// Check a configuration against what it names: the store, the upstream, TLS, keys. Changes nothing
+    /// Check the configuration, store, upstream, TLS files and keys without changing anything
     ///
-    /// Exit 0: `serve` would run. 64: something is wrong with the configuration or with what it names. 69: a needed service isn't
-    /// there. 1: anything else.
+    /// Exit status: 0 if `serve` would run, 64 for a configuration error, 69 if a required service
+    /// is unavailable, 1 for any other error.
     Check(CheckArguments),
-    /// Show what the gateway makes of a request: its key, its scope, its canonical form, its fingerprint
+    /// Show the key, scope, canonical form and fingerprint of a request
     ///
-    /// A request is read from a file in HTTP/1.1 form: the request line, header lines, an empty line, the body. Line ends may
-    /// be LF alone, and Content-Length may be left out: the body is then the rest, without a line end at its very end.
+    /// Requests are read in HTTP/1.1 format: request line, headers, empty line, body. Lines may end
+    /// with LF. Without Content-Length, the body is the rest of the file minus one trailing
+    /// newline.
     ///
-    /// Of two requests it says what makes them differ; the second is compared as a retry of the first. Exit 0: the gateway
-    /// would take the request, and the second for a retry of the first. Exit 1: it would refuse one, or the second is no retry.
+    /// Given two requests, checks whether the second is a retry of the first and lists their
+    /// differences. Exits with status 1 if the gateway would reject a request or if the second is
+    /// not a retry.
     Explain(ExplainArguments),
-    /// Create the store's schema or upgrade it
+    /// Create or upgrade the store's schema
     Migrate(MigrateArguments),
-    /// Look at records and put them right
+    /// Inspect, resolve and purge records
     #[command(subcommand)]
     Records(RecordsCommand),
-    /// Look on: print what becomes of each request at a running gateway, as it happens
+    /// Stream request outcomes from a running gateway
     ///
-    /// About requests that come from now on, until it is ended with Ctrl-C. Exit 69: the gateway isn't there, or has ended.
+    /// Prints new requests until interrupted with Ctrl-C. Exits with status 69 if the gateway is
+    /// unreachable or shuts down.
     Tap(TapArguments),
     /// Delete expired records now
     Sweep(SweepArguments),
-    /// Encrypt all records with the first of the keys
+    /// Re-encrypt all records with the first configured key
     ///
-    /// Those that an older key encrypted, and those from before encryption. Safe beside running gateways, and to be broken
-    /// off and begun again. Exit 1: some can't be read, or are still being encrypted with another key.
+    /// Covers unencrypted records and records encrypted with an older key. It is safe to run while
+    /// gateways are serving, and to interrupt and restart. Exits with status 1 if some records are
+    /// unreadable or a node still encrypts with another key.
     Rekey(RekeyArguments),
     /// Count records and bytes
     Stats(ReportArguments),
-    /// Say what would have become of the requests of routes in shadow
+    /// Report how requests on shadow-mode routes would have been handled
     ///
-    /// Each request counts once: EXECUTED for the first of a key; REPLAYED, WAITED, MISMATCH and UNKNOWN for those that
-    /// would have been answered without an execution; OTHER_SCOPE, beside the rest, for keys that came under another scope
-    /// before.
+    /// Each request is counted once. EXECUTED is the first request with a key. REPLAYED, WAITED,
+    /// MISMATCH and UNKNOWN are requests that would not have been executed. OTHER_SCOPE
+    /// additionally counts keys previously seen in a different scope.
     Report(ShadowReportArguments),
-    /// Print a shell's completions
+    /// Print a shell completion script
     Completions {
-        /// The shell
+        /// The shell to generate completions for
         shell: Shell,
     },
-    /// Print the main man page, or write one for each command
+    /// Print the main man page, or write a page for each command
     Man {
-        /// The folder to write them into, made if it isn't there
+        /// Write all pages to this directory, creating it if needed
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
     },
 }
 
 impl Command {
-    /// Whether it answers requests.
-    pub(crate) const fn serves(&self) -> bool {
+    /// Returns whether the command runs a server.
+    pub(crate) const fn is_server(&self) -> bool {
         matches!(self, Self::Serve(_) | Self::Demo)
     }
 }
 
-/// What `serve` takes. The texts are judged together with the file and the environment.
+/// Arguments of `serve`. Values are validated later, together with the file and environment.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ServeArguments {
     /// The configuration file (TOML)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Where to listen
+    /// Address to listen on
     #[arg(long, value_name = "ADDR")]
     listen: Option<String>,
-    /// The API behind the gateway
+    /// URL of the API to proxy to
     #[arg(long, value_name = "URL")]
     upstream: Option<String>,
-    /// What keeps the records
+    /// URL of the record store
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// Redis in front of a postgres:// store
+    /// URL of a Redis cache in front of a postgres:// store
     #[arg(long, value_name = "URL")]
     fast: Option<String>,
-    /// Where health, metrics and the admin API listen
+    /// Address for health checks, metrics and the admin API
     #[arg(long, value_name = "ADDR")]
     admin: Option<String>,
-    /// Whose statuses problems have: default, ietf or stripe
+    /// Status code profile for error responses: default, ietf or stripe
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
 }
 
 impl ServeArguments {
-    /// Where the settings of `serve` come from.
+    /// Returns the configuration sources.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
         let flags = [
             ("--listen", "listen", self.listen),
@@ -161,11 +167,11 @@ impl ServeArguments {
             ("--admin", "admin.listen", self.admin),
             ("--profile", "profile", self.profile),
         ];
-        Sources { file: self.config, flags: given(flags), environment, purpose: Purpose::Serve }
+        Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Serve }
     }
 }
 
-/// What `check` takes.
+/// Arguments of `check`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CheckArguments {
     #[command(flatten)]
@@ -176,22 +182,22 @@ pub(crate) struct CheckArguments {
 }
 
 impl CheckArguments {
-    /// Where the settings come from: as for `serve`.
+    /// Returns the same configuration sources as `serve`.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
         self.serve.sources(environment)
     }
 }
 
-/// What `explain` takes.
+/// Arguments of `explain`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ExplainArguments {
-    /// A file with a request, `-` for stdin [default: stdin]; give it twice to compare two requests
+    /// File containing a request, or `-` for stdin [default: stdin]; pass twice to compare two requests
     #[arg(long = "request", value_name = "FILE")]
     requests: Vec<PathBuf>,
     /// Read the request from stdin
     #[arg(value_name = "-", value_parser = ["-"], hide_possible_values = true, conflicts_with = "requests")]
     stdin: Option<String>,
-    /// The configuration file (TOML) whose routes apply; without one, the built-in route
+    /// The configuration file (TOML) to read routes from; if omitted, the default route applies
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Print JSON
@@ -200,85 +206,85 @@ pub(crate) struct ExplainArguments {
 }
 
 impl ExplainArguments {
-    /// Where its settings come from.
+    /// Returns the configuration sources.
     pub(crate) fn sources(&self, environment: Environment) -> Sources {
         Sources { file: self.config.clone(), flags: Vec::new(), environment, purpose: Purpose::Operate }
     }
 
-    /// The files with the requests, one or two; `-` is stdin.
+    /// Returns one or two request files; `-` means stdin.
     pub(crate) fn requests(&self) -> Vec<PathBuf> {
         if self.requests.is_empty() { vec![PathBuf::from("-")] } else { self.requests.clone() }
     }
 
-    /// Whether it can be done.
-    fn check(&self) -> Result<(), &'static str> {
+    fn validate(&self) -> Result<(), &'static str> {
         match self.requests.as_slice() {
-            [one, other] if one == other && one.as_os_str() == "-" => Err("only one request can come from stdin"),
-            [_, _, _, ..] => Err("two requests can be compared, not more"),
+            [first, second] if first == second && first.as_os_str() == "-" => {
+                Err("only one request can come from stdin")
+            }
+            [_, _, _, ..] => Err("at most two requests can be compared"),
             _ => Ok(()),
         }
     }
 }
 
-/// Which store a command works on. `ONCEKEY_STORE` names one too.
+/// Selects the store for a command. `ONCEKEY_STORE` can be used instead.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StoreArguments {
-    /// The store
+    /// URL of the record store
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// The Redis in front of it, as the gateways name it
+    /// URL of the Redis cache, as configured on the gateways
     #[arg(long, value_name = "URL")]
     fast: Option<String>,
-    /// The configuration file that names both
+    /// The configuration file (TOML) to read the store settings from
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
 
 impl StoreArguments {
-    /// Where the settings of a command on the whole store come from.
+    /// Returns the configuration sources for a command that covers all namespaces.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
-        self.within(None, environment)
+        self.sources_for_namespace(None, environment)
     }
 
-    /// Where the settings of a command on one namespace's records come from.
-    fn within(self, namespace: Option<String>, environment: Environment) -> Sources {
+    fn sources_for_namespace(self, namespace: Option<String>, environment: Environment) -> Sources {
         let flags =
             [("--store", "store", self.store), ("--fast", "fast", self.fast), ("--namespace", "namespace", namespace)];
-        Sources { file: self.config, flags: given(flags), environment, purpose: Purpose::Operate }
+        Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Operate }
     }
 }
 
-fn given<const N: usize>(flags: [(&'static str, &'static str, Option<String>); N]) -> Vec<Flag> {
+fn collect_flags<const N: usize>(flags: [(&'static str, &'static str, Option<String>); N]) -> Vec<Flag> {
     let flag = |(name, setting, text): (_, _, Option<String>)| Some(Flag { name, setting, text: text? });
     flags.into_iter().filter_map(flag).collect()
 }
 
-/// What `migrate` takes.
+/// Arguments of `migrate`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct MigrateArguments {
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// Print the statements that make the schema of a postgres:// store, and change nothing
+    /// Print the schema SQL for a postgres:// store instead of running it
     #[arg(long)]
     pub(crate) print_sql: bool,
 }
 
-/// What `sweep` takes.
+/// Arguments of `sweep`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SweepArguments {
     #[command(flatten)]
     pub(crate) report: ReportArguments,
-    /// Why, for the trail of changes
+    /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: Option<String>,
 }
 
-/// What `rekey` takes.
+/// Arguments of `rekey`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RekeyArguments {
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// Only count what would be encrypted
+    /// Only count the records that would be re-encrypted
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Print JSON
@@ -286,7 +292,7 @@ pub(crate) struct RekeyArguments {
     pub(crate) json: bool,
 }
 
-/// A command that works on the store and reports figures.
+/// Arguments shared by commands that print store statistics.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ReportArguments {
     #[command(flatten)]
@@ -296,15 +302,15 @@ pub(crate) struct ReportArguments {
     pub(crate) json: bool,
 }
 
-/// What `report` takes.
+/// Arguments of `report`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ShadowReportArguments {
     #[command(flatten)]
     store: StoreArguments,
-    /// The namespace whose routes are meant
+    /// Namespace to report on
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
-    /// How many days, today (UTC) included
+    /// Number of days to cover, including today (UTC)
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=90))]
     pub(crate) days: u32,
     /// Print JSON
@@ -313,21 +319,21 @@ pub(crate) struct ShadowReportArguments {
 }
 
 impl ShadowReportArguments {
-    /// Where its settings come from.
+    /// Returns the configuration sources.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
-        self.store.within(self.namespace, environment)
+        self.store.sources_for_namespace(self.namespace, environment)
     }
 }
 
 impl Arguments {
-    /// Reads a command line. The error also stands for `--help` and `--version`; [`clap::Error::use_stderr`] tells them
-    /// from wrong usage.
-    pub(crate) fn read(line: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
-        let arguments = Self::try_parse_from(line)?;
-        let wrong = |text| Self::command().error(ErrorKind::ArgumentConflict, text);
+    /// Parses and validates a command line. `--help` and `--version` are also returned as errors;
+    /// use [`clap::Error::use_stderr`] to tell them from usage errors.
+    pub(crate) fn parse_args(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        let arguments = Self::try_parse_from(args)?;
+        let conflict = |text| Self::command().error(ErrorKind::ArgumentConflict, text);
         match &arguments.command {
-            Command::Records(records) => records.check().map_err(wrong)?,
-            Command::Explain(explain) => explain.check().map_err(wrong)?,
+            Command::Records(records) => records.validate().map_err(conflict)?,
+            Command::Explain(explain) => explain.validate().map_err(conflict)?,
             _ => {}
         }
         Ok(arguments)
@@ -339,49 +345,46 @@ mod tests {
     use super::*;
     use crate::settings::load;
 
-    fn read(line: &str) -> Result<Arguments, clap::Error> {
-        Arguments::read(line.split(' ').map(OsString::from))
+    fn parse(line: &str) -> Result<Arguments, clap::Error> {
+        Arguments::parse_args(line.split(' ').map(OsString::from))
     }
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn command_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn every_flag_of_serve_sets_a_setting() {
+    fn serve_flags_override_settings() {
         let line = "oncekey serve --listen 127.0.0.1:1 --upstream http://h:2 --store memory: --admin 127.0.0.1:3 \
                     --profile stripe";
-        let Command::Serve(serve) = read(line).expect("usage").command else { panic!("not serve") };
-        let config = load(&serve.sources(Environment::default())).expect("right").config;
+        let Command::Serve(serve) = parse(line).expect("valid arguments").command else { panic!("not serve") };
+        let config = load(&serve.sources(Environment::default())).expect("valid config").config;
         assert_eq!(config.listen.to_string(), "127.0.0.1:1");
         assert_eq!(config.upstream.url.to_string(), "http://h:2");
         assert_eq!(config.store.url.to_string(), "memory:");
         assert_eq!(config.admin.listen.to_string(), "127.0.0.1:3");
-        assert_eq!(config.own_answers.style.profile, oncekey_core::problem::Profile::Stripe);
+        assert_eq!(config.response_options.style.profile, oncekey_core::problem::Profile::Stripe);
     }
 
     #[test]
-    fn redis_is_in_front_of_postgresql_only() {
+    fn fast_tier_requires_postgres() {
         let load = |line| {
-            let Command::Serve(serve) = read(line).expect("usage").command else { panic!("not serve") };
+            let Command::Serve(serve) = parse(line).expect("valid arguments").command else { panic!("not serve") };
             load(&serve.sources(Environment::default())).map(|loaded| loaded.config.store.fast.is_some())
         };
         assert!(matches!(load("oncekey serve --store postgres://h/d --fast redis://h"), Ok(true)));
-        let refused = load("oncekey serve --store sqlite:x.db --fast redis://h").expect_err("an embedded store");
-        assert!(
-            refused.to_string().contains("flag --fast: fast: it stands in front of a postgres:// store"),
-            "{refused}"
-        );
+        let error = load("oncekey serve --store sqlite:x.db --fast redis://h").expect_err("an embedded store");
+        assert!(error.to_string().contains("flag --fast: fast: requires a postgres:// store"), "{error}");
     }
 
     #[test]
-    fn the_commands_on_a_store_take_its_options() {
+    fn store_commands_accept_store_flags() {
         for command in ["migrate", "sweep", "stats", "records list", "records purge --state unknown"] {
-            assert!(read(&format!("oncekey {command} --store memory:")).is_ok(), "{command}");
-            // The others work on the whole store, and say so instead of ignoring it.
-            let named = read(&format!("oncekey {command} --store memory: --namespace pay"));
-            assert_eq!(named.is_ok(), command.starts_with("records"), "{command}");
+            assert!(parse(&format!("oncekey {command} --store memory:")).is_ok(), "{command}");
+            // Commands that cover the whole store reject `--namespace` instead of ignoring it.
+            let with_namespace = parse(&format!("oncekey {command} --store memory: --namespace pay"));
+            assert_eq!(with_namespace.is_ok(), command.starts_with("records"), "{command}");
         }
     }
 }

@@ -1,8 +1,7 @@
-//! `oncekey check`: whether `serve` would run here and now, as a list of what was looked at.
+//! `oncekey check`: reports whether `serve` could start in the current environment.
 //!
-//! Owns what is looked at and what the whole means. Each look is that of `serve` itself, without what `serve` changes: no
-//! schema is made, no heartbeat written, no request sent. What `check-config` says without looking at anything but files
-//! stays its own.
+//! Runs the same startup checks as `serve` without side effects: it creates no schema, writes no
+//! heartbeat and sends no request upstream. `check-config`, in contrast, only reads files.
 
 mod store;
 
@@ -17,226 +16,236 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::drain::Drain;
-use crate::exit::{Exit, Failure};
+use crate::exit::{CliError, ExitStatus};
 use crate::gateway;
-use crate::jwt::Verifier;
+use crate::jwt::VerifierCache;
 use crate::operator::Console;
-use crate::operator::screen::{table, visible};
-use crate::settings::{Loaded, Refused, Sources, load};
+use crate::operator::terminal::{escape, table};
+use crate::settings::{ConfigError, LoadedConfig, Sources, load};
 use crate::tls::Tls;
 
-/// How long whoever publishes a key set may take to give it, if it is not there at once.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long to keep retrying a failed JWKS fetch.
+const JWKS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How a look ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Mark {
+enum Status {
     Ok,
-    /// `serve` would run, and its operator should know.
+    /// `serve` would run, but something needs the operator's attention.
     Warning,
     Failed,
 }
 
-/// One line of the list.
 #[derive(Debug, Serialize)]
-struct Line {
+struct CheckResult {
     check: &'static str,
-    result: Mark,
-    /// What was found.
+    result: Status,
     found: String,
-    /// What to do about it.
+    /// Suggested fix.
     hint: Option<&'static str>,
     #[serde(skip)]
-    exit: Option<Exit>,
+    exit: Option<ExitStatus>,
 }
 
-/// The list.
 #[derive(Debug, Default, Serialize)]
-struct List {
-    checks: Vec<Line>,
+struct Report {
+    checks: Vec<CheckResult>,
 }
 
-impl List {
+impl Report {
     fn ok(&mut self, check: &'static str, found: impl fmt::Display) {
-        self.add(check, Mark::Ok, found, None, None);
+        self.add(check, Status::Ok, found, None, None);
     }
 
     fn warn(&mut self, check: &'static str, found: impl fmt::Display, hint: Option<&'static str>) {
-        self.add(check, Mark::Warning, found, hint, None);
+        self.add(check, Status::Warning, found, hint, None);
     }
 
-    fn fail(&mut self, check: &'static str, exit: Exit, found: impl fmt::Display, hint: &'static str) {
-        self.add(check, Mark::Failed, found, Some(hint), Some(exit));
+    fn fail(&mut self, check: &'static str, exit: ExitStatus, found: impl fmt::Display, hint: &'static str) {
+        self.add(check, Status::Failed, found, Some(hint), Some(exit));
     }
 
     fn add(
         &mut self,
         check: &'static str,
-        result: Mark,
+        result: Status,
         found: impl fmt::Display,
         hint: Option<&'static str>,
-        exit: Option<Exit>,
+        exit: Option<ExitStatus>,
     ) {
-        self.checks.push(Line { check, result, found: found.to_string(), hint, exit });
+        self.checks.push(CheckResult { check, result, found: found.to_string(), hint, exit });
     }
 
-    /// What the program ends with: what needs a hand before what may come back by itself.
-    fn exit(&self) -> Option<Exit> {
+    /// Returns the exit status, if any check failed. Errors that need manual action take priority
+    /// over transient ones.
+    fn exit_status(&self) -> Option<ExitStatus> {
         let has = |exit| self.checks.iter().any(|line| line.exit == Some(exit));
-        [Exit::Usage, Exit::Unavailable, Exit::Failed].into_iter().find(|exit| has(*exit))
+        [ExitStatus::Usage, ExitStatus::Unavailable, ExitStatus::Failed].into_iter().find(|exit| has(*exit))
     }
 }
 
-/// Looks at everything that `serve` needs, prints the list on stdout, and fails if one of it would keep `serve` from
-/// running or from working. Bounded by the timeouts of what is asked; changes nothing, and may be repeated beside a running
-/// gateway.
-pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<(), Failure> {
-    let mut list = List::default();
+/// Runs all checks and prints the results to stdout. Fails if `serve` could not start or work.
+///
+/// Every network check has a timeout. Nothing is modified, so this is safe to run next to a live gateway.
+pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<(), CliError> {
+    let mut report = Report::default();
     match load(sources) {
-        Ok(loaded) => look(loaded, sources, &mut list).await,
-        Err(refused) => {
-            for remark in refused.0 {
-                list.fail("configuration", Exit::Usage, remark, "correct the setting");
+        Ok(loaded) => check_all(loaded, sources, &mut report).await,
+        Err(error) => {
+            for diagnostic in error.0 {
+                report.fail("configuration", ExitStatus::Usage, diagnostic, "correct the setting");
             }
         }
     }
     if console.json {
-        console.print_json(&list)?;
+        console.print_json(&report)?;
     } else {
-        console.print(&rows(&list))?;
+        console.print(&render(&report))?;
     }
-    let failed = list.checks.iter().filter(|line| line.exit.is_some()).count();
-    let told = format!("{failed} of {} checks failed", list.checks.len());
-    match list.exit() {
+    let failed = report.checks.iter().filter(|line| line.exit.is_some()).count();
+    let message = format!("{failed} of {} checks failed", report.checks.len());
+    match report.exit_status() {
         None => Ok(()),
-        Some(Exit::Usage) => Err(Failure::usage(told)),
-        Some(Exit::Unavailable) => Err(Failure::unavailable(told)),
-        Some(_) => Err(Failure::failed(told)),
+        Some(ExitStatus::Usage) => Err(CliError::usage(message)),
+        Some(ExitStatus::Unavailable) => Err(CliError::unavailable(message)),
+        Some(_) => Err(CliError::failed(message)),
     }
 }
 
-async fn look(mut loaded: Loaded, sources: &Sources, list: &mut List) {
+async fn check_all(mut loaded: LoadedConfig, sources: &Sources, report: &mut Report) {
     let routes = loaded.config.routes.len();
-    list.ok("configuration", format_args!("it is right; {routes} route(s)"));
+    report.ok("configuration", format_args!("valid; {routes} route(s)"));
     for warning in &loaded.warnings {
-        list.warn("configuration", warning, None);
+        report.warn("configuration", warning, None);
     }
-    secrets(&mut loaded, sources, list);
-    encryption(&mut loaded, sources, list);
-    let tls = files(&loaded, list);
-    store::look(&loaded.config, list).await;
+    check_secrets(&mut loaded, sources, report);
+    check_encryption(&mut loaded, sources, report);
+    let tls = check_tls(&loaded, report);
+    store::check(&loaded.config, report).await;
     if let Some(tls) = tls {
-        upstream(&loaded, &tls, list).await;
+        check_upstream(&loaded, &tls, report).await;
     }
-    keys(&loaded, list).await;
+    check_jwks(&loaded, report).await;
 }
 
-fn refusals(list: &mut List, check: &'static str, refused: Refused, hint: &'static str) {
-    for remark in refused.0 {
-        list.fail(check, Exit::Usage, remark, hint);
+fn report_errors(report: &mut Report, check: &'static str, error: ConfigError, hint: &'static str) {
+    for diagnostic in error.0 {
+        report.fail(check, ExitStatus::Usage, diagnostic, hint);
     }
 }
 
-/// What is kept in variables and files and never shown.
-fn secrets(loaded: &mut Loaded, sources: &Sources, list: &mut List) {
+/// Checks that the admin tokens and probe secrets are readable, without printing them.
+fn check_secrets(loaded: &mut LoadedConfig, sources: &Sources, report: &mut Report) {
     match loaded.admin_tokens(&sources.environment) {
-        Ok(tokens) => access(tokens, loaded.config.admin.listen.ip().is_loopback(), list),
-        Err(refused) => refusals(list, "admin token", refused, "put the secret where the setting says"),
+        Ok(tokens) => check_admin_access(tokens, loaded.config.admin.listen.ip().is_loopback(), report),
+        Err(error) => report_errors(report, "admin token", error, "store the token in the configured variable or file"),
     }
-    let is_probed = loaded.config.routes.iter().any(|guarded| guarded.probe.is_some());
-    match loaded.read_probe_fields(&sources.environment) {
-        Ok(()) if is_probed => list.ok("probe headers", "their secrets can be read"),
+    let has_probes = loaded.config.routes.iter().any(|route_config| route_config.probe.is_some());
+    match loaded.resolve_probe_headers(&sources.environment) {
+        Ok(()) if has_probes => report.ok("probe headers", "secrets are readable"),
         Ok(()) => {}
-        Err(refused) => refusals(list, "probe headers", refused, "put the secret where probe_headers say"),
+        Err(error) => report_errors(
+            report,
+            "probe headers",
+            error,
+            "store the secret in the variable or file named in probe_headers",
+        ),
     }
 }
 
-/// The keys that the store is encrypted with.
-fn encryption(loaded: &mut Loaded, sources: &Sources, list: &mut List) {
+fn check_encryption(loaded: &mut LoadedConfig, sources: &Sources, report: &mut Report) {
     match loaded.read_encryption_keys(&sources.environment) {
         Ok(()) => {
             if let Some(encryption) = &loaded.config.store.encryption {
-                list.ok("encryption", format_args!("{} key(s) can be read", encryption.from.len()));
+                report.ok("encryption", format_args!("{} key(s) can be read", encryption.key_refs.len()));
             }
         }
-        Err(refused) => refusals(list, "encryption", refused, "put the keys where the setting says"),
+        Err(error) => report_errors(report, "encryption", error, "store the keys in the configured variables or files"),
     }
 }
 
-/// Who may use the admin API.
-fn access(tokens: Tokens, loopback: bool, list: &mut List) {
-    let (act, read) = (tokens.act.is_some(), tokens.read.is_some());
-    if let Err(failure) = gateway::access(tokens, loopback) {
-        return list.fail("admin token", failure.exit(), failure, "give each of the two a secret of its own");
+fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
+    let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
+    if let Err(error) = gateway::admin_access(tokens, loopback) {
+        return report.fail(
+            "admin token",
+            error.exit_status(),
+            error,
+            "use different values for admin.token and admin.read_token",
+        );
     }
-    match (act, read) {
-        (true, true) => list.ok("admin token", "both can be read"),
-        (true, false) => list.ok("admin token", "it can be read"),
-        (false, true) => list.ok("admin token", "it can be read, and lets nobody change anything"),
-        (false, false) if loopback => list.ok("admin token", "there is none, and the listener is on this machine only"),
+    match (has_write, has_read) {
+        (true, true) => report.ok("admin token", "both tokens are readable"),
+        (true, false) => report.ok("admin token", "the token is readable"),
+        (false, true) => report.ok("admin token", "only admin.read_token is set; the admin API is read-only"),
+        (false, false) if loopback => report.ok("admin token", "not set; the listener is on a loopback address"),
         (false, false) => {
-            let found = "there is none: the listener serves health and metrics only";
-            list.warn("admin token", found, Some("set admin.token to use the admin API from other machines"));
+            let found = "not set; the listener serves health and metrics only";
+            report.warn("admin token", found, Some("set admin.token to use the admin API from other machines"));
         }
     }
 }
 
-/// The files of TLS; `None` if they can't be used.
-fn files(loaded: &Loaded, list: &mut List) -> Option<Tls> {
-    match loaded.tls() {
-        Ok((tls, doubts)) => {
+/// Loads the TLS files. Returns `None` if they are unusable.
+fn check_tls(loaded: &LoadedConfig, report: &mut Report) -> Option<Tls> {
+    match loaded.load_tls() {
+        Ok((tls, tls_warnings)) => {
             if tls.listener.is_some() || tls.upstream.is_some() {
-                list.ok("TLS files", "they can be used");
+                report.ok("TLS files", "valid");
             }
-            for doubt in doubts {
-                list.warn("TLS files", doubt, Some("renew what is about to lapse"));
+            for warning in tls_warnings {
+                report.warn("TLS files", warning, Some("renew expiring certificates"));
             }
             Some(tls)
         }
-        Err(unusable) => {
-            refusals(list, "TLS files", unusable.refused, "correct the file, or who may read it");
+        Err(error) => {
+            report_errors(report, "TLS files", error.errors, "check the file's contents and permissions");
             None
         }
     }
 }
 
-/// Connects as a request would, TLS included, and sends nothing.
-async fn upstream(loaded: &Loaded, tls: &Tls, list: &mut List) {
+/// Connects to the upstream, including the TLS handshake, but sends no request.
+async fn check_upstream(loaded: &LoadedConfig, tls: &Tls, report: &mut Report) {
     let config = &loaded.config;
-    let reached = gateway::upstream(config, tls, Arc::new(SystemClock), Drain::new()).reach().await;
+    let result = gateway::build_upstream(config, tls, Arc::new(SystemClock), Drain::new()).check_connection().await;
     let url = &config.upstream.url;
-    match reached {
-        Ok(()) => list.ok("upstream", format_args!("{url} takes connections")),
-        Err(unreached) => {
-            let hint = "start the upstream, or correct `upstream` and what its TLS trusts";
-            list.fail("upstream", Exit::Unavailable, format_args!("{url}: {unreached}"), hint);
+    match result {
+        Ok(()) => report.ok("upstream", format_args!("{url} accepts connections")),
+        Err(error) => {
+            let hint = "start the upstream, or check `upstream` and `upstream_tls`";
+            report.fail("upstream", ExitStatus::Unavailable, format_args!("{url}: {error}"), hint);
         }
     }
 }
 
-/// The key set that tokens are verified with.
-async fn keys(loaded: &Loaded, list: &mut List) {
+async fn check_jwks(loaded: &LoadedConfig, report: &mut Report) {
     let Some(config) = &loaded.config.jwt else { return };
     let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-    let prepared = Verifier::new(Arc::new(SystemClock), tasks, stop.clone()).prepare(Some(config), PATIENCE).await;
+    let prepared =
+        VerifierCache::new(Arc::new(SystemClock), tasks, stop.clone()).prepare(Some(config), JWKS_TIMEOUT).await;
     stop.cancel();
     match prepared {
-        Ok(_) => list.ok("jwt.jwks", format_args!("{} holds keys", config.jwks)),
-        Err(failure) => list.fail("jwt.jwks", failure.exit(), &failure, "correct jwt.jwks, or see to who publishes it"),
+        Ok(_) => report.ok("jwt.jwks", format_args!("{} contains usable keys", config.jwks)),
+        Err(error) => report.fail(
+            "jwt.jwks",
+            error.exit_status(),
+            &error,
+            "check jwt.jwks and the server that publishes the keys",
+        ),
     }
 }
 
-/// A line for each look, and the hint below it.
-fn rows(list: &List) -> String {
+/// Renders one row per check, followed by its hint.
+fn render(report: &Report) -> String {
     let mut rows = Vec::new();
-    for Line { check, result, found, hint, .. } in &list.checks {
+    for CheckResult { check, result, found, hint, .. } in &report.checks {
         let result = match result {
-            Mark::Ok => "ok",
-            Mark::Warning => "warning",
-            Mark::Failed => "FAILED",
+            Status::Ok => "ok",
+            Status::Warning => "warning",
+            Status::Failed => "FAILED",
         };
-        rows.push([result.to_owned(), (*check).to_owned(), visible(found)]);
+        rows.push([result.to_owned(), (*check).to_owned(), escape(found)]);
         if let Some(hint) = hint {
             rows.push([String::new(), String::new(), format!("hint: {hint}")]);
         }

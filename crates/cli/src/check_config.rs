@@ -1,30 +1,35 @@
-//! `oncekey check-config`: whether `serve` would take a configuration, and what it would run on.
+//! `oncekey check-config`: validates a configuration and prints the effective settings.
 
 use std::path::PathBuf;
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::output;
-use crate::settings::{Environment, Purpose, Sources, Unusable, load};
+use crate::settings::{Environment, FileError, Purpose, Sources, load};
 
-/// Prints the effective configuration on stdout, its warnings on stderr. A secret or a file that isn't there is a warning
-/// here: a configuration is often checked where its secrets are not. A file that is there must be right.
-pub(crate) fn run(file: Option<PathBuf>, environment: Environment) -> Result<(), Failure> {
+/// Prints the effective configuration to stdout and warnings to stderr.
+///
+/// A missing secret or file is only a warning, because configurations are often checked on machines
+/// without the secrets. A file that exists must be valid.
+pub(crate) fn run(file: Option<PathBuf>, environment: Environment) -> Result<(), CliError> {
     let sources = Sources { file, flags: Vec::new(), environment, purpose: Purpose::Serve };
-    let mut loaded = load(&sources).map_err(Failure::usage)?;
+    let mut loaded = load(&sources).map_err(CliError::usage)?;
     for warning in &loaded.warnings {
         eprintln!("warning: {warning}");
     }
     let tokens = loaded.admin_tokens(&sources.environment).map(drop);
     let keys = loaded.read_encryption_keys(&sources.environment);
-    for refused in [tokens, loaded.read_probe_fields(&sources.environment), keys].into_iter().filter_map(Result::err) {
-        eprintln!("warning: {refused}; `serve` needs it");
+    for error in [tokens, loaded.resolve_probe_headers(&sources.environment), keys].into_iter().filter_map(Result::err)
+    {
+        eprintln!("warning: {error}; `serve` needs it");
     }
-    let tls = loaded.tls().map(|(_, doubts)| doubts.iter().for_each(|doubt| eprintln!("warning: {doubt}")));
-    for unusable in [tls, loaded.key_file()].into_iter().filter_map(Result::err) {
-        match unusable {
-            Unusable { refused, absent: true } => eprintln!("warning: {refused}; `serve` needs it"),
-            Unusable { refused, .. } => return Err(Failure::usage(refused)),
+    let tls = loaded
+        .load_tls()
+        .map(|(_, tls_warnings)| tls_warnings.iter().for_each(|warning| eprintln!("warning: {warning}")));
+    for file_error in [tls, loaded.check_jwks_file()].into_iter().filter_map(Result::err) {
+        match file_error {
+            FileError { errors: error, missing: true } => eprintln!("warning: {error}; `serve` needs it"),
+            FileError { errors: error, .. } => return Err(CliError::usage(error)),
         }
     }
-    output::print(&loaded.show())
+    output::print(&loaded.to_toml())
 }

@@ -1,22 +1,22 @@
-//! The commands, one function each: where the command line ends and the work begins.
+//! Dispatches parsed arguments to the command implementations.
 
 mod records;
 
 use std::io::{BufRead, BufReader, IsTerminal as _};
 
 use oncekey_admin::changes;
-use oncekey_admin::resolution::checked_reason;
+use oncekey_admin::resolution::validate_reason;
 use oncekey_store::{Clock as _, Operator, SystemClock};
 
 use crate::arguments::{Arguments, Command, ExplainArguments, RekeyArguments, ReportArguments, TapArguments};
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::gateway::{self, Listeners};
 use crate::operator::{self, Console};
-use crate::settings::{Environment, Loaded, Sources, load};
-use crate::{check, check_config, demo, explain, manual, opening, output};
+use crate::settings::{Environment, LoadedConfig, Sources, load};
+use crate::{check, check_config, demo, explain, manual, output, store_factory};
 
-/// Runs the command that was asked for.
-pub(crate) async fn run(arguments: Arguments, environment: Environment) -> Result<(), Failure> {
+/// Runs the selected command.
+pub(crate) async fn run(arguments: Arguments, environment: Environment) -> Result<(), CliError> {
     match arguments.command {
         Command::Serve(arguments) => serve(arguments.sources(environment)).await,
         Command::Demo => demo::run().await,
@@ -28,67 +28,67 @@ pub(crate) async fn run(arguments: Arguments, environment: Environment) -> Resul
         }
         Command::Explain(arguments) => explain(&arguments, environment).await,
         Command::Migrate(arguments) => {
-            migrate(loaded(&arguments.store.sources(environment))?, arguments.print_sql).await
+            migrate(load_config(&arguments.store.sources(environment))?, arguments.print_sql).await
         }
         Command::Records(command) => {
-            let user = operator::user(&environment);
-            let loaded = opening_loaded(&command.sources(environment))?;
+            let user = operator::current_user(&environment);
+            let loaded = load_config_with_keys(&command.sources(environment))?;
             records::run(command, loaded, user).await
         }
         Command::Tap(arguments) => tap(arguments, environment).await,
         Command::Sweep(arguments) => {
-            let operator = signed(operator::user(&environment), arguments.reason)?;
+            let operator = audit_operator(operator::current_user(&environment), arguments.reason)?;
             let ReportArguments { store, json } = arguments.report;
-            sweep(opening_loaded(&store.sources(environment))?, &operator, json).await
+            sweep(load_config_with_keys(&store.sources(environment))?, &operator, json).await
         }
         Command::Rekey(arguments) => {
             let RekeyArguments { store, dry_run, json } = arguments;
-            rekey(opening_loaded(&store.sources(environment))?, dry_run, json).await
+            rekey(load_config_with_keys(&store.sources(environment))?, dry_run, json).await
         }
-        Command::Completions { shell } => manual::completions(shell),
-        Command::Man { out } => manual::pages(out.as_deref()),
+        Command::Completions { shell } => manual::print_completions(shell),
+        Command::Man { out } => manual::write_pages(out.as_deref()),
         Command::Report(arguments) => {
             let (days, json) = (arguments.days, arguments.json);
-            report(&loaded(&arguments.sources(environment))?, days, json).await
+            report(&load_config(&arguments.sources(environment))?, days, json).await
         }
         Command::Stats(arguments) => {
             let sources = arguments.store.sources(environment);
-            stats(&opening_loaded(&sources)?, sources.file.is_some(), arguments.json).await
+            stats(&load_config_with_keys(&sources)?, sources.file.is_some(), arguments.json).await
         }
     }
 }
 
-/// Reads the settings; a wrong configuration is exit 64.
-fn loaded(sources: &Sources) -> Result<Loaded, Failure> {
-    load(sources).map_err(Failure::usage)
+/// Loads the configuration. An invalid one exits with status 64.
+fn load_config(sources: &Sources) -> Result<LoadedConfig, CliError> {
+    load(sources).map_err(CliError::usage)
 }
 
-/// The same for a command that opens the store, with the keys that it is encrypted with.
-fn opening_loaded(sources: &Sources) -> Result<Loaded, Failure> {
-    let mut loaded = loaded(sources)?;
-    loaded.read_encryption_keys(&sources.environment).map_err(Failure::usage)?;
+/// Loads the configuration and reads the store's encryption keys.
+fn load_config_with_keys(sources: &Sources) -> Result<LoadedConfig, CliError> {
+    let mut loaded = load_config(sources)?;
+    loaded.read_encryption_keys(&sources.environment).map_err(CliError::usage)?;
     Ok(loaded)
 }
 
-/// The gateway, until a signal ends it.
-async fn serve(sources: Sources) -> Result<(), Failure> {
-    let mut loaded = opening_loaded(&sources)?;
-    loaded.read_probe_fields(&sources.environment).map_err(Failure::usage)?;
-    let tokens = loaded.admin_tokens(&sources.environment).map_err(Failure::usage)?;
-    let (tls, doubts) = loaded.tls().map_err(|unusable| Failure::usage(unusable.refused))?;
-    for warning in loaded.warnings.iter().chain(&doubts) {
+/// Runs the gateway until a shutdown signal arrives.
+async fn serve(sources: Sources) -> Result<(), CliError> {
+    let mut loaded = load_config_with_keys(&sources)?;
+    loaded.resolve_probe_headers(&sources.environment).map_err(CliError::usage)?;
+    let tokens = loaded.admin_tokens(&sources.environment).map_err(CliError::usage)?;
+    let (tls, tls_warnings) = loaded.load_tls().map_err(|error| CliError::usage(error.errors))?;
+    for warning in loaded.warnings.iter().chain(&tls_warnings) {
         tracing::warn!("{warning}");
     }
     let listeners = Listeners::bind(&loaded.config).await?;
     gateway::run(loaded, Some(sources), tokens, tls, listeners).await
 }
 
-async fn migrate(loaded: Loaded, print_sql: bool) -> Result<(), Failure> {
+async fn migrate(loaded: LoadedConfig, print_sql: bool) -> Result<(), CliError> {
     let config = &loaded.config.store;
     if print_sql {
-        return output::print(&opening::migration_sql(config)?);
+        return output::print(&store_factory::migration_sql(config)?);
     }
-    let (from, to) = opening::migrate(config).await?;
+    let (from, to) = store_factory::migrate(config).await?;
     if from == to {
         eprintln!("{}: schema version {to} is up to date", config.url);
     } else {
@@ -97,60 +97,60 @@ async fn migrate(loaded: Loaded, print_sql: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn explain(arguments: &ExplainArguments, environment: Environment) -> Result<(), Failure> {
-    let loaded = loaded(&arguments.sources(environment))?;
+async fn explain(arguments: &ExplainArguments, environment: Environment) -> Result<(), CliError> {
+    let loaded = load_config(&arguments.sources(environment))?;
     let files = arguments.requests();
     with_console(arguments.json, async |console| explain::run(&files, &loaded.config, console).await).await
 }
 
-async fn tap(arguments: TapArguments, environment: Environment) -> Result<(), Failure> {
-    let loaded = loaded(&arguments.sources(environment.clone()))?;
-    let token = loaded.looking_token(&environment).map_err(Failure::usage)?;
-    let listener = arguments.url.clone().unwrap_or_else(|| operator::local(loaded.config.admin.listen));
-    let looking = operator::Looking { listener, token, query: arguments.query() };
-    with_console(arguments.json, async |console| operator::tap(looking, console).await).await
+async fn tap(arguments: TapArguments, environment: Environment) -> Result<(), CliError> {
+    let loaded = load_config(&arguments.sources(environment.clone()))?;
+    let token = loaded.least_privileged_token(&environment).map_err(CliError::usage)?;
+    let listener = arguments.url.clone().unwrap_or_else(|| operator::local_url(loaded.config.admin.listen));
+    let options = operator::TapOptions { listener, token, query: arguments.query() };
+    with_console(arguments.json, async |console| operator::tap(options, console).await).await
 }
 
-/// Who changes something and why, for the trail.
-fn signed(user: String, reason: Option<String>) -> Result<Operator, Failure> {
-    let reason = checked_reason(reason).map_err(|error| Failure::usage(format_args!("--reason: {error}")))?;
-    changes::operator(user, "cli", None, reason).map_err(Failure::failed)
+/// Builds the operator details for the audit log.
+fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliError> {
+    let reason = validate_reason(reason).map_err(|error| CliError::usage(format_args!("--reason: {error}")))?;
+    changes::operator(user, "cli", None, reason).map_err(CliError::failed)
 }
 
-async fn sweep(loaded: Loaded, operator: &Operator, json: bool) -> Result<(), Failure> {
-    let store = opening::for_operator(&loaded.config.store).await?;
+async fn sweep(loaded: LoadedConfig, operator: &Operator, json: bool) -> Result<(), CliError> {
+    let store = store_factory::open_for_operator(&loaded.config.store).await?;
     with_console(json, async |console| operator::sweep(&*store, operator, console).await).await
 }
 
-async fn report(loaded: &Loaded, days: u32, json: bool) -> Result<(), Failure> {
+async fn report(loaded: &LoadedConfig, days: u32, json: bool) -> Result<(), CliError> {
     let config = &loaded.config.store;
-    let store = opening::for_operator(config).await?;
-    let when = (SystemClock.now(), days);
-    with_console(json, async |console| operator::report(&*store, &config.namespace, when, console).await).await
+    let store = store_factory::open_for_operator(config).await?;
+    let period = (SystemClock.now(), days);
+    with_console(json, async |console| operator::report(&*store, &config.namespace, period, console).await).await
 }
 
-async fn rekey(loaded: Loaded, dry_run: bool, json: bool) -> Result<(), Failure> {
-    let store = opening::for_rekeying(&loaded.config.store).await?;
+async fn rekey(loaded: LoadedConfig, dry_run: bool, json: bool) -> Result<(), CliError> {
+    let store = store_factory::open_for_rekey(&loaded.config.store).await?;
     with_console(json, async |console| operator::rekey(&store, dry_run, console).await).await
 }
 
-/// Without a file nobody has said which routes the gateway has.
-async fn stats(loaded: &Loaded, from_file: bool, json: bool) -> Result<(), Failure> {
-    let store = opening::for_operator(&loaded.config.store).await?;
+/// Without a configuration file the gateway's routes are unknown, so none are reported.
+async fn stats(loaded: &LoadedConfig, from_file: bool, json: bool) -> Result<(), CliError> {
+    let store = store_factory::open_for_operator(&loaded.config.store).await?;
     let routes = if from_file { loaded.config.routes.as_slice() } else { &[] };
     with_console(json, async |console| operator::stats(&*store, routes, console).await).await
 }
 
-/// Runs an operator's command on the process's own standard streams.
+/// Runs `command` with a console attached to the standard streams.
 async fn with_console(
     json: bool,
-    command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let mut answers = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
+    command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), CliError>,
+) -> Result<(), CliError> {
+    let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
     let mut console = Console {
-        out: &mut std::io::stdout(),
-        talk: &mut std::io::stderr(),
-        answers: answers.as_mut().map(|answers| answers as &mut dyn BufRead),
+        stdout: &mut std::io::stdout(),
+        stderr: &mut std::io::stderr(),
+        stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
         json,
     };
     command(&mut console).await

@@ -1,5 +1,4 @@
-//! The configuration as the program uses it: plain values, all of them right. How it comes about is the matter of
-//! [`crate::settings`].
+//! The validated configuration. See [`crate::settings`] for parsing and merging.
 
 mod build;
 
@@ -10,249 +9,249 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderName};
-use oncekey_core::{Namespace, PromiseClass};
-use oncekey_store_sealed::{Clear, Keys};
-use oncekey_tower::{Guard, Mode, OwnAnswers, Route};
+use oncekey_core::{GuaranteeLevel, Namespace};
+use oncekey_store_sealed::{Keys, PlaintextPolicy};
+use oncekey_tower::{Mode, RequestRules, ResponseOptions, Route};
 
-use crate::front::FrontOptions;
-use crate::jwt::{JwtConfig, Tokens};
-use crate::scopes::ScopeFrom;
-use crate::settings::{ProbeHeaders, ProbeUrl, RedisUrl, SecretRef, StoreUrl, Upstream};
+use crate::jwt::{JwtConfig, JwtVerifier};
+use crate::scopes::ScopeConfig;
+use crate::server::ServerOptions;
+use crate::settings::{ProbeHeaders, ProbeUrl, RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
 
-/// What `oncekey` runs on.
+/// The complete, validated configuration.
 #[derive(Clone, Debug)]
 pub(crate) struct Config {
-    /// Where the gateway listens.
+    /// Address of the main listener.
     pub(crate) listen: SocketAddr,
-    /// How its connections are bounded.
-    pub(crate) front: FrontOptions,
-    /// TLS on that listener, if it speaks it.
+    /// Limits and timeouts for client connections.
+    pub(crate) server: ServerOptions,
+    /// TLS for the main listener, if enabled.
     pub(crate) tls: Option<TlsConfig>,
     /// The proxied API.
     pub(crate) upstream: UpstreamConfig,
     /// The admin listener.
     pub(crate) admin: AdminConfig,
-    /// What keeps the records.
+    /// The record store.
     pub(crate) store: StoreConfig,
-    /// Sweeping (D5).
+    /// Deletion of expired records.
     pub(crate) sweep: SweepConfig,
-    /// Bounds of this node (W3).
+    /// Resource limits of this node.
     pub(crate) limits: Limits,
-    /// What happens after SIGTERM (D4).
-    pub(crate) drain: Drain,
-    /// How the gateway's own answers look where no route is known.
-    pub(crate) own_answers: OwnAnswers,
-    /// What `Retry-After` says in them.
+    /// Graceful shutdown.
+    pub(crate) drain: DrainConfig,
+    /// Options for responses generated before a route is matched.
+    pub(crate) response_options: ResponseOptions,
+    /// The `Retry-After` value in those responses.
     pub(crate) retry_after: Duration,
-    /// Below which path clients look after accepted operations.
+    /// Path prefix under which clients poll queued operations.
     pub(crate) operations_path: String,
-    /// What tokens must be that scopes are read from; `None`: no scope is.
+    /// JWT verification for `jwt:` scopes, if configured.
     pub(crate) jwt: Option<JwtConfig>,
-    /// The guarded routes; at least one.
-    pub(crate) routes: Vec<GuardedRoute>,
+    /// The protected routes. Never empty.
+    pub(crate) routes: Vec<RouteConfig>,
 }
 
-/// TLS on the listener.
+/// TLS settings of the main listener.
 #[derive(Clone, Debug)]
 pub(crate) struct TlsConfig {
-    /// The certificate and the chain behind it.
+    /// The certificate chain.
     pub(crate) cert: PathBuf,
-    /// Its private key.
+    /// The private key.
     pub(crate) key: PathBuf,
-    /// The authorities of client certificates; `None`: clients aren't asked for one.
+    /// CA certificates for verifying clients. If `None`, no client certificate is requested.
     pub(crate) client_ca: Option<PathBuf>,
 }
 
-/// TLS towards the upstream.
+/// TLS settings for upstream connections.
 #[derive(Clone, Debug)]
 pub(crate) struct UpstreamTlsConfig {
-    /// The authorities to check its certificate by; `None`: the system's.
+    /// CA certificates for verifying the upstream. If `None`, the system roots are used.
     pub(crate) ca: Option<PathBuf>,
-    /// The certificate to show it.
+    /// The client certificate to present.
     pub(crate) cert: Option<PathBuf>,
-    /// The private key of that certificate; there if the certificate is.
+    /// The private key. Set whenever `cert` is.
     pub(crate) key: Option<PathBuf>,
-    /// The name that its certificate must hold.
+    /// The name expected in the upstream's certificate.
     pub(crate) server_name: String,
 }
 
-/// The proxied API, and how it is reached.
+/// Connection settings for the proxied API.
 #[derive(Clone, Debug)]
 pub(crate) struct UpstreamConfig {
-    /// Where it is.
-    pub(crate) url: Upstream,
-    /// Which HTTP is spoken with it.
+    /// The base URL.
+    pub(crate) url: UpstreamUrl,
+    /// The HTTP version to use.
     pub(crate) http: UpstreamHttp,
-    /// TLS towards it, if it is https.
+    /// TLS settings, if the URL is `https`.
     pub(crate) tls: Option<UpstreamTlsConfig>,
-    /// A keyed request takes a pooled connection only if that was idle for less (E12).
-    pub(crate) idle: Duration,
-    /// How long connecting may take for requests that no route guards; a guarded one has its route's.
+    /// Keyed requests only reuse connections that have been idle for less than this.
+    pub(crate) max_idle: Duration,
+    /// Connect timeout for unprotected requests. Protected requests use their route's timeout.
     pub(crate) connect_timeout: Duration,
 }
 
-/// Which HTTP is spoken with the upstream.
+/// The HTTP version for upstream connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UpstreamHttp {
-    /// HTTP/1.1, except where TLS lets the upstream choose HTTP/2.
+    /// HTTP/1.1, unless the upstream negotiates HTTP/2 through ALPN.
     Auto,
     /// HTTP/1.1.
-    One,
-    /// HTTP/2: without TLS from the first byte on, with TLS only if the upstream chooses it.
-    Two,
+    Http1,
+    /// HTTP/2 only: with prior knowledge over plain TCP, negotiated through ALPN over TLS.
+    Http2,
 }
 
 /// The admin listener.
 #[derive(Clone, Debug)]
 pub(crate) struct AdminConfig {
-    /// Where it listens.
+    /// The address to listen on.
     pub(crate) listen: SocketAddr,
-    /// Where its token is kept; `None`: no token.
+    /// Location of the read-write token, if any.
     pub(crate) token: Option<SecretRef>,
-    /// Where the token is kept of those who may only look.
+    /// Location of the read-only token, if any.
     pub(crate) read_token: Option<SecretRef>,
 }
 
-/// Redis in front of the store.
+/// The Redis cache tier in front of the store.
 #[derive(Clone, Debug)]
 pub(crate) struct FastConfig {
-    /// Which.
+    /// The Redis URL.
     pub(crate) url: RedisUrl,
-    /// Whether it decides who executes, which isn't for money.
-    pub(crate) decides: bool,
+    /// Whether Redis grants claims (`fast_mode = "lock"`). This is unsafe for payments.
+    pub(crate) lock_mode: bool,
 }
 
-/// The store, and how long things may take there.
+/// Store connection settings and timeouts.
 #[derive(Clone, Debug)]
 pub(crate) struct StoreConfig {
-    /// Which one.
+    /// The store URL.
     pub(crate) url: StoreUrl,
-    /// What stands in front of it.
+    /// The cache tier, if any.
     pub(crate) fast: Option<FastConfig>,
-    /// Part of every record's identity (S5).
+    /// The namespace, which is part of every record's identity.
     pub(crate) namespace: Namespace,
-    /// How long a silent node counts as alive (E4).
+    /// How long a node is considered alive after its last heartbeat.
     pub(crate) lease: Duration,
-    /// How long the store may take over a claim (D1).
+    /// Timeout for a claim.
     pub(crate) timeout: Duration,
-    /// Connections to it, where it is a server.
+    /// Number of connections to a PostgreSQL or Redis server.
     pub(crate) connections: u32,
-    /// Replicas that must have a claim before anything goes upstream, where it is Redis.
+    /// Number of Redis replicas that must acknowledge a claim before execution.
     pub(crate) wait_replicas: u32,
-    /// What is stated about the server where it can't be read (G4).
+    /// Declared values for server settings that cannot be queried.
     pub(crate) declared: BTreeMap<&'static str, &'static str>,
-    /// Encryption of what it keeps, if it is on.
+    /// Encryption at rest, if enabled.
     pub(crate) encryption: Option<EncryptionConfig>,
-    /// How long to wait for the store at start.
+    /// How long to wait for the store at startup.
     pub(crate) start_timeout: Duration,
     /// Whether `serve` upgrades the schema.
     pub(crate) auto_migrate: bool,
-    /// How long to keep trying to record an outcome (D3).
+    /// How long to retry recording an outcome.
     pub(crate) record_retry: Duration,
-    /// How long a completed record may be replayed from memory (R8).
+    /// How long a completed record may be replayed from the in-memory cache.
     pub(crate) cache_for: Duration,
 }
 
 /// Encryption at rest.
 #[derive(Clone, Debug)]
 pub(crate) struct EncryptionConfig {
-    /// Where the keys are kept; the first one encrypts.
-    pub(crate) from: Vec<SecretRef>,
-    /// The keys themselves, once they were read.
+    /// Locations of the keys. The first key is used for encryption.
+    pub(crate) key_refs: Vec<SecretRef>,
+    /// The keys, or `None` until they have been read.
     pub(crate) keys: Option<Arc<Keys>>,
-    /// What is done with records from before.
-    pub(crate) clear: Clear,
+    /// How to treat unencrypted records.
+    pub(crate) plaintext: PlaintextPolicy,
 }
 
-/// Sweeping.
+/// Settings for deleting expired records.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SweepConfig {
-    /// How often.
-    pub(crate) every: Duration,
-    /// How many records a step deletes at most.
+    /// Time between sweeps.
+    pub(crate) interval: Duration,
+    /// Maximum number of records deleted per batch.
     pub(crate) batch: u32,
 }
 
-/// Bounds of this node.
+/// Resource limits of this node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// Keyed requests that execute at a time.
+    /// Maximum number of keyed requests executing concurrently.
     pub(crate) inflight: usize,
-    /// Bytes of bodies in memory.
+    /// Maximum total size of buffered bodies, in bytes.
     pub(crate) buffered: u64,
-    /// Duplicates that wait, all keys together.
+    /// Maximum number of waiting duplicates across all keys.
     pub(crate) waiters: usize,
-    /// Records that a scope may have; 0: as many as it likes.
+    /// Maximum number of records per scope, or 0 for no limit.
     pub(crate) records_per_scope: u64,
-    /// Accepted operations that execute at a time.
+    /// Maximum number of queued operations executing concurrently.
     pub(crate) workers: usize,
 }
 
-/// Draining.
+/// Graceful shutdown settings.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Drain {
-    /// How long to go on accepting.
+pub(crate) struct DrainConfig {
+    /// How long to keep accepting connections after the signal.
     pub(crate) delay: Duration,
-    /// How long executions may finish after that.
-    pub(crate) limit: Duration,
+    /// How long to wait for running executions after `delay`.
+    pub(crate) timeout: Duration,
 }
 
-/// A route, and what it needs at start: readers of its scope, and the least that it wants promised.
+/// A protected route and the settings that the gateway resolves at startup.
 #[derive(Clone, Debug)]
-pub(crate) struct GuardedRoute {
-    /// What is guarded, and how; its guard has no scope yet.
+pub(crate) struct RouteConfig {
+    /// The route, without its scope extractors.
     pub(crate) route: Route,
-    /// Where its scope is read from.
-    pub(crate) scope: Vec<ScopeFrom>,
-    /// How its unknown outcomes are asked about, if they are (E7).
+    /// The scope sources, in order of preference.
+    pub(crate) scope: Vec<ScopeConfig>,
+    /// The probe for unknown outcomes, if enabled.
     pub(crate) probe: Option<ProbeConfig>,
-    /// Refuse to start on less (G2).
-    pub(crate) require: Option<PromiseClass>,
+    /// The minimum guarantee level required to start.
+    pub(crate) require: Option<GuaranteeLevel>,
 }
 
-/// How unknown outcomes are asked about.
+/// Settings for probing the upstream about unknown outcomes.
 #[derive(Clone, Debug)]
 pub(crate) struct ProbeConfig {
-    /// Where.
+    /// The URL template.
     pub(crate) url: ProbeUrl,
-    /// With which fields, and where their secrets are kept.
+    /// The request headers as configured, with secrets as references.
     pub(crate) headers: ProbeHeaders,
-    /// Those fields once their secrets were read; empty before.
-    pub(crate) fields: HeaderMap,
+    /// The request headers with secrets filled in. Empty until the secrets have been read.
+    pub(crate) resolved_headers: HeaderMap,
 }
 
-impl GuardedRoute {
-    /// The route as the layer takes it; `tokens` if any scope is read from one.
-    pub(crate) fn readable(&self, tokens: Option<&Arc<Tokens>>) -> Route {
-        let scope = self.scope.iter().map(|source| source.reader(tokens)).collect();
-        Route { guard: Guard { scope, ..self.route.guard.clone() }, ..self.route.clone() }
+impl RouteConfig {
+    /// Returns the route with its scope extractors. `verifier` is required if it has a `jwt:` source.
+    pub(crate) fn to_route(&self, verifier: Option<&Arc<JwtVerifier>>) -> Route {
+        let scope = self.scope.iter().map(|source| source.extractor(verifier)).collect();
+        Route { rules: RequestRules { scope, ..self.route.rules.clone() }, ..self.route.clone() }
     }
 
-    /// The route without the means to verify: a source that needs them yields no value.
-    pub(crate) fn unverified(&self) -> Route {
-        let scope = self.scope.iter().map(ScopeFrom::unverified).collect();
-        Route { guard: Guard { scope, ..self.route.guard.clone() }, ..self.route.clone() }
+    /// Returns the route for offline inspection. Scope sources that need verification yield no value.
+    pub(crate) fn to_offline_route(&self) -> Route {
+        let scope = self.scope.iter().map(ScopeConfig::offline_extractor).collect();
+        Route { rules: RequestRules { scope, ..self.route.rules.clone() }, ..self.route.clone() }
     }
 
-    /// Whether its scope may come from a client certificate.
-    pub(crate) fn reads_certificates(&self) -> bool {
-        self.scope.contains(&ScopeFrom::ClientCertificate)
+    /// Returns whether the scope may come from a client certificate.
+    pub(crate) fn uses_client_cert(&self) -> bool {
+        self.scope.contains(&ScopeConfig::ClientCertificate)
     }
 
-    /// Whether it lets its requests through untouched.
-    pub(crate) fn is_in_shadow(&self) -> bool {
+    /// Returns whether the route is in shadow mode.
+    pub(crate) fn is_shadow(&self) -> bool {
         self.route.mode == Mode::Shadow
     }
 
-    /// Whether it accepts requests that are executed later.
-    pub(crate) fn accepts(&self) -> bool {
-        self.route.accepts()
+    /// Returns whether the route can queue requests for later execution.
+    pub(crate) fn allows_async(&self) -> bool {
+        self.route.is_async()
     }
 
-    /// The request fields that decide which record a request names, here or further on (H2).
-    pub(crate) fn naming_fields(&self) -> Vec<HeaderName> {
-        let Guard { key_header, forward_key_as, .. } = &self.route.guard;
+    /// Returns the request headers that identify the operation to the gateway or the upstream.
+    pub(crate) fn identity_headers(&self) -> Vec<HeaderName> {
+        let RequestRules { key_header, forward_key_as, .. } = &self.route.rules;
         let keys = [key_header].into_iter().chain(forward_key_as).cloned();
-        self.scope.iter().filter_map(ScopeFrom::field).chain(keys).collect()
+        self.scope.iter().filter_map(ScopeConfig::header).chain(keys).collect()
     }
 }

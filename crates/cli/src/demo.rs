@@ -1,5 +1,5 @@
-//! `oncekey demo`: the whole thing on one machine. An orders API that knows nothing of idempotency, the gateway in front of
-//! it, an embedded store, and two commands to try.
+//! `oncekey demo`: runs the gateway with an embedded store in front of a non-idempotent orders API,
+//! and prints two requests to try.
 
 pub(crate) mod orders;
 
@@ -10,105 +10,106 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::gateway::{self, Listeners};
 use crate::output;
 use crate::settings::{Environment, Flag, Purpose, Sources, load};
 use crate::tls::Tls;
 
-/// Where the demo's store is, in the working directory.
+/// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
 
-/// Runs the demo until a signal ends it. Nothing but its store file is left behind.
-pub(crate) async fn run() -> Result<(), Failure> {
-    let front = listen("gateway", 8080).await?;
+/// Runs the demo until a shutdown signal arrives. Only the store file is left behind.
+pub(crate) async fn run() -> Result<(), CliError> {
+    let proxy = listen("gateway", 8080).await?;
     let api = listen("orders API", 3000).await?;
     let admin = listen("dashboard", 9464).await?;
-    let addresses = Addresses { front: front.address, api: api.address, admin: admin.address };
+    let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
     let sources =
         Sources { file: None, flags: addresses.flags(), environment: Environment::default(), purpose: Purpose::Serve };
-    let loaded = load(&sources).map_err(Failure::usage)?;
+    let loaded = load(&sources).map_err(CliError::usage)?;
 
     let tasks = TaskTracker::new();
     let stop = CancellationToken::new();
-    let served = orders::serve(api.listener, stop.clone().cancelled_owned());
+    let server = orders::serve(api.listener, stop.clone().cancelled_owned());
     tasks.spawn(async move {
-        if let Err(error) = served.await {
-            tracing::error!(%error, "the orders API ended");
+        if let Err(error) = server.await {
+            tracing::error!(%error, "the orders API failed");
         }
     });
-    output::print(&addresses.greeting(&fresh_key()?))?;
-    let listeners = Listeners { front: front.listener, admin: admin.listener };
-    let ended = gateway::run(loaded, None, Tokens::default(), Tls::default(), listeners).await;
+    output::print(&addresses.banner(&fresh_key()?))?;
+    let listeners = Listeners { proxy: proxy.listener, admin: admin.listener };
+    let result = gateway::run(loaded, None, Tokens::default(), Tls::default(), listeners).await;
     stop.cancel();
     tasks.close();
     tasks.wait().await;
-    ended
+    result
 }
 
-/// A key that no earlier demo has used: the store keeps its records, and the orders API forgets its orders.
-fn fresh_key() -> Result<String, Failure> {
-    Ok(format!("order-{:04x}", getrandom::u32().map_err(Failure::failed)? & 0xffff))
+/// Generates a new key for each run, because records outlive the demo but orders do not.
+fn fresh_key() -> Result<String, CliError> {
+    Ok(format!("order-{:04x}", getrandom::u32().map_err(CliError::failed)? & 0xffff))
 }
 
-struct Bound {
+struct BoundListener {
     listener: TcpListener,
     address: SocketAddr,
 }
 
-/// Listens on the port that the documentation names, or on a free one.
-async fn listen(what: &str, port: u16) -> Result<Bound, Failure> {
+/// Listens on the documented port, falling back to a free one.
+async fn listen(name: &str, port: u16) -> Result<BoundListener, CliError> {
     let listener = match TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await {
         Ok(listener) => listener,
         Err(error) => {
-            eprintln!("port {port} of the {what} can't be had ({error}); a free one is taken");
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(Failure::failed)?
+            eprintln!("cannot bind port {port} for the {name} ({error}); using a free port");
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(CliError::failed)?
         }
     };
-    let address = listener.local_addr().map_err(Failure::failed)?;
-    Ok(Bound { listener, address })
+    let address = listener.local_addr().map_err(CliError::failed)?;
+    Ok(BoundListener { listener, address })
 }
 
 struct Addresses {
-    front: SocketAddr,
+    proxy: SocketAddr,
     api: SocketAddr,
     admin: SocketAddr,
 }
 
 impl Addresses {
-    /// The gateway's settings. The demo is always the same, so neither a file nor the environment has a say in it.
+    /// Returns the gateway's settings. The demo ignores configuration files and the environment so
+    /// that it always behaves the same.
     fn flags(&self) -> Vec<Flag> {
         let flag = |name, setting, text: String| Flag { name, setting, text };
         vec![
-            flag("--listen", "listen", self.front.to_string()),
+            flag("--listen", "listen", self.proxy.to_string()),
             flag("--upstream", "upstream", format!("http://{}", self.api)),
             flag("--store", "store", STORE.to_owned()),
             flag("--admin", "admin.listen", self.admin.to_string()),
         ]
     }
 
-    fn greeting(&self, key: &str) -> String {
-        let Self { front, api, admin } = self;
+    fn banner(&self, key: &str) -> String {
+        let Self { proxy, api, admin } = self;
         format!(
             r#"oncekey demo
-  gateway         http://{front}
-  orders API      http://{api}   (behind it; knows nothing of idempotency)
+  gateway         http://{proxy}
+  orders API      http://{api}   (upstream, not idempotent)
   dashboard       http://{admin}
   store           ./oncekey-demo.db
 
-Send an order, twice; it is created once:
+Send this request twice. The order is created only once:
 
-  curl -i http://{front}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
+  curl -i http://{proxy}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
     -H 'Content-Type: application/json' \
     -d '{{"items":[{{"sku":"SKU-1","qty":2}}],"amount":1200,"currency":"RUB"}}'
 
-The same key for another amount is refused:
+Reusing the key with a different amount is rejected:
 
-  curl -i http://{front}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
+  curl -i http://{proxy}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
     -H 'Content-Type: application/json' \
     -d '{{"items":[{{"sku":"SKU-1","qty":2}}],"amount":1201,"currency":"RUB"}}'
 
-Ctrl-C ends it.
+Press Ctrl-C to stop.
 
 "#
         )

@@ -1,6 +1,7 @@
-//! The end of the gateway's connections (D4): what stops first, what may finish, what is cut.
+//! Graceful shutdown of client connections (protocol rule D4).
 //!
-//! Owns the tasks of the listener, its connections and their tunnels. Leaves executions to the engine, which drains by itself.
+//! This module tracks the listener, connection and tunnel tasks. The engine drains running
+//! executions separately.
 
 use std::future::Future;
 use std::time::Duration;
@@ -8,54 +9,54 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// The handle by which all client connections are ended. Clones are the same handle.
+/// A handle for shutting down all client connections. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Drain {
     tasks: TaskTracker,
     stop: CancellationToken,
-    cut: CancellationToken,
+    abort: CancellationToken,
 }
 
 impl Drain {
-    /// A handle with nothing to drain yet.
+    /// Creates a handle with no tasks.
     pub(crate) fn new() -> Self {
         Self::default()
     }
 
-    /// Goes on accepting for `delay`, then stops accepting and closes idle connections. Running requests go on. Dropping the
-    /// future within `delay` leaves everything as it was.
+    /// Waits for `delay`, then stops accepting and closes idle connections. In-flight requests
+    /// continue. Dropping the future during `delay` has no effect.
     pub(crate) async fn begin(&self, delay: Duration) {
         tokio::time::sleep(delay).await;
         self.stop.cancel();
         self.tasks.close();
     }
 
-    /// Waits until all connections have ended, at most for `limit`; whether they have.
-    pub(crate) async fn ended_within(&self, limit: Duration) -> bool {
+    /// Waits up to `limit` for all connections to close. Returns `false` on timeout.
+    pub(crate) async fn wait_for_connections(&self, limit: Duration) -> bool {
         tokio::time::timeout(limit, self.tasks.wait()).await.is_ok()
     }
 
-    /// Cuts what still runs: requests, streams and tunnels. Returns how many.
-    pub(crate) async fn cut_the_rest(&self) -> usize {
-        let cut = self.tasks.len();
-        self.cut.cancel();
+    /// Aborts the remaining requests, streams and tunnels. Returns the number of aborted tasks.
+    pub(crate) async fn abort_remaining(&self) -> usize {
+        let remaining = self.tasks.len();
+        self.abort.cancel();
         self.tasks.wait().await;
-        cut
+        remaining
     }
 
-    /// Runs a task that the drain waits for, and cuts when its time is over.
+    /// Spawns a task that shutdown waits for. The task must exit when `aborted` resolves.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(task);
     }
 
-    /// A token of one task's own that is cancelled when accepting stops. A child, since the futures of one shared token
-    /// would all contend for its mutex at each poll.
-    pub(crate) fn stopping(&self) -> CancellationToken {
+    /// Returns a token that is cancelled when the listener stops accepting. Each task gets a child
+    /// token because futures of a shared token contend for its mutex on every poll.
+    pub(crate) fn stop_token(&self) -> CancellationToken {
         self.stop.child_token()
     }
 
-    /// Resolves when what still runs is cut.
-    pub(crate) async fn cut(&self) {
-        self.cut.cancelled().await;
+    /// Resolves when the remaining tasks must abort.
+    pub(crate) async fn aborted(&self) {
+        self.abort.cancelled().await;
     }
 }

@@ -1,57 +1,57 @@
-//! How the program ends: its exit codes, and the error that carries one to `main`.
+//! Exit statuses and the top-level error type.
 
 use std::fmt;
 use std::process::ExitCode;
 
-/// The exit codes of `oncekey`.
+/// The exit statuses of `oncekey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Exit {
-    /// It did what was asked.
-    Fine = 0,
-    /// It tried and failed.
+pub(crate) enum ExitStatus {
+    /// The command succeeded.
+    Success = 0,
+    /// The command failed.
     Failed = 1,
-    /// Wrong usage or configuration; repeating won't help.
+    /// Invalid arguments or configuration. Retrying will not help.
     Usage = 64,
-    /// A needed service is not there; repeating may help.
+    /// A required service is unavailable. Retrying may help.
     Unavailable = 69,
 }
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
+impl From<ExitStatus> for ExitCode {
+    fn from(exit: ExitStatus) -> Self {
         Self::from(exit as u8)
     }
 }
 
-/// Why a command did not do what was asked: what to tell the user, and the code to exit with.
+/// An error message for the user and the status to exit with.
 #[derive(Debug)]
-pub(crate) struct Failure {
-    exit: Exit,
+pub(crate) struct CliError {
+    status: ExitStatus,
     message: String,
 }
 
-impl Failure {
-    /// It was tried and it failed.
+impl CliError {
+    /// Creates a general error.
     pub(crate) fn failed(message: impl fmt::Display) -> Self {
-        Self { exit: Exit::Failed, message: message.to_string() }
+        Self { status: ExitStatus::Failed, message: message.to_string() }
     }
 
-    /// The command line or the configuration is wrong.
+    /// Creates an error for invalid arguments or configuration.
     pub(crate) fn usage(message: impl fmt::Display) -> Self {
-        Self { exit: Exit::Usage, message: message.to_string() }
+        Self { status: ExitStatus::Usage, message: message.to_string() }
     }
 
-    /// A needed service, usually the store, is not there.
+    /// Creates an error for an unavailable service, usually the store.
     pub(crate) fn unavailable(message: impl fmt::Display) -> Self {
-        Self { exit: Exit::Unavailable, message: message.to_string() }
+        Self { status: ExitStatus::Unavailable, message: message.to_string() }
     }
 
-    /// The code to exit with.
-    pub(crate) const fn exit(&self) -> Exit {
-        self.exit
+    /// Returns the status to exit with.
+    pub(crate) const fn exit_status(&self) -> ExitStatus {
+        self.status
     }
 }
 
-impl fmt::Display for Failure {
+impl fmt::Display for CliError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }

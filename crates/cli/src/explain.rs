@@ -1,6 +1,6 @@
-//! `oncekey explain`: what the gateway would make of a request, and what makes two requests differ.
+//! `oncekey explain`: shows how the gateway would interpret a request, or how two requests differ.
 //!
-//! Nothing is sent and no store is opened. Reading the files is [`file`]'s, showing the result is [`report`]'s.
+//! The command sends nothing and opens no store.
 
 mod file;
 mod report;
@@ -11,112 +11,115 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::request;
-use oncekey_core::fingerprint::{Body, Canonical, Difference, Operation};
-use oncekey_core::problem::{Code, Problem, Style};
+use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
+use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
-use oncekey_tower::{Guard, Inspection, Route, Routes};
+use oncekey_tower::{Inspection, RequestRules, Route, Routes};
 
-use crate::config::{Config, GuardedRoute};
-use crate::exit::Failure;
+use crate::config::{Config, RouteConfig};
+use crate::exit::CliError;
 use crate::operator::Console;
-use file::Written;
+use file::ParsedRequest;
 
-/// Explains one request, or two and what makes them differ. Fails (exit 1) if the gateway would refuse one, or if the second
-/// is no retry of the first.
-pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), Failure> {
-    let routes = config.routes.iter().map(GuardedRoute::unverified).collect();
-    let routes = Routes::new(routes).map_err(Failure::usage)?;
+/// Explains one request or compares two. Fails with status 1 if the gateway would reject a request
+/// or if the second is not a retry of the first.
+pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), CliError> {
+    let routes = config.routes.iter().map(RouteConfig::to_offline_route).collect();
+    let routes = Routes::new(routes).map_err(CliError::usage)?;
     let mut requests = Vec::new();
     for path in files {
         let request = file::read(path).await?;
         for note in &request.notes {
-            console.say(&format!("{}: {note}", path.display()));
+            console.note(&format!("{}: {note}", path.display()));
         }
-        let explained = Explained::of(request, &routes, &config.store.namespace);
-        if explained.needs_verifying() {
-            console.say(&format!("{}: a scope that the gateway verifies can't be read from a file", path.display()));
+        let explanation = Explanation::new(request, &routes, &config.store.namespace);
+        if explanation.needs_verified_scope() {
+            console
+                .note(&format!("{}: JWT and client certificate scopes cannot be verified from a file", path.display()));
         }
-        requests.push(explained);
+        requests.push(explanation);
     }
     explain(&requests, console)
 }
 
-/// Shows the requests, the second under the recipe of the first: that is how the gateway compares a retry (F9).
-fn explain(requests: &[Explained<'_>], console: &mut Console<'_>) -> Result<(), Failure> {
-    let bodies: Vec<_> = requests.iter().map(Explained::body).collect();
-    let recipe = requests.first().map(Explained::recipe).unwrap_or_default();
+/// Prints the report. Like the gateway, it fingerprints the second request with the recipe of the first.
+fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<(), CliError> {
+    let bodies: Vec<_> = requests.iter().map(Explanation::body).collect();
+    let recipe = requests.first().map(Explanation::recipe).unwrap_or_default();
     let forms: Vec<_> =
         requests.iter().zip(&bodies).map(|(request, body)| request.canonical(body.as_ref(), &recipe)).collect();
     let differences = match (requests, forms.as_slice()) {
-        ([one, other], [Some(ours), Some(theirs)]) => {
-            Some(one.differences(other).into_iter().chain(Difference::between(ours, theirs)).collect())
+        ([first, second], [Some(first_form), Some(second_form)]) => {
+            Some(first.differences(second).into_iter().chain(Difference::between(first_form, second_form)).collect())
         }
         _ => None,
     };
-    let verdict = verdict(requests, differences.as_deref());
+    let result = check_outcome(requests, differences.as_deref());
     let report = report::Report::new(requests, &forms, differences);
     if console.json {
         console.print_json(&report)?
     } else {
-        console.print(&report.text())?
+        console.print(&report.to_text())?
     };
-    verdict.map_err(Failure::failed)
+    result.map_err(CliError::failed)
 }
 
-fn verdict(requests: &[Explained<'_>], differences: Option<&[Difference]>) -> Result<(), &'static str> {
+fn check_outcome(requests: &[Explanation<'_>], differences: Option<&[Difference]>) -> Result<(), &'static str> {
     if requests.iter().any(|request| request.problem.is_some()) {
-        return Err(if requests.len() == 1 { "the gateway would refuse it" } else { "the gateway would refuse one" });
+        return Err(if requests.len() == 1 {
+            "the gateway would reject the request"
+        } else {
+            "the gateway would reject at least one request"
+        });
     }
     match differences {
         None => Ok(()),
-        Some([]) if requests.iter().all(Explained::has_record) => Ok(()),
-        Some([]) => Err("they pass untouched, and each is executed"),
-        Some(_) => Err("they are two operations"),
+        Some([]) if requests.iter().all(Explanation::has_record) => Ok(()),
+        Some([]) => Err("the requests are unprotected, so both would be executed"),
+        Some(_) => Err("the requests are different operations"),
     }
 }
 
-/// A request, and what the gateway would do with it.
-struct Explained<'a> {
+/// A request and how the gateway would handle it.
+struct Explanation<'a> {
     head: request::Parts,
-    /// `None`: it isn't whole.
+    /// `None` if the body is incomplete.
     body: Option<Bytes>,
-    /// The route that guards it.
     route: Option<&'a Route>,
-    /// The record that it names.
     identity: Option<Identity>,
-    /// Its key as sent, where the gateway knows no more.
+    /// The raw key of a request that was rejected before its identity was known.
     sent_key: Option<String>,
-    /// With what it would be refused.
+    /// The problem that the gateway would reject the request with.
     problem: Option<Problem>,
 }
 
-impl<'a> Explained<'a> {
-    fn of(request: Written, routes: &'a Routes, namespace: &Namespace) -> Self {
-        let Written { head, body, refused, .. } = request;
-        let mut explained = Self { head, body, route: None, identity: None, sent_key: None, problem: None };
-        match routes.inspect(&explained.head, namespace) {
-            Inspection::Unguarded => {}
-            Inspection::NoKey(route) => explained.route = Some(route),
-            Inspection::Refused(route, problem, key) => {
-                explained.route = Some(route);
-                explained.problem = Some(problem);
-                explained.sent_key = key.map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
+impl<'a> Explanation<'a> {
+    fn new(request: ParsedRequest, routes: &'a Routes, namespace: &Namespace) -> Self {
+        let ParsedRequest { head, body, rejection, .. } = request;
+        let mut explanation = Self { head, body, route: None, identity: None, sent_key: None, problem: None };
+        match routes.inspect(&explanation.head, namespace) {
+            Inspection::Unprotected => {}
+            Inspection::NoKey(route) => explanation.route = Some(route),
+            Inspection::Rejected(route, problem, key) => {
+                explanation.route = Some(route);
+                explanation.problem = Some(problem);
+                explanation.sent_key = key.map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
             }
             Inspection::Keyed(route, identity) => {
-                explained.route = Some(route);
-                explained.problem = explained.wrong_body(route.guard.max_request);
-                explained.identity = Some(identity);
+                explanation.route = Some(route);
+                explanation.problem = explanation.body_problem(route.rules.max_request);
+                explanation.identity = Some(identity);
             }
         }
-        // What is wrong with it as HTTP is found before all else.
-        explained.problem = refused.map(|what| Problem::because(Code::RequestInvalid, what)).or(explained.problem);
-        explained
+        // HTTP-level errors take precedence.
+        explanation.problem =
+            rejection.map(|message| Problem::with_detail(Code::RequestInvalid, message)).or(explanation.problem);
+        explanation
     }
 
-    /// What is wrong with the body of a keyed request.
-    fn wrong_body(&self, max: u64) -> Option<Problem> {
+    fn body_problem(&self, max: u64) -> Option<Problem> {
         let Some(body) = &self.body else {
-            return Some(Problem::body_incomplete("the body was cut short or is framed wrongly"));
+            return Some(Problem::body_incomplete("the body is truncated or incorrectly framed"));
         };
         if body.len() as u64 > max {
             return Some(Problem::body_too_large(max));
@@ -124,50 +127,59 @@ impl<'a> Explained<'a> {
         Body::decode(&self.head.headers, body, max).is_err().then(|| Problem::decoded_too_large(max))
     }
 
-    /// Whether there would be a record of it, without which nothing is a retry.
+    /// Returns whether the request would have a record. Retries are only detected if it does.
     const fn has_record(&self) -> bool {
         self.identity.is_some()
     }
 
-    /// Whether no scope was found, and one could come out of what only the gateway sees: a verified token or certificate.
-    fn needs_verifying(&self) -> bool {
+    /// Returns whether the scope is missing but could come from a JWT or client certificate, which
+    /// only a running gateway can verify.
+    fn needs_verified_scope(&self) -> bool {
         let verified = |source: &str| source.starts_with("jwt:") || source == "client-cert";
         self.problem.as_ref().is_some_and(|problem| problem.code == Code::ScopeMissing)
-            && self.route.is_some_and(|route| route.guard.scope.iter().any(|reader| verified(reader.source())))
+            && self.route.is_some_and(|route| route.rules.scope.iter().any(|extractor| verified(extractor.source())))
     }
 
     fn recipe(&self) -> Recipe {
-        self.route.map(|route| route.guard.recipe.clone()).unwrap_or_default()
+        self.route.map(|route| route.rules.recipe.clone()).unwrap_or_default()
     }
 
-    fn style(&self) -> Style {
-        self.route.map(|route| route.own_answers.style.clone()).unwrap_or_default()
+    fn style(&self) -> ProblemFormat {
+        self.route.map(|route| route.response_options.style.clone()).unwrap_or_default()
     }
 
-    /// Its body, unless it isn't whole, or larger than it may be once it is decoded.
+    /// Returns the decoded body, or `None` if it is incomplete or too large.
     fn body(&self) -> Option<Body<'_>> {
-        let max = self.route.map_or(Guard::default().max_request, |route| route.guard.max_request);
+        let max = self.route.map_or(RequestRules::default().max_request, |route| route.rules.max_request);
         Body::decode(&self.head.headers, self.body.as_ref()?, max).ok()
     }
 
-    fn canonical<'b>(&'b self, body: Option<&'b Body<'b>>, recipe: &'b Recipe) -> Option<Canonical<'b>> {
-        let operation = Operation {
+    fn canonical<'b>(&'b self, body: Option<&'b Body<'b>>, recipe: &'b Recipe) -> Option<CanonicalRequest<'b>> {
+        let operation = RequestParts {
             method: &self.head.method,
             path: self.head.uri.path(),
             query: self.head.uri.query(),
             headers: &self.head.headers,
             body: body?,
         };
-        Some(Canonical::of(&operation, recipe))
+        Some(CanonicalRequest::new(&operation, recipe))
     }
 
-    /// What makes the records differ that two requests name; with the same fingerprint they are still two operations.
+    /// Compares key and scope. If either differs, the requests are separate operations even with
+    /// equal fingerprints.
     fn differences(&self, other: &Self) -> Vec<Difference> {
-        let key = |of: &Self| {
-            of.identity.as_ref().map(|identity| identity.key().as_str().to_owned()).or_else(|| of.sent_key.clone())
+        let key = |request: &Self| {
+            request
+                .identity
+                .as_ref()
+                .map(|identity| identity.key().as_str().to_owned())
+                .or_else(|| request.sent_key.clone())
         };
-        let scope = |of: &Self| {
-            of.identity.as_ref().map(|identity| format!("{} ({})", identity.scope().value(), identity.scope().source()))
+        let scope = |request: &Self| {
+            request
+                .identity
+                .as_ref()
+                .map(|identity| format!("{} ({})", identity.scope().value(), identity.scope().source()))
         };
         let compared = [("key", [key(self), key(other)]), ("scope", [scope(self), scope(other)])];
         let differing = compared.into_iter().filter(|(_, values)| values[0] != values[1]);

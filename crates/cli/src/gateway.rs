@@ -1,10 +1,10 @@
-//! The gateway put together: listeners, store, engine, layer, upstream; and taken apart again in order (D4).
+//! Gateway startup and graceful shutdown: wires together the listeners, store, engine, layer and upstream.
 
-mod assembly;
-mod classes;
+mod guarantees;
 mod reload;
+mod service;
 mod signals;
-mod tapping;
+mod tap;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,230 +12,231 @@ use std::time::Duration;
 
 use http::Response;
 use oncekey_admin::{
-    Access, AdminOptions, Node, Readiness, Recent, Tokens, install_metrics, keep_metrics, publish_build,
-    publish_reload, router,
+    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
+    router, run_metrics_upkeep,
 };
 use oncekey_engine::{Engine, Settings, fault};
 use oncekey_store::{Clock, Store, SystemClock};
 use oncekey_tower::tap::Taps;
-use oncekey_tower::{Mismatching, Noted, ResponseBody};
+use oncekey_tower::{Observers, ResponseBody, ScopeMismatches};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::config::{Config, GuardedRoute};
+use crate::config::{Config, RouteConfig};
 use crate::drain::Drain;
-use crate::exit::Failure;
-use crate::front::{self, Current, descriptors};
-use crate::jwt::Verifier;
-use crate::opening;
-use crate::settings::{Loaded, Sources};
+use crate::exit::CliError;
+use crate::jwt::VerifierCache;
+use crate::server::{self, SharedHandler, descriptors};
+use crate::settings::{LoadedConfig, Sources};
+use crate::store_factory;
 use crate::tls::{self, Tls};
-use assembly::Assembly;
-pub(crate) use assembly::upstream;
-use classes::Promises;
-pub(crate) use classes::{classes_of, meets_requirements};
-use reload::Reload;
-use signals::{Asked, Signals};
+use guarantees::GuaranteeMonitor;
+pub(crate) use guarantees::{check_requirements, guarantee_levels};
+use reload::Reloader;
+use service::ServiceFactory;
+pub(crate) use service::build_upstream;
+use signals::{SignalAction, Signals};
 
-/// The program's version, as it is shown everywhere.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The part of `max_buffered` that the replay cache takes, and the part for outcomes that wait to be recorded.
-const CACHE_PART: u64 = 8;
+/// The replay cache and the buffer of unrecorded outcomes each get `max_buffered` divided by this.
+const MEMORY_SHARES: u64 = 8;
 
-/// How long the clients of executions that were cut at the end of the drain time may take for their answers.
-const LAST_ANSWERS: Duration = Duration::from_secs(1);
+/// Time allowed for responding to clients whose executions were aborted by the drain timeout.
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What a gateway listens on. Bound before anything else is done, so that a taken port is found at once.
+/// The gateway's sockets. They are bound first so that a port conflict is reported immediately.
 pub(crate) struct Listeners {
-    /// The proxied API's clients.
-    pub(crate) front: TcpListener,
-    /// Health, metrics, the admin API.
+    /// Serves clients of the proxied API.
+    pub(crate) proxy: TcpListener,
+    /// Serves health checks, metrics and the admin API.
     pub(crate) admin: TcpListener,
 }
 
 impl Listeners {
     /// Binds the configured addresses.
-    pub(crate) async fn bind(config: &Config) -> Result<Self, Failure> {
-        let front = bind("listen", config.listen).await?;
+    pub(crate) async fn bind(config: &Config) -> Result<Self, CliError> {
+        let proxy = bind("listen", config.listen).await?;
         let admin = bind("admin.listen", config.admin.listen).await?;
-        Ok(Self { front, admin })
+        Ok(Self { proxy, admin })
     }
 }
 
-async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
-    let failed = |error| Failure::failed(format_args!("{setting}: {address} can't be listened on: {error}"));
-    TcpListener::bind(address).await.map_err(failed)
+async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, CliError> {
+    let to_error = |error| CliError::failed(format_args!("{setting}: cannot listen on {address}: {error}"));
+    TcpListener::bind(address).await.map_err(to_error)
 }
 
-/// Runs until a signal ends it (D4); a second one ends the process at once. An error means that it did not start. `sources` are
-/// read again at SIGHUP; without any, that signal ends the process as any program.
+/// Runs the gateway until a shutdown signal arrives. A second signal exits immediately. Returns an
+/// error only if startup fails.
+///
+/// SIGHUP reloads `sources`. If `sources` is `None`, SIGHUP keeps its default action and terminates
+/// the process.
 pub(crate) async fn run(
-    running: Loaded,
+    running: LoadedConfig,
     sources: Option<Sources>,
     admin_tokens: Tokens,
     tls: Tls,
     listeners: Listeners,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let config = &running.config;
     let mut signals = Signals::listen(sources.is_some())?;
     descriptors::raise_limit();
-    let metrics = install_metrics().map_err(Failure::failed)?;
+    let metrics = install_metrics().map_err(CliError::failed)?;
     publish_build(VERSION);
     publish_reload(true);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-    let loopback = listeners.admin.local_addr().map_err(Failure::failed)?.ip().is_loopback();
+    let loopback = listeners.admin.local_addr().map_err(CliError::failed)?.ip().is_loopback();
     let background = TaskTracker::new();
     let stop = CancellationToken::new();
-    // Asked from the first moment on: a process that waits for its store isn't one that hangs.
-    let panel = watch::Sender::new(oncekey_admin::starting());
-    background.spawn(oncekey_admin::serve(listeners.admin, panel.subscribe(), stop.clone().cancelled_owned()));
-    let opening = Box::pin(opening::for_serving(&config.store, Arc::clone(&clock)));
-    let Some(store) = signals.unless_asked_to_end(opening).await.transpose()? else { return Ok(()) };
-    let promises = Arc::new(Promises::of(Arc::clone(&store), &config.routes).await?);
-    let engine = Engine::start(Arc::clone(&store), Arc::clone(&clock), settings(config));
-    let engine = engine.await.map_err(|error| opening::failure(&error))?;
-    if config.routes.iter().any(GuardedRoute::is_in_shadow) {
-        engine.prepare_shadow().await.map_err(|error| opening::failure(&error))?;
+    // Serve health checks right away, so that waiting for the store is not mistaken for a hang.
+    let admin_router = watch::Sender::new(oncekey_admin::startup_router());
+    background.spawn(oncekey_admin::serve(listeners.admin, admin_router.subscribe(), stop.clone().cancelled_owned()));
+    let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
+    let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(()) };
+    let guarantees = Arc::new(GuaranteeMonitor::new(Arc::clone(&store), &config.routes).await?);
+    let engine = Engine::start(Arc::clone(&store), Arc::clone(&clock), engine_settings(config));
+    let engine = engine.await.map_err(|error| store_factory::to_cli_error(&error))?;
+    if config.routes.iter().any(RouteConfig::is_shadow) {
+        engine.prepare_shadow().await.map_err(|error| store_factory::to_cli_error(&error))?;
     }
 
-    let access = watch::Sender::new(access(admin_tokens, loopback)?);
+    let access = watch::Sender::new(admin_access(admin_tokens, loopback)?);
     let (readiness, ready) = watch::channel(Readiness::Starting);
-    background.spawn(stop.clone().run_until_cancelled_owned(keep_metrics(metrics.clone())));
-    let recent = Recent::new(Arc::clone(&clock));
-    let sampling = Arc::clone(&recent).keep(metrics.clone(), ready.clone(), promises.watch());
-    background.spawn(stop.clone().run_until_cancelled_owned(sampling));
-    let noted = Noted { taps: Taps::new(Arc::clone(&clock)), ..Noted::default() };
-    let taps = noted.taps.clone();
+    background.spawn(stop.clone().run_until_cancelled_owned(run_metrics_upkeep(metrics.clone())));
+    let recent = RecentMetrics::new(Arc::clone(&clock));
+    let sampler = Arc::clone(&recent).run(metrics.clone(), ready.clone(), guarantees.subscribe());
+    background.spawn(stop.clone().run_until_cancelled_owned(sampler));
+    let observers = Observers { taps: Taps::new(Arc::clone(&clock)), ..Observers::default() };
+    let taps = observers.taps.clone();
     let admin = AdminOptions {
         recent,
         access: access.subscribe(),
         store_timeout: config.store.timeout,
         metrics,
         readiness: ready,
-        classes: promises.watch(),
-        node: node(&engine, &noted),
+        guarantees: guarantees.subscribe(),
+        node: admin_node(&engine, &observers),
         version: VERSION.to_owned(),
         store: engine.store(),
     };
-    drop(panel.send_replace(router(admin)));
-    background.spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&promises).keep_up_to_date()));
+    drop(admin_router.send_replace(router(admin)));
+    background.spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&guarantees).run()));
 
-    let mut verifier = Verifier::new(Arc::clone(&clock), background.clone(), stop.clone());
-    let preparing = Box::pin(verifier.prepare(config.jwt.as_ref(), config.store.start_timeout));
-    let Some(tokens) = signals.unless_asked_to_end(preparing).await.transpose()? else { return Ok(()) };
-    verifier.keep(config.jwt.as_ref(), tokens.as_ref());
+    let mut verifiers = VerifierCache::new(Arc::clone(&clock), background.clone(), stop.clone());
+    let load_keys = Box::pin(verifiers.prepare(config.jwt.as_ref(), config.store.start_timeout));
+    let Some(verifier) = signals.run_until_shutdown(load_keys).await.transpose()? else { return Ok(()) };
+    verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
     let drain = Drain::new();
-    // What is left of the bound when the replay cache and the outcomes that wait to be recorded have their parts.
-    let budget = config.limits.buffered / CACHE_PART * (CACHE_PART - 2);
-    let assembly = Assembly::new(engine.clone(), config, budget, clock, drain.clone(), noted);
-    let current = Current::new(assembly.serving(config, tokens.as_ref(), &tls)?);
-    announce(config, &listeners.front, &*store);
-    front::serve((listeners.front, tls.listener.clone()), current.clone(), &config.front, &drain);
+    // Bodies get the memory not reserved for the replay cache and unrecorded outcomes.
+    let budget = config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - 2);
+    let factory = ServiceFactory::new(engine.clone(), config, budget, clock, drain.clone(), observers);
+    let current = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
+    log_startup(config, &listeners.proxy, &*store);
+    server::serve((listeners.proxy, tls.listener.clone()), current.clone(), &config.server, &drain);
     let tls = watch::Sender::new(tls);
-    background.spawn(stop.clone().run_until_cancelled_owned(tls::keep_up_to_date(tls.subscribe())));
-    // Also what was accepted under another configuration.
-    if accepts(config) || store.gauges().await.is_ok_and(|gauges| gauges.backlog > 0) {
-        assembly.work_off(&engine, config.limits.workers, &current);
+    background.spawn(stop.clone().run_until_cancelled_owned(tls::watch_files(tls.subscribe())));
+    // Operations queued under an earlier configuration also need workers.
+    if has_async_routes(config) || store.gauges().await.is_ok_and(|gauges| gauges.backlog > 0) {
+        factory.spawn_workers(&engine, config.limits.workers, &current);
     }
     readiness.send_replace(Readiness::Ready);
 
-    let mut reload = Reload {
+    let mut reload = Reloader {
         sources,
         running,
-        assembly,
-        verifier,
+        factory,
+        verifiers,
         engine: engine.clone(),
-        promises,
+        guarantees,
         access,
         loopback,
         tls,
         current,
     };
-    while let Asked::Reload = signals.next().await {
-        // A file that takes long to read holds up no end. Dropped, a reload has changed nothing.
+    while let SignalAction::Reload = signals.next().await {
+        // A slow reload must not delay shutdown. Cancelling a reload leaves everything unchanged.
         tokio::select! {
             biased;
-            () = signals.asked_to_end() => break,
+            () = signals.wait_for_shutdown() => break,
             () = reload.run() => {}
         }
     }
-    tracing::info!("draining: finishing what runs; a second signal ends the process at once");
+    tracing::info!("draining in-flight requests; send a second signal to exit immediately");
     readiness.send_replace(Readiness::Draining);
-    signals.exit_at_the_next();
-    end(&reload.running.config, &drain, &engine).await;
-    taps.end();
+    signals.exit_on_next_signal();
+    shutdown(&reload.running.config, &drain, &engine).await;
+    taps.shutdown();
     stop.cancel();
     background.close();
     background.wait().await;
     Ok(())
 }
 
-/// Whether any route accepts requests that are executed later.
-fn accepts(config: &Config) -> bool {
-    config.routes.iter().any(GuardedRoute::accepts)
+fn has_async_routes(config: &Config) -> bool {
+    config.routes.iter().any(RouteConfig::allows_async)
 }
 
-/// Ends the connections and the executions within the one drain time (D4).
-async fn end(config: &Config, drain: &Drain, engine: &Engine<Response<ResponseBody>>) {
-    let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.drain.limit };
+/// Drains connections and executions within one shared timeout (protocol rule D4).
+async fn shutdown(config: &Config, drain: &Drain, engine: &Engine<Response<ResponseBody>>) {
+    let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.drain.timeout };
     drain.begin(config.drain.delay).await;
-    let over = Instant::now() + limit;
-    drain.ended_within(limit).await;
-    let executions = engine.shutdown(over.saturating_duration_since(Instant::now())).await;
-    // Whose execution was cut is still told so: its outcome is unknown.
-    drain.ended_within(LAST_ANSWERS).await;
-    let connections = drain.cut_the_rest().await;
+    let deadline = Instant::now() + limit;
+    drain.wait_for_connections(limit).await;
+    let executions = engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
+    // Clients of aborted executions still receive `outcome-unknown`.
+    drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
+    let connections = drain.abort_remaining().await;
     tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
 }
 
-fn settings(config: &Config) -> Settings {
-    let part = config.limits.buffered / CACHE_PART;
+fn engine_settings(config: &Config) -> Settings {
+    let share = config.limits.buffered / MEMORY_SHARES;
     Settings {
         lease: config.store.lease,
         cache_for: config.store.cache_for,
-        cache_bytes: part,
+        cache_bytes: share,
         store_timeout: config.store.timeout,
         record_retry: config.store.record_retry,
-        unrecorded_bytes: usize::try_from(part).unwrap_or(usize::MAX),
+        unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
         max_inflight: config.limits.inflight,
         max_waiters_all: config.limits.waiters,
         max_records_per_scope: (config.limits.records_per_scope > 0).then_some(config.limits.records_per_scope),
-        sweep_every: config.sweep.every,
+        sweep_every: config.sweep.interval,
         sweep_batch: config.sweep.batch,
     }
 }
 
-/// Who may use the admin API; refuses one secret for both tokens.
-pub(crate) fn access(tokens: Tokens, loopback: bool) -> Result<Access, Failure> {
-    let refused = |error| Failure::usage(format_args!("admin.read_token: {error}"));
-    Access::new(tokens, loopback).map_err(refused)
+/// Builds the admin API's access policy. Fails if the two tokens are equal.
+pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, CliError> {
+    let to_error = |error| CliError::usage(format_args!("admin.read_token: {error}"));
+    Access::new(tokens, loopback).map_err(to_error)
 }
 
-fn node(engine: &Engine<Response<ResponseBody>>, noted: &Noted) -> Node {
-    let mismatches = noted.mismatches.clone();
-    let (forgetful, trusting, believing) = (engine.clone(), engine.clone(), engine.clone());
-    let seen = |found: Mismatching| oncekey_admin::view::Mismatching {
-        scope: found.scope.value().to_owned(),
-        count: found.mismatches,
-        over: found.at_most_too_many,
+fn admin_node(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
+    let mismatches = observers.mismatches.clone();
+    let (for_cache, for_clock, for_store_time) = (engine.clone(), engine.clone(), engine.clone());
+    let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
+        scope: entry.scope.value().to_owned(),
+        count: entry.mismatches,
+        over: entry.max_overcount,
     };
-    Node {
-        changed: Box::new(move |id| forgetful.forget(id)),
-        trusts_clock: Box::new(move || trusting.trusts_clock()),
-        believes: Box::new(move |now| believing.believes(now)),
-        mismatches: Box::new(move |limit| mismatches.most(limit).into_iter().map(seen).collect()),
-        tapping: tapping::of(noted.taps.clone(), engine.owner()),
+    NodeHooks {
+        invalidate: Box::new(move |id| for_cache.invalidate(id)),
+        trusts_clock: Box::new(move || for_clock.trusts_clock()),
+        is_store_time_trusted: Box::new(move |now| for_store_time.is_store_time_trusted(now)),
+        mismatches: Box::new(move |limit| mismatches.top(limit).into_iter().map(to_view).collect()),
+        tap: tap::source(observers.taps.clone(), engine.owner()),
     }
 }
 
-fn announce(config: &Config, front: &TcpListener, store: &dyn Store) {
-    let listen = front.local_addr().unwrap_or(config.listen);
+fn log_startup(config: &Config, proxy: &TcpListener, store: &dyn Store) {
+    let listen = proxy.local_addr().unwrap_or(config.listen);
     if let Some(keys) = config.store.encryption.as_ref().and_then(|encryption| encryption.keys.as_ref()) {
-        tracing::info!(key = %keys.sealing(), "recorded responses and fingerprints are encrypted");
+        tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
     }
-    tracing::info!(%listen, tls = config.tls.is_some(), upstream = %config.upstream.url, store = store.describe(), "oncekey {VERSION} serves");
+    tracing::info!(%listen, tls = config.tls.is_some(), upstream = %config.upstream.url, store = store.describe(), "oncekey {VERSION} is listening");
 }

@@ -1,15 +1,15 @@
-//! Scopes from verified tokens (`jwt:CLAIM`, S1): what a token must be to be believed, and the keys that say so.
+//! JWT verification for `jwt:CLAIM` scopes.
 //!
-//! The keys live in memory, so that a request never waits for whoever publishes them. Keeping them fresh is `refresh`'s work;
-//! a set that can't be read, or holds no key that can be used, never replaces one that could.
+//! Keys are held in memory and refreshed in the background, so requests never wait for the JWKS
+//! endpoint. An unreadable key set, or one without usable keys, never replaces a working one.
 
+mod cache;
 mod fetch;
 mod keys;
 mod refresh;
 #[cfg(test)]
 mod tests;
-mod tokens;
-mod verifier;
+mod verify;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,72 +17,76 @@ use std::time::Duration;
 use oncekey_store::Clock;
 use tokio::time::{Instant, sleep};
 
+pub(crate) use cache::VerifierCache;
 pub(crate) use fetch::Jwks;
-pub(crate) use tokens::Tokens;
-pub(crate) use verifier::Verifier;
+pub(crate) use verify::JwtVerifier;
 
-use crate::exit::Failure;
-use crate::tls::Finding;
-use fetch::Fetch;
+use crate::exit::CliError;
+use crate::tls::TlsDiagnostic;
+use fetch::Fetcher;
 use keys::KeySet;
-use refresh::Refresh;
+use refresh::Refresher;
 
-/// What tokens must be, and where the keys are that they are verified with.
+/// JWT verification settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct JwtConfig {
-    /// The key set.
+    /// Location of the key set.
     pub(crate) jwks: Jwks,
-    /// What `iss` must be; `None`: anything.
+    /// The required `iss` claim. `None` accepts any issuer.
     pub(crate) issuer: Option<String>,
-    /// One of these must stand in `aud`; none: anything may.
+    /// `aud` must contain one of these. An empty list accepts any audience.
     pub(crate) audience: Vec<String>,
-    /// How far clocks may be apart, for `exp` and `nbf`.
+    /// Allowed clock skew for `exp` and `nbf`.
     pub(crate) leeway: Duration,
 }
 
 impl JwtConfig {
-    /// What is wrong with a key set in a file, found as a gateway finds it at start. Blocking. A URL is asked by nobody but a
-    /// gateway.
-    pub(crate) fn check_file(&self) -> Result<(), Finding> {
+    /// Validates a key set file as the gateway does at startup. Blocks on file I/O. URLs are not fetched.
+    pub(crate) fn check_file(&self) -> Result<(), TlsDiagnostic> {
         let Jwks::File(path) = &self.jwks else { return Ok(()) };
-        let finding = |absent, text| Finding { setting: "jwt.jwks", text: format!("{}: {text}", self.jwks), absent };
-        let text = fetch::read(path).map_err(|error| finding(true, format!("it can't be read: {error}")))?;
-        let keys = fetch::bounded(text).and_then(|text| KeySet::parse(&text));
-        keys.map(drop).map_err(|text| finding(false, text))
+        let to_error = |missing, text| TlsDiagnostic {
+            setting: "jwt.jwks",
+            message: format!("{}: {text}", self.jwks),
+            unreadable: missing,
+        };
+        let text = fetch::read(path).map_err(|error| to_error(true, format!("cannot read file: {error}")))?;
+        let keys = fetch::check_size(text).and_then(|text| KeySet::parse(&text));
+        keys.map(drop).map_err(|text| to_error(false, text))
     }
 }
 
-/// Between two tries to get the keys at start.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Gets the keys, and what keeps them fresh. A set behind a URL is tried for until `patience` has passed, then it is exit 69;
-/// a file that isn't there or isn't right is exit 64.
+/// Loads the keys and returns a verifier with its refresh task.
+///
+/// A URL is retried until `timeout`, then fails with status 69. A missing or invalid file fails
+/// immediately with status 64.
 async fn start(
     config: &JwtConfig,
     clock: Arc<dyn Clock>,
-    patience: Duration,
-) -> Result<(Arc<Tokens>, Refresh), Failure> {
-    let fetch = Fetch::new(&config.jwks).map_err(Failure::failed)?;
-    let deadline = Instant::now() + patience;
+    timeout: Duration,
+) -> Result<(Arc<JwtVerifier>, Refresher), CliError> {
+    let fetcher = Fetcher::new(&config.jwks).map_err(CliError::failed)?;
+    let deadline = Instant::now() + timeout;
     let text = loop {
-        let found = fetch.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
-        match found {
-            Ok(found) => break found,
+        let fetched = fetcher.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
+        match fetched {
+            Ok(fetched) => break fetched,
             Err(error) => {
-                let told = format!("jwt.jwks: {}: {error}", config.jwks);
+                let message = format!("jwt.jwks: {}: {error}", config.jwks);
                 if matches!(config.jwks, Jwks::File(_)) {
-                    return Err(Failure::usage(told));
+                    return Err(CliError::usage(message));
                 }
                 if Instant::now() >= deadline {
-                    return Err(Failure::unavailable(told));
+                    return Err(CliError::unavailable(message));
                 }
-                tracing::warn!("{told}; trying again");
+                tracing::warn!("{message}; retrying");
             }
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_INTERVAL).await;
     };
     let (text, keys) = text;
-    let tokens = Arc::new(Tokens::new(config, keys, clock));
-    let refresh = Refresh::new(&tokens, fetch, text);
-    Ok((tokens, refresh))
+    let verifier = Arc::new(JwtVerifier::new(config, keys, clock));
+    let refresher = Refresher::new(&verifier, fetcher, text);
+    Ok((verifier, refresher))
 }

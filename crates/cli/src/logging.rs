@@ -1,4 +1,4 @@
-//! Logs on stderr: text on a terminal, JSON otherwise.
+//! Logging to stderr: text on a terminal, JSON otherwise.
 
 use std::io::{IsTerminal as _, stderr};
 
@@ -9,45 +9,48 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::arguments::{LogFormat, LogLevel, LoggingArguments};
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::settings::Environment;
-use crate::traces::{self, Joined, Traces};
+use crate::traces::{self, Traces, WithTraceId};
 
-/// Starts logging, once per process. `--log-level` beats `RUST_LOG` beats `info`; a `RUST_LOG` that can't be read is
-/// wrong usage, since what it was meant to show would be missed. Spans are no part of the logs; where they go, `traces` says.
-pub(crate) fn start(arguments: LoggingArguments, environment: &Environment, traces: &Traces) -> Result<(), Failure> {
-    let filter = filter(arguments.log_level, environment).map_err(Failure::usage)?;
+/// Installs the global subscriber. Call once per process.
+///
+/// `--log-level` overrides `RUST_LOG`, and the default is `info`. An invalid `RUST_LOG` is a usage
+/// error, because ignoring it would hide logs that the user asked for. Spans go to `traces` and are
+/// not logged.
+pub(crate) fn init(arguments: LoggingArguments, environment: &Environment, traces: &Traces) -> Result<(), CliError> {
+    let filter = filter(arguments.log_level, environment).map_err(CliError::usage)?;
     let terminal = stderr().is_terminal();
     let text = match arguments.log_format {
         Some(format) => format == LogFormat::Text,
         None => terminal,
     };
     let started = subscriber(filter, text, terminal, traces).try_init();
-    started.map_err(|error| Failure::failed(format_args!("logging can't start: {error}")))
+    started.map_err(|error| CliError::failed(format_args!("cannot initialize logging: {error}")))
 }
 
-/// Takes what is said: the log, in colours on a terminal, what names the trace in it, and the spans' way out.
+/// Combines the trace ID, log and span export layers.
 fn subscriber(filter: EnvFilter, text: bool, terminal: bool, traces: &Traces) -> impl Subscriber + Send + Sync + use<> {
-    let joining = traces.joining(fit_for_logs(filter.clone()));
+    let trace_ids = traces.trace_id_layer(safe_filter(filter.clone()));
     let logs = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(terminal);
     let logs = if text {
-        logs.map_event_format(Joined::text).boxed()
+        logs.map_event_format(WithTraceId::text).boxed()
     } else {
-        logs.json().flatten_event(true).map_event_format(Joined::json).boxed()
+        logs.json().flatten_event(true).map_event_format(WithTraceId::json).boxed()
     };
-    tracing_subscriber::registry().with(joining).with(logs.with_filter(fit_for_logs(filter))).with(traces.layer())
+    tracing_subscriber::registry().with(trace_ids).with(logs.with_filter(safe_filter(filter))).with(traces.layer())
 }
 
-/// What may be logged of that. What other libraries say at `debug` and `trace` is about what they work on, such as the
-/// parameters of statements or the bytes of a message; which of it holds a key, a scope or a body is up to each of their
-/// releases, and no line at any level may (P2).
-fn fit_for_logs<S: Subscriber>(filter: EnvFilter) -> impl Filter<S> {
-    let most = filter.max_level_hint();
-    let fit = filter_fn(|said: &Metadata<'_>| {
-        let is_own = said.target().starts_with("oncekey");
-        !traces::is_span(said) && (is_own || *said.level() <= Level::INFO)
+/// Restricts `filter` to exclude spans and the `debug` and `trace` events of dependencies. Those
+/// events may include SQL parameters or raw messages, and logs must never contain keys, scopes or
+/// bodies (protocol rule P2).
+fn safe_filter<S: Subscriber>(filter: EnvFilter) -> impl Filter<S> {
+    let max_level = filter.max_level_hint();
+    let safe = filter_fn(|metadata: &Metadata<'_>| {
+        let is_own = metadata.target().starts_with("oncekey");
+        !traces::is_span(metadata) && (is_own || *metadata.level() <= Level::INFO)
     });
-    filter.and(if let Some(most) = most { fit.with_max_level_hint(most) } else { fit })
+    filter.and(if let Some(max_level) = max_level { safe.with_max_level_hint(max_level) } else { safe })
 }
 
 fn filter(level: Option<LogLevel>, environment: &Environment) -> Result<EnvFilter, String> {
@@ -57,10 +60,10 @@ fn filter(level: Option<LogLevel>, environment: &Environment) -> Result<EnvFilte
     match environment.get("RUST_LOG")? {
         None | Some("") => Ok(EnvFilter::default().add_directive(LevelFilter::INFO.into())),
         Some(directives) => {
-            let wrong = |error| {
+            let describe = |error| {
                 format!("environment RUST_LOG: {error}; allowed: off, error, warn, info, debug, trace, or TARGET=LEVEL")
             };
-            EnvFilter::builder().parse(directives).map_err(wrong)
+            EnvFilter::builder().parse(directives).map_err(describe)
         }
     }
 }
@@ -86,20 +89,20 @@ pub(crate) mod tests {
     use super::*;
 
     #[test]
-    fn the_flag_beats_rust_log_and_both_beat_info() {
+    fn flag_overrides_rust_log_and_default() {
         let environment = Environment::from([("RUST_LOG", "oncekey=debug")]);
-        let shown = |level, environment: &Environment| filter(level, environment).map(|filter| filter.to_string());
-        assert_eq!(shown(None, &Environment::default()), Ok("info".to_owned()));
-        assert_eq!(shown(None, &environment), Ok("oncekey=debug".to_owned()));
-        assert_eq!(shown(Some(LogLevel::Warn), &environment), Ok("warn".to_owned()));
+        let render = |level, environment: &Environment| filter(level, environment).map(|filter| filter.to_string());
+        assert_eq!(render(None, &Environment::default()), Ok("info".to_owned()));
+        assert_eq!(render(None, &environment), Ok("oncekey=debug".to_owned()));
+        assert_eq!(render(Some(LogLevel::Warn), &environment), Ok("warn".to_owned()));
     }
 
     #[test]
-    fn what_other_libraries_say_at_debug_is_not_logged_whatever_is_asked_for() {
-        let said = Said::default();
+    fn dependency_debug_events_are_never_logged() {
+        let output = LogBuffer::default();
         let environment = Environment::from([("RUST_LOG", "trace")]);
-        let filter = fit_for_logs(filter(None, &environment).expect("a level"));
-        let logs = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(said.clone()).with_filter(filter);
+        let filter = safe_filter(filter(None, &environment).expect("valid log level"));
+        let logs = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(output.clone()).with_filter(filter);
         tracing::subscriber::with_default(tracing_subscriber::registry().with(logs), || {
             tracing::debug!(target: "tokio_postgres::query", "executing with parameters: canary");
             tracing::trace!(target: "h2::codec", "canary");
@@ -107,35 +110,35 @@ pub(crate) mod tests {
             tracing::info!(target: "h2", "a library's own");
             tracing::trace!(target: "oncekey_engine::lead", "ours");
         });
-        let said = said.text();
-        assert!(said.contains("a library's own") && said.contains("ours"), "{said}");
-        assert!(!said.contains("canary"), "{said}");
+        let output = output.text();
+        assert!(output.contains("a library's own") && output.contains("ours"), "{output}");
+        assert!(!output.contains("canary"), "{output}");
     }
 
-    /// A place in the code that nobody wants to hear of is asked about once, and not each time.
+    /// A callsite with `never` interest is evaluated only once.
     #[test]
-    fn spans_that_go_nowhere_cost_nothing_even_where_everything_is_logged() {
-        let everything = filter(Some(LogLevel::Trace), &Environment::default()).expect("a level");
+    fn spans_are_disabled_without_exporter() {
+        let everything = filter(Some(LogLevel::Trace), &Environment::default()).expect("valid log level");
         let span = tracing::info_span!(target: oncekey_engine::SPAN_TARGET, "request");
-        let place = span.metadata().expect("known also where it isn't wanted");
-        assert!(subscriber(everything, false, false, &Traces::off()).register_callsite(place).is_never());
+        let callsite = span.metadata().expect("disabled spans have metadata");
+        assert!(subscriber(everything, false, false, &Traces::disabled()).register_callsite(callsite).is_never());
     }
 
-    /// What was logged.
+    /// Captures log output.
     #[derive(Clone, Default)]
-    pub(crate) struct Said(Arc<Mutex<Vec<u8>>>);
+    pub(crate) struct LogBuffer(Arc<Mutex<Vec<u8>>>);
 
-    impl Said {
-        /// All of it.
+    impl LogBuffer {
+        /// Returns everything logged so far.
         pub(crate) fn text(&self) -> String {
-            String::from_utf8(self.0.lock().clone()).expect("text")
+            String::from_utf8(self.0.lock().clone()).expect("UTF-8")
         }
     }
 
-    impl std::io::Write for Said {
-        fn write(&mut self, said: &[u8]) -> std::io::Result<usize> {
-            self.0.lock().extend_from_slice(said);
-            Ok(said.len())
+    impl std::io::Write for LogBuffer {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            self.0.lock().extend_from_slice(bytes);
+            Ok(bytes.len())
         }
 
         fn flush(&mut self) -> std::io::Result<()> {
@@ -143,7 +146,7 @@ pub(crate) mod tests {
         }
     }
 
-    impl MakeWriter<'_> for Said {
+    impl MakeWriter<'_> for LogBuffer {
         type Writer = Self;
 
         fn make_writer(&self) -> Self {
@@ -152,7 +155,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_level_that_does_not_exist_is_refused() {
+    fn invalid_level_is_rejected() {
         let environment = Environment::from([("RUST_LOG", "oncekey=loud")]);
         assert!(filter(None, &environment).is_err());
     }

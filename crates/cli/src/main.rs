@@ -1,4 +1,4 @@
-//! The program `oncekey`: reads the command line, starts logging and traces, runs the command, ends with its exit code.
+//! The `oncekey` binary: parses arguments, sets up logging and tracing, and runs a command.
 
 mod arguments;
 mod check;
@@ -9,20 +9,20 @@ mod demo;
 mod drain;
 mod exit;
 mod explain;
-mod fields;
-mod front;
 mod gateway;
+mod headers;
 mod jwt;
 mod logging;
 mod manual;
-mod opening;
 mod operator;
 mod output;
 mod probe;
 mod scopes;
 #[cfg(test)]
 mod scripted;
+mod server;
 mod settings;
+mod store_factory;
 mod tls;
 mod traces;
 mod upstream;
@@ -30,55 +30,55 @@ mod upstream;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// The system's allocator spends a tenth of a keyed request in consolidating what many small buffers left behind.
+/// The system allocator spends about 10% of a keyed request's time consolidating small freed buffers.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 use arguments::Arguments;
-use exit::{Exit, Failure};
+use exit::{CliError, ExitStatus};
 use settings::Environment;
 use traces::Traces;
 
-/// How long a blocking read that nobody waits for any more may hold up the end.
-const LAST_READS: Duration = Duration::from_secs(1);
+/// How long an abandoned blocking read may delay process exit.
+const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
-    let arguments = match Arguments::read(std::env::args_os()) {
+    let arguments = match Arguments::parse_args(std::env::args_os()) {
         Ok(arguments) => arguments,
-        Err(error) => return told(&error).into(),
+        Err(error) => return print_clap_error(&error).into(),
     };
     match run(arguments) {
-        Ok(()) => Exit::Fine.into(),
-        Err(failure) => {
-            eprintln!("{failure}");
-            failure.exit().into()
+        Ok(()) => ExitStatus::Success.into(),
+        Err(error) => {
+            eprintln!("{error}");
+            error.exit_status().into()
         }
     }
 }
 
-/// `--help` and `--version` are answers; everything else that clap has to say is wrong usage.
-fn told(error: &clap::Error) -> Exit {
-    let wrong = error.use_stderr();
-    // Nothing is left to say it on if this fails.
+/// Prints a clap error. `--help` and `--version` succeed; anything else is a usage error.
+fn print_clap_error(error: &clap::Error) -> ExitStatus {
+    let is_usage_error = error.use_stderr();
+    // There is nowhere to report a failure to print.
     let _ = error.print();
-    if wrong { Exit::Usage } else { Exit::Fine }
+    if is_usage_error { ExitStatus::Usage } else { ExitStatus::Success }
 }
 
-fn run(arguments: Arguments) -> Result<(), Failure> {
-    let environment = Environment::of_process();
+fn run(arguments: Arguments) -> Result<(), CliError> {
+    let environment = Environment::from_process();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-        .map_err(|error| Failure::failed(format_args!("no threads to run on: {error}")))?;
-    let traces = if arguments.command.serves() {
-        Traces::start(&environment, runtime.handle()).map_err(Failure::usage)?
+        .map_err(|error| CliError::failed(format_args!("cannot start the async runtime: {error}")))?;
+    let traces = if arguments.command.is_server() {
+        Traces::start(&environment, runtime.handle()).map_err(CliError::usage)?
     } else {
-        Traces::off()
+        Traces::disabled()
     };
-    logging::start(arguments.logging, &environment, &traces)?;
-    let ended = runtime.block_on(commands::run(arguments, environment));
-    traces.end();
-    // What has to be done is done: a file that can't be read to its end doesn't hold up the process.
-    runtime.shutdown_timeout(LAST_READS);
-    ended
+    logging::init(arguments.logging, &environment, &traces)?;
+    let result = runtime.block_on(commands::run(arguments, environment));
+    traces.shutdown();
+    // All work is done, so a stuck file read must not keep the process alive.
+    runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
+    result
 }

@@ -1,4 +1,4 @@
-//! `oncekey completions` and `oncekey man`: what shells and `man` know about the command line, made from its definition.
+//! `oncekey completions` and `oncekey man`, generated from the clap definition.
 
 use std::io;
 use std::path::Path;
@@ -8,67 +8,67 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 
 use crate::arguments::Arguments;
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::output;
 
-/// What the main page says beyond the options, in roff.
-const MORE: &str = r#".SH "EXIT STATUS"
+/// Additional roff sections for the main page.
+const EXTRA_SECTIONS: &str = r#".SH "EXIT STATUS"
 .TP
 0
-fine
+success
 .TP
 1
-failed
+failure
 .TP
 64
-wrong usage or configuration
+invalid arguments or configuration
 .TP
 69
-a needed service is not there
+a required service is unavailable
 .SH ENVIRONMENT
-Each setting has a variable: ONCEKEY_ and its name in upper case, with _ for a dot. Flags beat the environment, the environment
-beats the file, the file beats what is built in. RUST_LOG says what is logged.
+Each setting has a variable: ONCEKEY_ and its name in upper case, with _ for a dot. Flags override the environment,
+which overrides the file, which overrides the defaults. RUST_LOG sets the log filter.
 .SH SIGNALS
-\fBoncekey serve\fR finishes what runs and ends on SIGTERM and SIGINT; a second one ends it at once. On SIGHUP it reads its
-configuration again.
+\fBoncekey serve\fR shuts down gracefully on SIGTERM or SIGINT and exits immediately on a second signal.
+SIGHUP reloads the configuration.
 "#;
 
-/// Prints the completions of a shell.
-pub(crate) fn completions(shell: Shell) -> Result<(), Failure> {
+/// Prints the completion script for `shell`.
+pub(crate) fn print_completions(shell: Shell) -> Result<(), CliError> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Arguments::command(), "oncekey", &mut script);
     print(script)
 }
 
-/// Prints the main page, or writes one page for each command into a folder.
-pub(crate) fn pages(folder: Option<&Path>) -> Result<(), Failure> {
+/// Prints the main man page, or writes a page for each command into `dir`.
+pub(crate) fn write_pages(dir: Option<&Path>) -> Result<(), CliError> {
     let mut program = Arguments::command().disable_help_subcommand(true);
     program.build();
-    let Some(folder) = folder else {
-        return print(page(&program).map_err(Failure::failed)?.1);
+    let Some(dir) = dir else {
+        return print(render_page(&program).map_err(CliError::failed)?.1);
     };
-    let wrong = |error: io::Error| Failure::failed(format_args!("{} can't be written: {error}", folder.display()));
-    std::fs::create_dir_all(folder).map_err(wrong)?;
+    let write_error = |error: io::Error| CliError::failed(format_args!("cannot write to {}: {error}", dir.display()));
+    std::fs::create_dir_all(dir).map_err(write_error)?;
     let mut commands = vec![&program];
     while let Some(command) = commands.pop() {
-        let (name, page) = page(command).map_err(wrong)?;
-        std::fs::write(folder.join(name), page).map_err(wrong)?;
+        let (name, page) = render_page(command).map_err(write_error)?;
+        std::fs::write(dir.join(name), page).map_err(write_error)?;
         commands.extend(command.get_subcommands().filter(|command| !command.is_hide_set()));
     }
     Ok(())
 }
 
-/// The page of a command, and the name of its file.
-fn page(command: &Command) -> io::Result<(String, Vec<u8>)> {
+/// Returns the file name and contents of a command's man page.
+fn render_page(command: &Command) -> io::Result<(String, Vec<u8>)> {
     let man = Man::new(command.clone());
     let mut page = Vec::new();
     man.render(&mut page)?;
     if command.get_name() == "oncekey" {
-        page.extend(MORE.as_bytes());
+        page.extend(EXTRA_SECTIONS.as_bytes());
     }
     Ok((man.get_filename(), page))
 }
 
-fn print(text: Vec<u8>) -> Result<(), Failure> {
-    output::print(&String::from_utf8(text).map_err(Failure::failed)?)
+fn print(text: Vec<u8>) -> Result<(), CliError> {
+    output::print(&String::from_utf8(text).map_err(CliError::failed)?)
 }

@@ -1,34 +1,34 @@
-//! An operator's hands on records, straight on the store: list, show, resolve, purge, audit, sweep, stats, report. And one
-//! look at what a running gateway does, by its admin listener: tap.
+//! Operator commands. All of them work directly on a `Store`, except `tap`, which connects to a
+//! gateway's admin listener.
 //!
-//! Functions on any `Store`; reading the command line and opening the store is left to the commands, the shapes of
-//! `--json` are the admin API's ([`oncekey_admin::view`]). A running gateway needs no telling: what is changed here is seen
-//! by every node within `cache_for` (R8).
+//! The caller parses arguments and opens the store. `--json` output uses the admin API's types
+//! ([`oncekey_admin::view`]). Running gateways see changes within `cache_for` without being
+//! notified.
 
 mod audit;
 mod change;
 mod console;
 mod list;
-mod maintain;
+mod maintenance;
 mod rekey;
 mod report;
-pub(crate) mod screen;
 mod show;
 mod tap;
+pub(crate) mod terminal;
 mod user;
 
 pub(crate) use audit::audit;
-pub(crate) use change::{Change, Selection, purge, resolve};
+pub(crate) use change::{ChangeOptions, Selection, purge, resolve};
 pub(crate) use console::Console;
 pub(crate) use list::list;
-pub(crate) use maintain::{stats, sweep};
+pub(crate) use maintenance::{stats, sweep};
 pub(crate) use rekey::rekey;
 pub(crate) use report::report;
-pub(crate) use show::{Detail, One, show};
-pub(crate) use tap::{Looking, local, tap};
-pub(crate) use user::user;
+pub(crate) use show::{Detail, RecordRef, show};
+pub(crate) use tap::{TapOptions, local_url, tap};
+pub(crate) use user::current_user;
 
-use crate::opening::failure as store_failure;
+use crate::store_factory::to_cli_error as store_failure;
 
 #[cfg(test)]
 mod tests;

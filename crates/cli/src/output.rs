@@ -1,15 +1,15 @@
-//! Data on stdout. Everything else that the program says goes to stderr.
+//! Writes data to stdout. All other output goes to stderr.
 
 use std::io::{ErrorKind, Write as _};
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 
-/// Writes data to stdout. A reader that has gone (`| head`) is no failure: it has seen what it wanted.
-pub(crate) fn print(data: &str) -> Result<(), Failure> {
+/// Writes data to stdout. A closed pipe (`| head`) is not an error.
+pub(crate) fn print(data: &str) -> Result<(), CliError> {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(data.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
-            Err(Failure::failed(format_args!("stdout can't be written: {error}")))
+            Err(CliError::failed(format_args!("cannot write to stdout: {error}")))
         }
         _ => Ok(()),
     }

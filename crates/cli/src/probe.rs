@@ -1,8 +1,8 @@
-//! Asking the upstream about unknown outcomes, over HTTP (E7, `probe`).
+//! The HTTP probe for `on_unknown = "probe"` (protocol rule E7).
 //!
-//! Owns one kind of request: a GET of what `probe_url` makes of an operation, with the fields of `probe_headers` and no
-//! others, and what its answer means. It follows no redirect, keeps no cookies, takes no proxy from the environment, decodes
-//! nothing, and is bounded in time and in bytes. When it is asked, and what becomes of its answer, is the engine's matter.
+//! A probe is a GET request to `probe_url` with the headers from `probe_headers`. It has time and
+//! size limits, and uses no redirects, cookies, proxies or decompression. The engine decides when
+//! to probe and what to do with the result.
 
 #[cfg(test)]
 mod tests;
@@ -15,50 +15,51 @@ use http::header::ACCEPT_ENCODING;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::Identity;
 use oncekey_core::policy::Policy;
-use oncekey_core::response::{RecordedBody, RecordedResponse, strip_own};
-use oncekey_engine::{Probe, Probed, fault};
+use oncekey_core::response::{RecordedBody, RecordedResponse, strip_reserved};
+use oncekey_engine::{Probe, ProbeResult, fault};
 use reqwest::{Client, Response, redirect, retry};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::config::{GuardedRoute, ProbeConfig};
+use crate::config::{ProbeConfig, RouteConfig};
 use crate::settings::ProbeUrl;
 use crate::tls;
 
-/// How long one question may take, to the last byte of its answer. Whoever asks waits for it.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Timeout for one probe, including its response body. The triggering request waits for it.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Questions of a route at a time. An answer is in memory until it is recorded, so that these times `max_response` is what a
-/// route's probes take at most; further ones wait for their turn within [`PATIENCE`].
-const AT_A_TIME: usize = 16;
+/// Limits a route's probe memory to this many times `max_response`. Additional probes wait up to
+/// [`TIMEOUT`] for a permit.
+const MAX_CONCURRENT_PROBES: usize = 16;
 
-/// The probe of a route that has one. An error is a sentence about what can't be set up.
-pub(crate) fn of_route(guarded: &GuardedRoute) -> Result<Option<Probe>, String> {
-    let Some(ProbeConfig { url, fields, .. }) = &guarded.probe else { return Ok(None) };
-    let policy = Arc::clone(&guarded.route.policy);
-    let asker = Asker {
+/// Builds the route's probe, if it has one. Fails if the HTTP client cannot be created.
+pub(crate) fn for_route(route_config: &RouteConfig) -> Result<Option<Probe>, String> {
+    let Some(ProbeConfig { url, resolved_headers: headers, .. }) = &route_config.probe else { return Ok(None) };
+    let policy = Arc::clone(&route_config.route.policy);
+    let prober = ProbeClient {
         client: client(url, policy.timing.connect_timeout)?,
         url: url.clone(),
-        fields: fields.clone(),
-        key_header: guarded.route.guard.key_header.clone(),
+        headers: headers.clone(),
+        key_header: route_config.route.rules.key_header.clone(),
         policy,
-        turns: Semaphore::new(AT_A_TIME),
+        permits: Semaphore::new(MAX_CONCURRENT_PROBES),
     };
-    let asker = Arc::new(asker);
+    let prober = Arc::new(prober);
     Ok(Some(Probe::new(move |identity| {
-        let asker = Arc::clone(&asker);
+        let prober = Arc::clone(&prober);
         Box::pin(async move {
-            match timeout(PATIENCE, asker.turns.acquire()).await {
-                Ok(Ok(_turn)) => asker.ask(&identity).await,
-                Ok(Err(_)) | Err(_) => Probed::Unclear("too much is being asked already".to_owned()),
+            match timeout(TIMEOUT, prober.permits.acquire()).await {
+                Ok(Ok(_permit)) => prober.probe(&identity).await,
+                Ok(Err(_)) | Err(_) => ProbeResult::Inconclusive("too many concurrent probes".to_owned()),
             }
         })
     })))
 }
 
 fn client(url: &ProbeUrl, connect_timeout: Duration) -> Result<Client, String> {
-    let failed = |error: &dyn std::error::Error| format!("probe_url: no client for {url} can be set up: {error}");
-    let tls = tls::client_config(url.is_secure()).map_err(|error| failed(&error))?;
+    let to_error =
+        |error: &dyn std::error::Error| format!("probe_url: cannot create an HTTP client for {url}: {error}");
+    let tls = tls::client_config(url.is_secure()).map_err(|error| to_error(&error))?;
     Client::builder()
         .tls_backend_preconfigured(tls)
         .http1_only()
@@ -66,66 +67,69 @@ fn client(url: &ProbeUrl, connect_timeout: Duration) -> Result<Client, String> {
         .referer(false)
         .redirect(redirect::Policy::none())
         .retry(retry::never())
-        .pool_max_idle_per_host(0) // one question now and then: a kept connection would only be found closed
-        .connect_timeout(connect_timeout.min(PATIENCE))
-        .timeout(PATIENCE)
+        .pool_max_idle_per_host(0) // probes are rare, so pooled connections would go stale
+        .connect_timeout(connect_timeout.min(TIMEOUT))
+        .timeout(TIMEOUT)
         .build()
-        .map_err(|error| failed(&error))
+        .map_err(|error| to_error(&error))
 }
 
-/// What asks for one route.
-struct Asker {
+/// Sends the probes for one route.
+struct ProbeClient {
     client: Client,
     url: ProbeUrl,
-    fields: HeaderMap,
+    headers: HeaderMap,
     key_header: HeaderName,
     policy: Arc<Policy>,
-    turns: Semaphore,
+    permits: Semaphore,
 }
 
-impl Asker {
-    async fn ask(&self, identity: &Identity) -> Probed {
-        let Some(url) = self.url.about(identity) else {
-            return Probed::Unclear(
-                "a URL can't name this operation: a value would be taken for a path's `..`".to_owned(),
+impl ProbeClient {
+    async fn probe(&self, identity: &Identity) -> ProbeResult {
+        let Some(url) = self.url.expand(identity) else {
+            return ProbeResult::Inconclusive(
+                "cannot build the probe URL: the key or scope would form a `.` or `..` path segment".to_owned(),
             );
         };
-        let request = self.client.get(url).headers(self.fields.clone());
+        let request = self.client.get(url).headers(self.headers.clone());
         let request = request.header(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         match request.send().await {
-            Ok(answer) if answer.status().is_success() => self.outcome(answer).await,
-            Ok(answer) if answer.status() == StatusCode::NOT_FOUND => Probed::Absent,
-            Ok(answer) => Probed::Unclear(format!("it was answered with {}", answer.status().as_u16())),
-            Err(error) => Probed::Unclear(told(error)),
+            Ok(response) if response.status().is_success() => self.read_outcome(response).await,
+            Ok(response) if response.status() == StatusCode::NOT_FOUND => ProbeResult::Absent,
+            Ok(response) => ProbeResult::Inconclusive(format!("unexpected status {}", response.status().as_u16())),
+            Err(error) => ProbeResult::Inconclusive(describe_error(error)),
         }
     }
 
-    /// An answer that is the outcome, once it is whole. One that is too large to be kept says all the same that nothing may
-    /// run again; it is recorded without its body, as any such answer is (R5).
-    async fn outcome(&self, mut answer: Response) -> Probed {
+    /// Reads a successful response as the operation's outcome. An oversized response still proves
+    /// that the operation ran, so it is recorded without its body.
+    async fn read_outcome(&self, mut response: Response) -> ProbeResult {
         let recording = &self.policy.recording;
-        let (status, mut headers) = (answer.status(), answer.headers().clone());
-        strip_own(&mut headers, &self.key_header);
-        let recorded = |body| Probed::Completed(Arc::new(RecordedResponse::of(status, &headers, body, recording)));
-        if recording.stream || answer.content_length().is_some_and(|length| length > recording.max_response) {
+        let (status, mut headers) = (response.status(), response.headers().clone());
+        strip_reserved(&mut headers, &self.key_header);
+        let recorded =
+            |body| ProbeResult::Completed(Arc::new(RecordedResponse::new(status, &headers, body, recording)));
+        if recording.stream || response.content_length().is_some_and(|length| length > recording.max_response) {
             return recorded(RecordedBody::NotStored);
         }
         let mut body = BytesMut::new();
         loop {
-            match answer.chunk().await {
+            match response.chunk().await {
                 Ok(Some(chunk)) if (body.len() + chunk.len()) as u64 > recording.max_response => {
                     return recorded(RecordedBody::NotStored);
                 }
                 Ok(Some(chunk)) => body.extend_from_slice(&chunk),
                 Ok(None) => return recorded(RecordedBody::Stored(body.freeze())),
-                Err(error) => return Probed::Unclear(format!("its answer was cut short: {}", told(error))),
+                Err(error) => {
+                    return ProbeResult::Inconclusive(format!("the response was truncated: {}", describe_error(error)));
+                }
             }
         }
     }
 }
 
-/// An error for the log: without the URL, which holds a key (P2).
-fn told(error: reqwest::Error) -> String {
+/// Formats an error for the log. The URL is removed because it contains the key.
+fn describe_error(error: reqwest::Error) -> String {
     let error = if fault::broken("log_urls") { error } else { error.without_url() };
     let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))

@@ -1,5 +1,5 @@
-//! The sources of scopes that a configuration can name (S1), and the readers that the layer gets for them. A source that
-//! needs more than the request, keys or a handshake, is one that only the gateway can read.
+//! Configurable scope sources and their extractors. The gateway adds JWT claims and client
+//! certificates to the sources that the layer supports.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,26 +8,27 @@ use std::sync::Arc;
 use http::header::{AUTHORIZATION, COOKIE};
 use http::{HeaderName, request};
 use oncekey_core::{Scope, ScopeSource};
-use oncekey_tower::{InvalidScope, ScopeReader};
+use oncekey_tower::{InvalidScope, ScopeExtractor};
 
-use crate::front::Secured;
+use crate::server::TlsInfo;
 
-use crate::jwt::Tokens;
+use crate::jwt::JwtVerifier;
 
-/// A source as it is configured.
+/// A configured scope source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ScopeFrom {
-    /// What the request itself says.
+pub(crate) enum ScopeConfig {
+    /// A source that only needs the request itself.
     Request(ScopeSource),
-    /// `jwt:CLAIM`: a claim of a verified bearer token. A name of the claim, dots and slashes included, not a path to it.
+    /// `jwt:CLAIM`: a claim of a verified bearer token. The name is literal; dots and slashes do
+    /// not form a path.
     Jwt(Box<str>),
-    /// `client-cert`: the name in the certificate that the client gave and the listener verified.
+    /// `client-cert`: the name in the verified client certificate.
     ClientCertificate,
 }
 
 const CLIENT_CERTIFICATE: &str = "client-cert";
 
-impl FromStr for ScopeFrom {
+impl FromStr for ScopeConfig {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -43,8 +44,8 @@ impl FromStr for ScopeFrom {
     }
 }
 
-impl fmt::Display for ScopeFrom {
-    /// The source's name, as it stands in a record's identity.
+impl fmt::Display for ScopeConfig {
+    /// Writes the source name used in record identities.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Request(source) => source.fmt(f),
@@ -54,9 +55,10 @@ impl fmt::Display for ScopeFrom {
     }
 }
 
-impl ScopeFrom {
-    /// The request field that it is read from, if it is read from one: nobody may name that away (H2).
-    pub(crate) fn field(&self) -> Option<HeaderName> {
+impl ScopeConfig {
+    /// Returns the header that this source reads, if any. Clients must not be able to strip it by
+    /// listing it in `Connection`.
+    pub(crate) fn header(&self) -> Option<HeaderName> {
         match self {
             Self::Request(ScopeSource::Header(name)) => Some(name.clone()),
             Self::Request(ScopeSource::Cookie(_)) => Some(COOKIE),
@@ -65,32 +67,34 @@ impl ScopeFrom {
         }
     }
 
-    /// Its reader where nothing is verified and nothing executed.
-    pub(crate) fn unverified(&self) -> ScopeReader {
+    /// Returns an extractor for offline inspection. Sources that need verification yield no value.
+    pub(crate) fn offline_extractor(&self) -> ScopeExtractor {
         match self {
             Self::Request(source) => source.clone().into(),
-            Self::Jwt(_) | Self::ClientCertificate => ScopeReader::new(&self.to_string(), |_| Ok(None)),
+            Self::Jwt(_) | Self::ClientCertificate => ScopeExtractor::new(&self.to_string(), |_| Ok(None)),
         }
     }
 
-    /// Its reader. `tokens` are there if any source needs them.
-    pub(crate) fn reader(&self, tokens: Option<&Arc<Tokens>>) -> ScopeReader {
+    /// Returns the extractor. Panics for a `jwt:` source if `verifier` is `None`.
+    pub(crate) fn extractor(&self, verifier: Option<&Arc<JwtVerifier>>) -> ScopeExtractor {
         match self {
             Self::Request(source) => source.clone().into(),
             Self::Jwt(claim) => {
-                let tokens = tokens.expect("a `jwt:` source without `jwt.jwks` is refused at start");
-                tokens.reader(&self.to_string(), claim)
+                let verifier = verifier.expect("`jwt:` sources without `jwt.jwks` are rejected at startup");
+                verifier.extractor(&self.to_string(), claim)
             }
-            Self::ClientCertificate => ScopeReader::new(CLIENT_CERTIFICATE, certified_name),
+            Self::ClientCertificate => ScopeExtractor::new(CLIENT_CERTIFICATE, client_cert_name),
         }
     }
 }
 
-/// Only what the listener itself put beside the request counts: no field of it can claim a certificate.
-fn certified_name(head: &request::Parts) -> Result<Option<String>, InvalidScope> {
-    let Some(secured) = head.extensions.get::<Secured>() else { return Ok(None) };
-    match secured.certified_name() {
+/// Reads only the extension set by the listener, so headers cannot spoof a certificate.
+fn client_cert_name(head: &request::Parts) -> Result<Option<String>, InvalidScope> {
+    let Some(tls) = head.extensions.get::<TlsInfo>() else { return Ok(None) };
+    match tls.client_identity() {
         Ok(name) => Ok(name.map(str::to_owned)),
-        Err(_) => Err(InvalidScope::because("Use a client certificate whose names can be read; this one's can't.")),
+        Err(_) => {
+            Err(InvalidScope::new("The names in the client certificate cannot be parsed; use a different certificate."))
+        }
     }
 }

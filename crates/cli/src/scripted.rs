@@ -1,4 +1,4 @@
-//! Raw peers for tests of the proxy: clients and upstreams that say exactly the bytes that a test wants said.
+//! Raw TCP clients and upstreams that give proxy tests control over every byte.
 
 pub(crate) mod frames;
 
@@ -10,13 +10,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::task::TaskTracker;
 
-/// Fails the test when what it awaits doesn't come.
-pub(crate) async fn within<F: Future>(awaited: F) -> F::Output {
-    tokio::time::timeout(Duration::from_secs(20), awaited).await.expect("what is awaited comes in time")
+/// Awaits `future` and panics after 20 seconds.
+pub(crate) async fn with_timeout<F: Future>(future: F) -> F::Output {
+    tokio::time::timeout(Duration::from_secs(20), future).await.expect("future should complete before the timeout")
 }
 
-/// Starts an upstream that treats each connection, numbered from 0, as `serve` says.
-pub(crate) async fn upstream<F, T>(serve: F) -> SocketAddr
+/// Starts an upstream that calls `serve` with each connection and its zero-based index.
+pub(crate) async fn spawn_upstream<F, T>(serve: F) -> SocketAddr
 where
     F: Fn(usize, Peer) -> T + Send + 'static,
     T: Future<Output = ()> + Send + 'static,
@@ -36,129 +36,133 @@ where
 /// One end of a connection.
 pub(crate) struct Peer {
     stream: TcpStream,
-    read: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
-/// A message as it came over the wire.
+/// A received HTTP/1 message.
 #[derive(Debug)]
 pub(crate) struct Message {
-    /// The head in lower case, without its blank line.
+    /// The lowercased head, without the final blank line.
     pub(crate) head: String,
-    /// The body without its framing; the trailers of a chunked one are left out.
+    /// The decoded body, without trailers.
     pub(crate) body: Vec<u8>,
-    /// The trailers in lower case.
+    /// The lowercased trailers.
     pub(crate) trailers: String,
 }
 
 impl Message {
-    /// The first line.
-    pub(crate) fn start(&self) -> &str {
+    /// Returns the request line or status line.
+    pub(crate) fn start_line(&self) -> &str {
         self.head.lines().next().unwrap_or_default()
     }
 
-    /// The values of a field, which is given in lower case.
-    pub(crate) fn all(&self, name: &str) -> Vec<&str> {
-        let fields = self.head.lines().skip(1).filter_map(|line| line.split_once(':'));
-        fields.filter(|(found, _)| *found == name).map(|(_, value)| value.trim()).collect()
+    /// Returns all values of a header. `name` must be lowercase.
+    pub(crate) fn header_values(&self, name: &str) -> Vec<&str> {
+        let headers = self.head.lines().skip(1).filter_map(|line| line.split_once(':'));
+        headers.filter(|(found, _)| *found == name).map(|(_, value)| value.trim()).collect()
     }
 
-    /// The one value of a field.
-    pub(crate) fn field(&self, name: &str) -> Option<&str> {
-        let all = self.all(name);
-        assert!(all.len() < 2, "{name} stands on several lines: {}", self.head);
-        all.first().copied()
+    /// Returns the value of a header. Panics if the header is repeated.
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        let values = self.header_values(name);
+        assert!(values.len() < 2, "duplicate {name} header: {}", self.head);
+        values.first().copied()
     }
 }
 
 impl Peer {
     pub(crate) fn new(stream: TcpStream) -> Self {
         stream.set_nodelay(true).unwrap();
-        Self { stream, read: Vec::new() }
+        Self { stream, buffer: Vec::new() }
     }
 
-    pub(crate) async fn connect(to: SocketAddr) -> Self {
-        Self::new(within(TcpStream::connect(to)).await.unwrap())
+    pub(crate) async fn connect(address: SocketAddr) -> Self {
+        Self::new(with_timeout(TcpStream::connect(address)).await.unwrap())
     }
 
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) {
-        within(self.stream.write_all(bytes.as_ref())).await.unwrap();
+        with_timeout(self.stream.write_all(bytes.as_ref())).await.unwrap();
     }
 
-    /// Sends what the other side takes; false if it has closed.
+    /// Sends `bytes`. Returns `false` if the peer has closed the connection.
     pub(crate) async fn try_send(&mut self, bytes: impl AsRef<[u8]>) -> bool {
-        within(self.stream.write_all(bytes.as_ref())).await.is_ok()
+        with_timeout(self.stream.write_all(bytes.as_ref())).await.is_ok()
     }
 
-    /// The connection itself, of which nothing was read yet.
+    /// Returns the underlying stream. Panics if input is buffered.
     pub(crate) fn into_stream(self) -> TcpStream {
-        assert!(self.read.is_empty());
+        assert!(self.buffer.is_empty());
         self.stream
     }
 
-    /// Ends this side and goes on reading.
-    pub(crate) async fn end(&mut self) {
-        within(self.stream.shutdown()).await.unwrap();
+    /// Shuts down the write half.
+    pub(crate) async fn shutdown(&mut self) {
+        with_timeout(self.stream.shutdown()).await.unwrap();
     }
 
-    /// Closes with a reset.
+    /// Closes the connection with a TCP reset.
     pub(crate) fn reset(self) {
         self.stream.set_zero_linger().unwrap();
     }
 
-    /// Reads more; false at the end.
-    async fn more(&mut self) -> std::io::Result<bool> {
-        Ok(within(self.stream.read_buf(&mut self.read)).await? > 0)
+    /// Returns `false` at EOF.
+    async fn fill_buffer(&mut self) -> std::io::Result<bool> {
+        Ok(with_timeout(self.stream.read_buf(&mut self.buffer)).await? > 0)
     }
 
-    /// The bytes before `mark`, or `None` if the connection ends first.
-    async fn until(&mut self, mark: &[u8]) -> Option<Vec<u8>> {
+    /// Returns the bytes before `delimiter`, or `None` if the connection closes first.
+    async fn read_until(&mut self, delimiter: &[u8]) -> Option<Vec<u8>> {
         loop {
-            if let Some(at) = self.read.windows(mark.len()).position(|window| window == mark) {
-                let found = self.read.drain(..at).collect();
-                self.read.drain(..mark.len());
+            if let Some(at) = self.buffer.windows(delimiter.len()).position(|window| window == delimiter) {
+                let found = self.buffer.drain(..at).collect();
+                self.buffer.drain(..delimiter.len());
                 return Some(found);
             }
-            if !self.more().await.unwrap_or(false) {
+            if !self.fill_buffer().await.unwrap_or(false) {
                 return None;
             }
         }
     }
 
     pub(crate) async fn bytes(&mut self, count: usize) -> Vec<u8> {
-        while self.read.len() < count {
-            assert!(self.more().await.unwrap(), "the connection ended after {:?}", String::from_utf8_lossy(&self.read));
+        while self.buffer.len() < count {
+            assert!(
+                self.fill_buffer().await.unwrap(),
+                "the connection ended after {:?}",
+                String::from_utf8_lossy(&self.buffer)
+            );
         }
-        self.read.drain(..count).collect()
+        self.buffer.drain(..count).collect()
     }
 
-    /// So many bytes, or `None` if the connection ends first.
+    /// Reads `count` bytes, or returns `None` if the connection closes first.
     pub(crate) async fn try_bytes(&mut self, count: usize) -> Option<Vec<u8>> {
-        while self.read.len() < count {
-            if !self.more().await.unwrap_or(false) {
+        while self.buffer.len() < count {
+            if !self.fill_buffer().await.unwrap_or(false) {
                 return None;
             }
         }
-        Some(self.read.drain(..count).collect())
+        Some(self.buffer.drain(..count).collect())
     }
 
-    /// Everything up to the orderly end of the connection; a reset is the error.
-    pub(crate) async fn rest(&mut self) -> std::io::Result<Vec<u8>> {
-        while self.more().await? {}
-        Ok(std::mem::take(&mut self.read))
+    /// Reads until EOF. Fails if the connection is reset.
+    pub(crate) async fn read_to_end(&mut self) -> std::io::Result<Vec<u8>> {
+        while self.fill_buffer().await? {}
+        Ok(std::mem::take(&mut self.buffer))
     }
 
-    /// A head, in lower case; `None` if the connection ends before it.
+    /// Reads and lowercases a head, or returns `None` if the connection closes first.
     pub(crate) async fn head(&mut self) -> Option<String> {
-        let head = self.until(b"\r\n\r\n").await?;
+        let head = self.read_until(b"\r\n\r\n").await?;
         Some(String::from_utf8(head).unwrap().to_ascii_lowercase())
     }
 
-    /// A message with its body, by its framing; without one there is no body.
+    /// Reads a complete message. The body is empty if there is no framing header.
     pub(crate) async fn try_message(&mut self) -> Option<Message> {
         let mut message = Message { head: self.head().await?, body: Vec::new(), trailers: String::new() };
-        if message.field("transfer-encoding") == Some("chunked") {
+        if message.header("transfer-encoding") == Some("chunked") {
             loop {
-                let size = String::from_utf8(self.until(b"\r\n").await?).unwrap();
+                let size = String::from_utf8(self.read_until(b"\r\n").await?).unwrap();
                 let size = usize::from_str_radix(&size, 16).unwrap();
                 if size == 0 {
                     break;
@@ -167,13 +171,13 @@ impl Peer {
                 assert_eq!(self.bytes(2).await, b"\r\n");
             }
             loop {
-                let line = String::from_utf8(self.until(b"\r\n").await?).unwrap();
+                let line = String::from_utf8(self.read_until(b"\r\n").await?).unwrap();
                 if line.is_empty() {
                     break;
                 }
                 message.trailers.push_str(&line.to_ascii_lowercase());
             }
-        } else if let Some(length) = message.field("content-length") {
+        } else if let Some(length) = message.header("content-length") {
             let length = length.parse().unwrap();
             message.body = self.bytes(length).await;
         }
@@ -181,6 +185,6 @@ impl Peer {
     }
 
     pub(crate) async fn message(&mut self) -> Message {
-        self.try_message().await.expect("a message comes")
+        self.try_message().await.expect("peer should send a message")
     }
 }

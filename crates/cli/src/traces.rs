@@ -1,15 +1,14 @@
-//! Traces: the `tracing` spans of the program and its libraries, exported as OpenTelemetry's (OTLP), and the W3C trace
-//! context that comes in with a request and goes out with its execution.
+//! OpenTelemetry (OTLP) span export and W3C Trace Context propagation.
 //!
-//! Off unless OpenTelemetry's own environment variables name a collector; then a span costs an atomic load, and trace
-//! context passes through as any field does. On, a span that ends is put into a bounded queue, or dropped where that is
-//! full; everything else is done by a thread of its own, so that a collector that hangs or is away slows and fails no
-//! request.
+//! Tracing is disabled unless the standard `OTEL_*` variables configure a collector. When disabled,
+//! a span costs one atomic load and trace headers pass through unchanged. When enabled, finished
+//! spans go into a bounded queue and are dropped if it is full. A separate thread exports them, so
+//! a slow or unavailable collector never affects requests.
 
 mod context;
 mod exporter;
-mod joined;
 mod request;
+mod trace_id;
 mod variables;
 
 use std::time::Duration;
@@ -23,41 +22,41 @@ use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::layer::{Filter, Identity};
 use tracing_subscriber::registry::LookupSpan;
 
-pub(crate) use context::{execution, inject};
-pub(crate) use joined::Joined;
+pub(crate) use context::{execution_context, inject};
 pub(crate) use request::Traced;
+pub(crate) use trace_id::WithTraceId;
 
 use crate::settings::Environment;
 
-/// How long the end of the program waits for the last spans to be taken.
-const LAST_SPANS: Duration = Duration::from_secs(5);
+/// How long shutdown waits for the remaining spans to be exported.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The spans' way out of the program, if there is one.
+/// The span exporter, if tracing is enabled.
 pub(crate) struct Traces(Option<SdkTracerProvider>);
 
 impl Traces {
-    /// None.
-    pub(crate) const fn off() -> Self {
+    /// Returns a handle that exports nothing.
+    pub(crate) const fn disabled() -> Self {
         Self(None)
     }
 
-    /// As the environment says; what can't be done as it says is wrong usage. `runtime` sends the spans. Nothing is sent
-    /// before spans have ended, so nobody has to be there yet.
+    /// Configures the exporter from the environment and runs it on `runtime`. Fails on unsupported
+    /// settings. The collector does not have to be reachable yet.
     pub(crate) fn start(environment: &Environment, runtime: &Handle) -> Result<Self, String> {
-        let Some(wanted) = variables::read(environment)? else { return Ok(Self::off()) };
-        exporter::provider(&wanted, runtime).map(|provider| Self(Some(provider)))
+        let Some(config) = variables::read(environment)? else { return Ok(Self::disabled()) };
+        exporter::provider(&config, runtime).map(|provider| Self(Some(provider)))
     }
 
-    /// What takes the spans from the program, if they are exported; of all else that it says, nothing.
+    /// Returns the layer that exports oncekey's spans. It ignores everything else.
     pub(crate) fn layer<S>(&self) -> Box<dyn Layer<S> + Send + Sync>
     where
         S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync,
     {
-        // No `Option` of a layer: without one, every span would be asked about each time.
+        // An `Option` layer set to `None` would make `tracing` re-evaluate every span callsite on each use.
         let Some(provider) = &self.0 else { return Identity::new().with_filter(LevelFilter::OFF).boxed() };
         let layer = tracing_opentelemetry::layer()
             .with_tracer(provider.tracer("oncekey"))
-            // Spans tell what they say, and not where in the code, on which thread, or in how many steps they said it.
+            // Export only the attributes that spans record explicitly.
             .with_location(false)
             .with_threads(false)
             .with_level(false)
@@ -66,25 +65,25 @@ impl Traces {
         layer.with_filter(filter_fn(is_span)).boxed()
     }
 
-    /// What notes, for a log behind it that logs what `logged` says, which trace each line belongs to. Where spans aren't
-    /// exported it takes no part in anything.
-    pub(crate) fn joining<S, F>(&self, logged: F) -> impl Layer<S> + Send + Sync + use<S, F>
+    /// Returns a layer that captures the trace ID of each event accepted by `log_filter`. It must
+    /// precede the log layer, and does nothing if tracing is disabled.
+    pub(crate) fn trace_id_layer<S, F>(&self, log_filter: F) -> impl Layer<S> + Send + Sync + use<S, F>
     where
         S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync,
         F: Filter<S> + Send + Sync + 'static,
     {
-        // No `Option` of a layer: that isn't told of the subscriber whose part it is.
-        let takes: Box<dyn Filter<S> + Send + Sync> =
-            if self.0.is_some() { Box::new(logged.or(filter_fn(is_span))) } else { Box::new(LevelFilter::OFF) };
-        joined::Joining::default().with_filter(takes)
+        // An `Option` layer would not forward `on_register_dispatch`.
+        let filter: Box<dyn Filter<S> + Send + Sync> =
+            if self.0.is_some() { Box::new(log_filter.or(filter_fn(is_span))) } else { Box::new(LevelFilter::OFF) };
+        trace_id::TraceIdLayer::default().with_filter(filter)
     }
 
-    /// Sends what has not been sent yet, within a bounded time. Blocking; the runtime must still run.
-    pub(crate) fn end(self) {
+    /// Flushes the remaining spans, with a timeout. Blocks, and requires the runtime to still be running.
+    pub(crate) fn shutdown(self) {
         if let Some(provider) = self.0
-            && provider.shutdown_with_timeout(LAST_SPANS).is_err()
+            && provider.shutdown_with_timeout(FLUSH_TIMEOUT).is_err()
         {
-            tracing::warn!("the last spans could not be exported in time");
+            tracing::warn!("could not export the remaining spans before shutdown");
         }
     }
 }

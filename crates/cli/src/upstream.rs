@@ -1,20 +1,22 @@
-//! The proxied API as a tower service, over connections of its own, in HTTP/1.1 or HTTP/2.
+//! The upstream API as a tower service, over HTTP/1.1 or HTTP/2.
 //!
-//! Owns one exchange with the upstream: a connection, the check right before the first byte (E10), the request, the answer's
-//! head and body, and the proof of what was not executed (E6) against what nobody can tell (E7). Leaves deadlines to its
-//! caller, who drops the future, and the meaning of an answer to the engine. It never follows a redirect, never decompresses,
-//! and sends a request again only when it comes back with nothing of it sent.
+//! This client has its own connection pool so that it can check the claim just before sending and
+//! distinguish "not executed" from "possibly executed" (protocol rules E6, E7 and E10). Callers
+//! enforce deadlines by dropping the future, and the engine interprets the response.
+//!
+//! The client never follows redirects or decompresses bodies. It retries a request only if no byte
+//! of it was sent.
 
-mod answer;
 mod body;
 mod connect;
 mod http2;
-mod lines;
-mod outgoing;
+mod negotiate;
 mod pool;
-mod secure;
+mod request;
+mod response;
 #[cfg(test)]
 mod tests;
+mod transport;
 mod tunnel;
 
 use std::future::Future;
@@ -28,108 +30,107 @@ use http::{HeaderValue, Request, Response};
 use hyper::ext::ReasonPhrase;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::{BodyError, RequestBody, Unsent};
+use oncekey_tower::{BodyError, NotExecutedFlag, RequestBody};
 
 pub(crate) use self::body::UpstreamBody;
-use self::lines::{Answered, Line, Lines, Unanswered};
-use self::outgoing::Outgoing;
-pub(crate) use self::outgoing::detach;
-use self::secure::Offer;
+use self::negotiate::ProtocolOffer;
+use self::request::PreparedRequest;
+pub(crate) use self::request::persist_client_info;
+use self::transport::{RawResponse, ReadyConnection, SendError, Transport};
 use crate::config::UpstreamHttp;
 use crate::drain::Drain;
-use crate::fields::Protected;
+use crate::headers::ProtectedHeaders;
 use crate::tls::UpstreamTls;
 use crate::traces;
 
-/// How often a peer is asked by a PING whether it is there, and how long it may take to answer before its connection is closed
-/// (E7).
+/// HTTP/2 PING settings. A connection closes if a PING is not acknowledged within `timeout`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KeepAlive {
-    pub every: Duration,
-    pub answered_within: Duration,
+    pub interval: Duration,
+    pub timeout: Duration,
 }
 
-/// Where the upstream is, and how its connections are kept.
+/// The upstream's address and connection settings.
 #[derive(Clone, Debug)]
 pub(crate) struct UpstreamOptions {
-    /// Host and port; where none is given port 80, with TLS 443.
+    /// Host and port. The port defaults to 80, or 443 with TLS.
     pub authority: Authority,
-    /// Which HTTP is spoken.
+    /// The HTTP version to use.
     pub http: UpstreamHttp,
-    /// TLS, if the scheme is https.
+    /// The TLS configuration for an `https` upstream.
     pub tls: Option<Arc<UpstreamTls>>,
-    /// A connection idle for this long isn't used again (E12).
-    pub idle: Duration,
-    /// How long connecting may take for an unguarded request; a keyed one brings its route's (E6).
+    /// Connections idle for this long are not reused.
+    pub idle_timeout: Duration,
+    /// Connect timeout for unprotected requests. Keyed requests use their route's timeout.
     pub connect_timeout: Duration,
-    /// How long an unguarded request waits for the head of its answer. A keyed one waits as long as its caller does; nobody
-    /// else would end the wait for an upstream that hangs, since a client that only ended its side still gets its answer.
+    /// Response head timeout for unprotected requests. A client's EOF does not cancel a request, so
+    /// nothing else would end the wait for a hung upstream. The caller times keyed requests.
     pub head_timeout: Duration,
-    /// Idle HTTP/1.1 connections kept at most.
+    /// Maximum number of idle HTTP/1.1 connections.
     pub max_idle: usize,
-    /// HTTP/2 connections at most; past them a request waits for a stream to end.
+    /// Maximum number of HTTP/2 connections per pool. At the limit, requests wait for a free stream.
     pub max_connections: usize,
-    /// The PINGs that an HTTP/2 connection with streams gets.
+    /// Keep-alive for HTTP/2 connections that have open streams.
     pub keep_alive: KeepAlive,
-    /// What `Connection` can't name away (H2): the key and scope fields of all routes.
-    pub protected: Protected,
+    /// The key and scope headers of all routes, which `Connection` cannot remove.
+    pub protected: ProtectedHeaders,
 }
 
 impl UpstreamOptions {
-    /// The built-in values, for an upstream at `authority`.
-    pub(crate) fn at(authority: Authority) -> Self {
+    /// Returns the default options for `authority`.
+    pub(crate) fn new(authority: Authority) -> Self {
         Self {
             authority,
             http: UpstreamHttp::Auto,
             tls: None,
-            idle: Duration::from_secs(1),
+            idle_timeout: Duration::from_secs(1),
             connect_timeout: Duration::from_secs(5),
             head_timeout: Duration::from_mins(10),
             max_idle: 512,
             max_connections: 512,
-            // gRPC servers allow for one in five minutes.
-            keep_alive: KeepAlive { every: Duration::from_secs(310), answered_within: Duration::from_secs(20) },
-            protected: Protected::default(),
+            // By default, gRPC servers allow one PING every five minutes.
+            keep_alive: KeepAlive { interval: Duration::from_secs(310), timeout: Duration::from_secs(20) },
+            protected: ProtectedHeaders::default(),
         }
     }
 }
 
-/// Why there is no answer, or no whole one.
+/// A failure to get a complete response from the upstream.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UpstreamError {
-    /// Nothing of the request was sent, or the upstream did nothing with what was (E6, E10).
-    #[error("the request was not sent to the upstream, or refused before it was looked at")]
+    /// The request was not sent, or the upstream provably did not process it.
+    #[error("the upstream did not receive or did not process the request")]
     NotSent(#[source] NotExecuted),
-    /// The exchange broke after the first byte may have left: nobody can tell whether it was executed (E7).
-    #[error("the exchange with the upstream broke off")]
-    Broken(#[source] BodyError),
+    /// The request may have been sent, so its outcome is unknown.
+    #[error("the upstream request was interrupted")]
+    Interrupted(#[source] BodyError),
 }
 
 impl UpstreamError {
-    fn broken(cause: impl Into<BodyError>) -> Self {
-        Self::Broken(cause.into())
+    fn interrupted(cause: impl Into<BodyError>) -> Self {
+        Self::Interrupted(cause.into())
     }
 }
 
-/// The upstream. Clones share its connections.
+/// A client for the upstream. Clones share the connection pools.
 #[derive(Clone)]
 pub(crate) struct Upstream(Arc<Shared>);
 
 struct Shared {
-    lines: Lines,
-    /// The `Host` of a request that came without one (HTTP/1.0).
+    transport: Transport,
+    /// The default `Host` for HTTP/1.0 requests that have none.
     host: HeaderValue,
     head_timeout: Duration,
-    protected: Protected,
+    protected: ProtectedHeaders,
     drain: Drain,
 }
 
 impl Upstream {
-    /// An upstream without connections yet. `clock` tells how long a connection was idle; tunnels run under `drain`.
+    /// Creates a client without connecting. `clock` measures idle time, and tunnels are spawned on `drain`.
     pub(crate) fn new(options: UpstreamOptions, clock: Arc<dyn Clock>, drain: Drain) -> Self {
         let host = HeaderValue::from_str(options.authority.as_str()).expect("an authority is visible ASCII");
         Self(Arc::new(Shared {
-            lines: Lines::new(&options, clock),
+            transport: Transport::new(&options, clock),
             host,
             head_timeout: options.head_timeout,
             protected: options.protected,
@@ -139,90 +140,93 @@ impl Upstream {
 }
 
 impl Upstream {
-    /// Opens a connection as a request would, and sends nothing on it.
-    pub(crate) async fn reach(&self) -> Result<(), NotExecuted> {
-        let lines = &self.0.lines;
-        lines.line(lines.offer, None).await.map(|line| lines.give_back(line))
+    /// Checks that a connection can be opened, without sending a request.
+    pub(crate) async fn check_connection(&self) -> Result<(), NotExecuted> {
+        let transport = &self.0.transport;
+        transport.acquire(transport.offer, None).await.map(|connection| transport.release(connection))
     }
 }
 
-/// An answer's head is there when it resolves. Dropping it closes the connection: what was sent by then stays sent.
-pub(crate) type Exchange = Pin<Box<dyn Future<Output = Result<Response<UpstreamBody>, UpstreamError>> + Send>>;
+/// Resolves when the response head arrives. Dropping it closes the connection or resets the stream,
+/// but the upstream may still execute the request.
+pub(crate) type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response<UpstreamBody>, UpstreamError>> + Send>>;
 
 impl tower::Service<Request<RequestBody>> for Upstream {
     type Response = Response<UpstreamBody>;
     type Error = UpstreamError;
-    type Future = Exchange;
+    type Future = ResponseFuture;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), UpstreamError>> {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: Request<RequestBody>) -> Exchange {
+    fn call(&mut self, request: Request<RequestBody>) -> ResponseFuture {
         let shared = Arc::clone(&self.0);
-        // Whether nothing was sent is asked for where the request passes in shadow mode.
-        let unsent = request.extensions().get::<Unsent>().cloned();
+        // Shadow mode needs to know if the request was not sent.
+        let unsent = request.extensions().get::<NotExecutedFlag>().cloned();
         Box::pin(async move {
-            let answered = shared.exchange(request).await;
-            if let (Some(unsent), Err(UpstreamError::NotSent(_))) = (unsent, &answered) {
+            let result = shared.exchange(request).await;
+            if let (Some(unsent), Err(UpstreamError::NotSent(_))) = (unsent, &result) {
                 unsent.mark();
             }
-            answered
+            result
         })
     }
 }
 
 impl Shared {
     async fn exchange(&self, request: Request<RequestBody>) -> Result<Response<UpstreamBody>, UpstreamError> {
-        let Outgoing { mut request, attempt, upgrade } = outgoing::prepare(request, &self.protected, &self.host);
+        let PreparedRequest { mut request, attempt, upgrade } = request::prepare(request, &self.protected, &self.host);
         traces::inject(request.headers_mut());
-        // A connection that changes its protocol is one of HTTP/1.1.
-        let offer = if upgrade.is_some() { self.lines.offer_for_upgrades() } else { Ok(self.lines.offer) };
+        // Upgrades require HTTP/1.1.
+        let offer = if upgrade.is_some() { self.transport.offer_for_upgrades() } else { Ok(self.transport.offer) };
         let offer = offer.map_err(UpstreamError::NotSent)?;
-        let sent = self.send(self.lines.idle(offer), request, attempt.as_ref(), offer);
-        let answered = if attempt.is_some() {
-            let mut answered = sent.await?;
-            // No part of a record: the first answer has the usual one, as its replays do (R1).
-            answered.extensions_mut().remove::<ReasonPhrase>();
-            if let Some(execution) = traces::execution() {
-                answered.extensions_mut().insert(execution);
+        let sent = self.send(self.transport.take_idle(offer), request, attempt.as_ref(), offer);
+        let response = if attempt.is_some() {
+            let mut response = sent.await?;
+            // Records do not store the reason phrase. Remove it so that the first response matches
+            // its replays.
+            response.extensions_mut().remove::<ReasonPhrase>();
+            if let Some(execution) = traces::execution_context() {
+                response.extensions_mut().insert(execution);
             }
-            answered
+            response
         } else {
-            let timed = tokio::time::timeout(self.head_timeout, sent).await;
-            timed.map_err(|_| UpstreamError::broken("the upstream gave no answer in time"))??
+            let result = tokio::time::timeout(self.head_timeout, sent).await;
+            result.map_err(|_| UpstreamError::interrupted("timed out waiting for the upstream response"))??
         };
-        answer::receive(answered, upgrade, self)
+        response::receive(response, upgrade, self)
     }
 
-    /// Sends the request on the idle connection or another one. Handed back unsent, it goes on another one, once (E10).
+    /// Sends the request, preferring the `idle` connection. If the request is returned unsent,
+    /// retries once on another connection.
     async fn send(
         &self,
-        mut idle: Option<Line>,
+        mut idle: Option<ReadyConnection>,
         mut request: Request<RequestBody>,
         attempt: Option<&Attempt>,
-        offer: Offer,
-    ) -> Result<Answered, UpstreamError> {
+        offer: ProtocolOffer,
+    ) -> Result<RawResponse, UpstreamError> {
         for _ in 0..2 {
-            let line = match idle.take() {
-                Some(line) => line,
-                None => self.lines.line(offer, attempt).await.map_err(UpstreamError::NotSent)?,
+            let connection = match idle.take() {
+                Some(connection) => connection,
+                None => self.transport.acquire(offer, attempt).await.map_err(UpstreamError::NotSent)?,
             };
             if let Some(attempt) = attempt
-                && let Err(refused) = attempt.begin().await
+                && let Err(error) = attempt.begin().await
             {
-                self.lines.give_back(line);
-                return Err(UpstreamError::NotSent(refused));
+                self.transport.release(connection);
+                return Err(UpstreamError::NotSent(error));
             }
-            match self.lines.send(line, request).await {
-                Ok(answered) => return Ok(answered),
-                Err(Unanswered::Unsent(unsent)) => request = *unsent,
-                Err(Unanswered::NotExecuted(proof)) => return Err(UpstreamError::NotSent(proof)),
-                Err(Unanswered::Broken(cause)) => return Err(UpstreamError::Broken(cause)),
+            match self.transport.send(connection, request).await {
+                Ok(response) => return Ok(response),
+                Err(SendError::Unsent(unsent)) => request = *unsent,
+                Err(SendError::NotExecuted(proof)) => return Err(UpstreamError::NotSent(proof)),
+                Err(SendError::Interrupted(cause)) => return Err(UpstreamError::Interrupted(cause)),
             }
         }
         Err(UpstreamError::NotSent(NotExecuted::because(
-            "the upstream closed each connection before anything was sent",
+            "the upstream closed the connection twice before the request was sent",
         )))
     }
 }

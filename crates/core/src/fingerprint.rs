@@ -1,34 +1,34 @@
-//! When two requests are the same operation (rules F): a SHA-256 over a versioned, length-prefixed encoding of method,
-//! path, query, media type, canonical body and named headers.
+//! Request fingerprints, which decide whether two requests are the same operation.
 //!
-//! How each part reads the same however a client spells it is decided in files of their own; [`Canonical`] puts the parts in
-//! order, can be shown to people, and tells what makes two requests differ. Comparing fingerprints is the engine's work.
+//! A fingerprint is the SHA-256 of a versioned, length-prefixed encoding of the method, path,
+//! query, media type, canonical body and selected headers. [`CanonicalRequest`] holds these
+//! normalized parts, and [`Difference`] explains why two requests do not match.
 //!
-//! An encoding never changes, since records keep fingerprints made by it (F9). Whatever must count differently is a new
-//! version beside it, chosen by the recipe; a record made under `v1` is compared under `v1`.
+//! Fingerprints are stored, so an existing encoding must never change. Add a new version instead.
+//! The [`Recipe`] selects the version, so a record created with `v1` is always compared using `v1`.
 
 mod canonical;
 mod coding;
 mod difference;
+mod display;
 mod encoder;
 mod json;
+mod legacy;
 mod media_type;
 mod multipart;
 mod pairs;
 mod pointer;
 mod recipe;
-mod seed;
-mod show;
 
-pub use canonical::{Canonical, Operation};
-pub use coding::{Body, TooLarge, decoding_room};
+pub use canonical::{CanonicalRequest, RequestParts};
+pub use coding::{Body, BodyTooLargeError, decode_buffer_size};
 pub use difference::Difference;
 pub use pointer::{Pointer, PointerError};
 pub use recipe::{Recipe, RecipeError};
 
 use recipe::Encoding;
 
-/// A fingerprint: the digest, and the recipe it was made by.
+/// A request digest and the recipe used to compute it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Fingerprint {
     digest: [u8; 32],
@@ -36,37 +36,39 @@ pub struct Fingerprint {
 }
 
 impl Fingerprint {
-    /// The fingerprint of a request under `recipe`. Takes time linear in the request's size, whatever the body holds (but
-    /// for sorting names), and never refuses: judging a body is the upstream's work (F4).
-    pub fn of<'a>(operation: &Operation<'a>, recipe: &'a Recipe) -> Self {
-        Canonical::of(operation, recipe).fingerprint()
+    /// Computes the fingerprint of a request using `recipe`.
+    ///
+    /// Runs in linear time for any body, apart from sorting names. A malformed body is hashed as
+    /// raw bytes, since validating it is up to the upstream.
+    pub fn compute<'a>(operation: &RequestParts<'a>, recipe: &'a Recipe) -> Self {
+        CanonicalRequest::new(operation, recipe).fingerprint()
     }
 
-    /// A fingerprint as a store kept it.
+    /// Reconstructs a stored fingerprint.
     pub const fn from_parts(digest: [u8; 32], recipe: Recipe) -> Self {
         Self { digest, recipe }
     }
 
-    /// A fingerprint that can't be read without a key: what sealed it keeps all of it in `bytes`. It is nobody's, so no
-    /// request is ever compared with it.
-    pub fn sealed(bytes: &[u8]) -> Self {
-        Self { digest: [0; 32], recipe: Recipe { encoding: Encoding::Sealed(bytes.into()), ..Recipe::default() } }
+    /// Wraps the ciphertext of a digest and recipe. The result must be decrypted before it can be
+    /// compared with a request.
+    pub fn encrypted(bytes: &[u8]) -> Self {
+        Self { digest: [0; 32], recipe: Recipe { encoding: Encoding::Encrypted(bytes.into()), ..Recipe::default() } }
     }
 
-    /// The bytes that it is sealed in; `None`: it isn't.
-    pub fn as_sealed(&self) -> Option<&[u8]> {
+    /// Returns the ciphertext if the fingerprint is encrypted.
+    pub fn ciphertext(&self) -> Option<&[u8]> {
         match &self.recipe.encoding {
-            Encoding::Sealed(bytes) => Some(bytes),
-            Encoding::V1 | Encoding::V2 | Encoding::Seed(_) => None,
+            Encoding::Encrypted(bytes) => Some(bytes),
+            Encoding::V1 | Encoding::V2 | Encoding::Legacy(_) => None,
         }
     }
 
-    /// The digest.
+    /// Returns the SHA-256 digest.
     pub const fn digest(&self) -> &[u8; 32] {
         &self.digest
     }
 
-    /// The recipe.
+    /// Returns the recipe used to compute the digest.
     pub const fn recipe(&self) -> &Recipe {
         &self.recipe
     }

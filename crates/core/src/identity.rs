@@ -1,4 +1,4 @@
-//! What names a record: namespace, scope and key (S1, S3, S5), and the operation id derived from them.
+//! A record's namespace, scope and key, and the operation ID derived from them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,20 +10,19 @@ use uuid::{Builder, Uuid, Variant, Version};
 
 use crate::{Key, Scope};
 
-/// The part of a record's identity that keeps services and environments on one store apart (S5).
+/// Separates the records of services and environments that share a store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Namespace(Box<str>);
 
-/// A namespace is 1 to 64 characters out of `A-Z a-z 0-9 . _ -`.
+/// The namespace is not 1 to 64 characters from `A-Z a-z 0-9 . _ -`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a namespace has 1 to 64 characters out of A-Z a-z 0-9 . _ -")]
+#[error("a namespace must be 1 to 64 characters from A-Z a-z 0-9 . _ -")]
 pub struct InvalidNamespace;
 
-/// What follows a configured namespace where shadow mode keeps what it claims. No configured namespace holds a `~`.
-const SHADOW: &str = "~shadow";
+/// Configured namespaces cannot contain `~`, so the shadow namespaces never collide with them.
+const SHADOW_SUFFIX: &str = "~shadow";
 
-/// The same where it keeps which key came under which scope first.
-const SHADOW_KEYS: &str = "~keys";
+const SHADOW_KEYS_SUFFIX: &str = "~keys";
 
 impl Namespace {
     /// The namespace as text.
@@ -31,22 +30,24 @@ impl Namespace {
         &self.0
     }
 
-    /// A namespace as a store kept it: a configured one, or one of shadow mode's beside it.
-    pub fn kept(text: &str) -> Result<Self, InvalidNamespace> {
-        let configured = [SHADOW, SHADOW_KEYS].iter().find_map(|suffix| text.strip_suffix(suffix)).unwrap_or(text);
+    /// Parses a stored namespace, which may have a shadow mode suffix.
+    pub fn from_stored(text: &str) -> Result<Self, InvalidNamespace> {
+        let configured =
+            [SHADOW_SUFFIX, SHADOW_KEYS_SUFFIX].iter().find_map(|suffix| text.strip_suffix(suffix)).unwrap_or(text);
         configured.parse::<Self>().map(|_| Self(text.into()))
     }
 
-    /// Where shadow mode keeps what it claims for this namespace: apart from it, so that nothing there is ever taken for a claim.
+    /// Returns the namespace for shadow mode's claims. It is separate so that they are never
+    /// mistaken for real claims.
     #[must_use]
     pub fn shadow(&self) -> Self {
-        Self(format!("{}{SHADOW}", self.0).into())
+        Self(format!("{}{SHADOW_SUFFIX}", self.0).into())
     }
 
-    /// Where it keeps under which scope a key of this namespace came first.
+    /// Returns the namespace in which shadow mode records the first scope to use each key.
     #[must_use]
     pub fn shadow_keys(&self) -> Self {
-        Self(format!("{}{SHADOW_KEYS}", self.0).into())
+        Self(format!("{}{SHADOW_KEYS_SUFFIX}", self.0).into())
     }
 }
 
@@ -69,15 +70,16 @@ impl FromStr for Namespace {
     }
 }
 
-/// The full name of a record. Stores keep the parts in separate fields (S3); [`Identity::id`] is the short form.
+/// The namespace, scope and key of a record. Stores keep these in separate fields. [`Identity::id`]
+/// is the short form.
 ///
-/// A clone shares the parts with what it was made of.
+/// Cloning is cheap.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Identity(Arc<Parts>);
 
 #[derive(PartialEq, Eq, Hash)]
 struct Parts {
-    /// Derived from all others.
+    /// Derived from the other fields.
     id: RecordId,
     namespace: Namespace,
     scope: Scope,
@@ -85,15 +87,15 @@ struct Parts {
 }
 
 impl Identity {
-    /// The name of the operation that `scope` calls `key`.
+    /// Creates an identity and derives its operation ID.
     pub fn new(namespace: Namespace, scope: Scope, key: Key) -> Self {
-        let id = RecordId(derived(b"oncekey/operation/v1", Version::Custom, &namespace, &scope, &key));
+        let id = RecordId(derive_uuid(b"oncekey/operation/v1", Version::Custom, &namespace, &scope, &key));
         Self(Arc::new(Parts { id, namespace, scope, key }))
     }
 
-    /// The same scope and key elsewhere.
+    /// Returns the same scope and key in another namespace.
     #[must_use]
-    pub fn within(&self, namespace: Namespace) -> Self {
+    pub fn with_namespace(&self, namespace: Namespace) -> Self {
         Self::new(namespace, self.0.scope.clone(), self.0.key.clone())
     }
 
@@ -102,7 +104,7 @@ impl Identity {
         &self.0.namespace
     }
 
-    /// Whose key it is, and where that was read from.
+    /// The scope that the key belongs to.
     pub fn scope(&self) -> &Scope {
         &self.0.scope
     }
@@ -112,34 +114,37 @@ impl Identity {
         &self.0.key
     }
 
-    /// The operation id: the first 128 bits of SHA-256 over the length-prefixed parts, laid out as a UUID of version 8.
-    /// The same on every node and for every attempt, so that a duplicate can name the operation before it has seen the
-    /// record (P3, E11, L4).
+    /// Returns the operation ID: the first 128 bits of the SHA-256 of the length-prefixed parts, as
+    /// a version 8 UUID.
+    ///
+    /// The ID is the same on every node and attempt, so it is available before the record has been read.
     pub fn id(&self) -> RecordId {
         self.0.id
     }
 
-    /// The key under which the upstream's own provider knows the operation (E11): derived as [`Identity::id`] is, so that it
-    /// is the same for every attempt and differs between scopes, but in another domain, so that neither tells the other. A
-    /// UUID that says version 4, since that is what providers check for.
+    /// Derives an idempotency key to forward to the upstream's provider.
+    ///
+    /// Like [`Identity::id`], it is stable across attempts and differs between scopes. It uses a
+    /// separate hash domain, so neither value reveals the other. It is formatted as a version 4
+    /// UUID because providers check for that.
     pub fn forwarded_key(&self) -> String {
         let Parts { namespace, scope, key, .. } = &*self.0;
-        RecordId(derived(b"oncekey/forwarded-key/v1", Version::Random, namespace, scope, key)).to_string()
+        RecordId(derive_uuid(b"oncekey/forwarded-key/v1", Version::Random, namespace, scope, key)).to_string()
     }
 }
 
-/// The first 128 bits of SHA-256 over a domain and the length-prefixed parts, laid out as a UUID.
-fn derived(domain: &[u8], version: Version, namespace: &Namespace, scope: &Scope, key: &Key) -> [u8; 16] {
+/// Hashes a domain separator and the length-prefixed parts into a UUID.
+fn derive_uuid(domain: &[u8], version: Version, namespace: &Namespace, scope: &Scope, key: &Key) -> [u8; 16] {
     let mut hasher = Sha256::new_with_prefix(domain);
     for part in [namespace.as_str(), scope.source(), scope.value(), key.as_str()] {
         hasher.update((part.len() as u64).to_be_bytes());
         hasher.update(part.as_bytes());
     }
-    laid_out(hasher, version)
+    finish_uuid(hasher, version)
 }
 
-/// The first 128 bits of what was hashed, laid out as a UUID.
-fn laid_out(hasher: Sha256, version: Version) -> [u8; 16] {
+/// Formats the first 128 bits of the digest as a UUID.
+fn finish_uuid(hasher: Sha256, version: Version) -> [u8; 16] {
     let digest = hasher.finalize();
     let mut bytes = [0; 16];
     bytes.copy_from_slice(&digest[..16]);
@@ -147,38 +152,40 @@ fn laid_out(hasher: Sha256, version: Version) -> [u8; 16] {
 }
 
 impl fmt::Debug for Identity {
-    /// Names the record without its scope or key, so that no log line can hold them (P2).
+    /// Omits the scope and key to keep them out of logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Identity({})", self.id())
     }
 }
 
-/// The operation id of a record, written as a UUID. It is what logs, problems and the admin API call a record by (P2, P3).
+/// The operation ID, a UUID that identifies a record in logs, problems and the admin API.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct RecordId([u8; 16]);
 
-/// Text that is not a hyphenated UUID.
+/// The text is not a hyphenated UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("an operation id is a UUID like 0f0e0d0c-0b0a-8908-8706-050403020100")]
+#[error("an operation ID must be a UUID like 0f0e0d0c-0b0a-8908-8706-050403020100")]
 pub struct InvalidRecordId;
 
 impl RecordId {
-    /// From the bytes that a store kept.
+    /// Creates an ID from its stored bytes.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// The bytes, as stores keep them.
+    /// Returns the stored representation.
     pub const fn as_bytes(&self) -> &[u8; 16] {
         &self.0
     }
 
-    /// The key under which another service is to know one step of the operation: a call of a provider's. The same for every
-    /// attempt, also after the record has expired, and another one for each step. A UUID that says version 4, since that is
-    /// what providers check for. Not secret from whoever knows the operation id.
+    /// Derives an idempotency key for one step of the operation, such as a call to a provider.
+    ///
+    /// The key differs between steps and is stable across attempts, even after the record expires.
+    /// It is formatted as a version 4 UUID because providers check for that. Anyone who knows the
+    /// operation ID can compute it.
     pub fn step_key(&self, step: &str) -> String {
         let hasher = Sha256::new_with_prefix(b"oncekey/step-key/v1").chain_update(self.0).chain_update(step);
-        Self(laid_out(hasher, Version::Random)).to_string()
+        Self(finish_uuid(hasher, Version::Random)).to_string()
     }
 }
 

@@ -1,11 +1,11 @@
-//! The idempotency key: parsed once, valid ever after (rules K2, K3, K5).
+//! Parsing and validation of idempotency keys (protocol rules K2, K3 and K5).
 
 use std::fmt;
 
-/// Which keys a route takes (K5).
+/// The key format that a route accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KeyFormat {
-    /// Any key of rule K3.
+    /// Any valid [`Key`].
     #[default]
     Any,
     /// A hyphenated UUID of any version, compared in lower case.
@@ -14,36 +14,36 @@ pub enum KeyFormat {
     Uuid4,
 }
 
-/// A decoded key: 1 to 255 characters, each in 0x21–0x7E (K3).
+/// A decoded key: 1 to 255 characters, each in 0x21–0x7E.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Key(Box<str>);
 
-/// Why a field value is no key; each says what a client must change (400 `key-invalid`).
+/// An error from parsing a [`Key`], reported to the client as 400 `key-invalid`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// Nothing but white space, or `""`.
+    /// The value is blank or `""`.
     #[error("the key is empty")]
     Empty,
     /// More than 255 characters after decoding.
     #[error("the key is longer than 255 characters")]
     TooLong,
     /// A character outside 0x21–0x7E, or a comma in a key that isn't quoted.
-    #[error("the key holds a character that is not allowed (visible ASCII only; no comma unless quoted)")]
-    Character,
-    /// An opening quote without its end, a wrong escape, or text after the closing quote.
+    #[error("the key contains an invalid character (use visible ASCII, and quote keys that contain a comma)")]
+    InvalidCharacter,
+    /// An unterminated quote, an invalid escape, or text after the closing quote.
     #[error("the quoted key is malformed")]
-    Quoting,
-    /// The route takes UUIDs only.
-    #[error("the key is not a UUID of the version this route takes")]
+    InvalidQuoting,
+    /// The key is not in the UUID format that the route requires.
+    #[error("the key is not a UUID of the version this route requires")]
     NotUuid,
 }
 
 impl Key {
-    /// Reads a key out of one field value, in either spelling (K2): an RFC 9651 string (parameters ignored) or the bare
-    /// form. Spaces and tabs around it are trimmed.
-    pub fn parse(field: &[u8], format: KeyFormat) -> Result<Self, KeyError> {
-        let field = trim(field);
-        let decoded = if field.first() == Some(&b'"') { quoted(field)? } else { bare(field)? };
+    /// Parses a header value as an RFC 9651 string (ignoring parameters) or as an unquoted key.
+    /// Surrounding spaces and tabs are trimmed.
+    pub fn parse(value: &[u8], format: KeyFormat) -> Result<Self, KeyError> {
+        let value = trim(value);
+        let decoded = if value.first() == Some(&b'"') { parse_quoted(value)? } else { parse_bare(value)? };
         let key = Self::from_decoded(&decoded)?;
         match format {
             KeyFormat::Any => Ok(key),
@@ -52,7 +52,7 @@ impl Key {
         }
     }
 
-    /// A key from its decoded form, as a store kept it or as the command line gives it (K3).
+    /// Validates a key that is already decoded, such as one from a store or the command line.
     pub fn from_decoded(decoded: &str) -> Result<Self, KeyError> {
         if decoded.is_empty() {
             return Err(KeyError::Empty);
@@ -61,7 +61,7 @@ impl Key {
             return Err(KeyError::TooLong);
         }
         if !decoded.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(KeyError::Character);
+            return Err(KeyError::InvalidCharacter);
         }
         Ok(Self(decoded.into()))
     }
@@ -79,41 +79,37 @@ impl Key {
                 _ => byte.is_ascii_hexdigit(),
             });
         let variant_ok = || matches!(bytes[19].to_ascii_lowercase(), b'8' | b'9' | b'a' | b'b');
-        let right_version = || version.is_none_or(|version| bytes[14] == version && variant_ok());
-        if hyphenated && right_version() {
-            Ok(Self(self.0.to_ascii_lowercase().into()))
-        } else {
-            Err(KeyError::NotUuid)
-        }
+        let version_ok = || version.is_none_or(|version| bytes[14] == version && variant_ok());
+        if hyphenated && version_ok() { Ok(Self(self.0.to_ascii_lowercase().into())) } else { Err(KeyError::NotUuid) }
     }
 }
 
 impl fmt::Debug for Key {
-    /// Never the key itself: debug output ends in logs (P2).
+    /// Omits the key to keep it out of logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Key({} characters)", self.0.len())
     }
 }
 
-fn trim(field: &[u8]) -> &[u8] {
-    let blank = |byte: &u8| matches!(byte, b' ' | b'\t');
-    let start = field.iter().position(|byte| !blank(byte)).unwrap_or(field.len());
-    let end = field.iter().rposition(|byte| !blank(byte)).map_or(start, |last| last + 1);
-    &field[start..end]
+fn trim(value: &[u8]) -> &[u8] {
+    let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
+    let start = value.iter().position(|byte| !is_blank(byte)).unwrap_or(value.len());
+    let end = value.iter().rposition(|byte| !is_blank(byte)).map_or(start, |last| last + 1);
+    &value[start..end]
 }
 
-fn quoted(field: &[u8]) -> Result<String, KeyError> {
-    let item = sfv::Parser::new(field).parse::<sfv::Item>().map_err(|_| KeyError::Quoting)?;
+fn parse_quoted(value: &[u8]) -> Result<String, KeyError> {
+    let item = sfv::Parser::new(value).parse::<sfv::Item>().map_err(|_| KeyError::InvalidQuoting)?;
     match item.bare_item {
         sfv::BareItem::String(text) => Ok(text.as_str().to_owned()),
-        _ => Err(KeyError::Quoting),
+        _ => Err(KeyError::InvalidQuoting),
     }
 }
 
-fn bare(field: &[u8]) -> Result<String, KeyError> {
-    if field.contains(&b',') {
-        return Err(KeyError::Character);
+fn parse_bare(value: &[u8]) -> Result<String, KeyError> {
+    if value.contains(&b',') {
+        return Err(KeyError::InvalidCharacter);
     }
-    // Non-ASCII bytes become characters that `from_decoded` refuses; which ones does not matter.
-    Ok(String::from_utf8_lossy(field).into_owned())
+    // Lossy conversion is safe because `from_decoded` rejects all non-ASCII characters.
+    Ok(String::from_utf8_lossy(value).into_owned())
 }

@@ -1,17 +1,18 @@
-//! The oncekey protocol as values and pure functions.
+//! Types and pure functions that implement the oncekey protocol.
 //!
-//! This crate decides; it does nothing. It has no runtime, no I/O, no clock and no randomness: time is passed in as a
-//! [`Timestamp`], tokens are made by the caller. What it decides:
+//! This crate uses no async runtime, I/O, clock or randomness. Callers pass in the time as a
+//! [`Timestamp`] and generate tokens themselves. It covers:
 //!
-//! - what a valid [`Key`] and [`Scope`] are (rules K, S), and which record they name ([`Identity`], [`RecordId`]);
-//! - when two requests are the same operation ([`fingerprint`], rules F);
-//! - which state a [`Record`] is in and what may happen to it next ([`standing`], [`transition()`], rules E);
-//! - which upstream answers are recorded, and what of them ([`policy`], [`response`], rules E7, E8, R3);
-//! - which [`Problem`] a client sees (rules P).
+//! - validating a [`Key`] and a [`Scope`] and deriving their [`Identity`] and [`RecordId`];
+//! - deciding whether two requests are the same operation ([`fingerprint`]);
+//! - the state machine of a [`Record`] ([`effective_state`], [`transition()`]);
+//! - classifying and recording upstream responses ([`policy`], [`response`]);
+//! - error responses for clients ([`Problem`]).
 //!
-//! The one decision: stores only insert, compare tokens and report. Every judgement about a record is made here, on the
-//! record as the store reported it and on the store's own time. The price is a second round trip to the store when a
-//! `failed` or expired record is claimed again; that is rare, and in return no store can judge differently from another.
+//! Stores contain no policy: they insert records, compare tokens and report their contents. All
+//! decisions are made here, from the reported record and the store's clock, so every store behaves
+//! the same. The cost is a second round trip in the rare case that a `failed` or expired record is
+//! claimed again.
 //!
 //! ```
 //! use oncekey_core::{Key, KeyFormat};
@@ -26,8 +27,8 @@ pub mod policy;
 pub mod problem;
 pub mod response;
 
-mod class;
-mod field_name;
+mod guarantee;
+mod header_name;
 mod identity;
 mod json_text;
 mod key;
@@ -38,15 +39,15 @@ mod token;
 mod trace_context;
 mod transition;
 
-pub use class::PromiseClass;
 pub use fingerprint::{Fingerprint, Recipe};
+pub use guarantee::GuaranteeLevel;
 pub use identity::{Identity, InvalidNamespace, InvalidRecordId, Namespace, RecordId};
 pub use key::{Key, KeyError, KeyFormat};
 pub use problem::Problem;
-pub use record::{Record, Standing, State, standing};
+pub use record::{EffectiveState, Record, State, effective_state};
 pub use response::RecordedResponse;
 pub use scope::{Scope, ScopeError, ScopeSource, ScopeSourceError};
 pub use timestamp::Timestamp;
 pub use token::{OwnerId, Token};
 pub use trace_context::{InvalidTraceContext, TraceContext};
-pub use transition::{Event, Refusal, transition};
+pub use transition::{Event, TransitionError, transition};

@@ -1,5 +1,5 @@
-//! The settings of a route that decide about its records (the HTTP layer has settings of its own beside them). What is done
-//! about unknown outcomes, and what that costs the promise, is in `unknown`.
+//! Route settings that control how operations are executed and recorded. The HTTP layer defines its
+//! own additional settings.
 
 mod unknown;
 
@@ -10,86 +10,85 @@ use http::{HeaderMap, HeaderName, StatusCode};
 
 use crate::record::Lifetimes;
 
-pub use unknown::{OnUnknown, Remedy, Shortfall};
+pub use unknown::{GuaranteeLimit, OnUnknown, RecoveryAction};
 
-/// What a route promises and allows. One per route, shared by all its requests.
+/// The policy of a route, shared by all its requests.
 #[derive(Clone, Debug)]
 pub struct Policy {
-    /// The route's configured path, `*` where none is configured; the only route label in records and metrics.
+    /// The route's configured path, or `*` if there is none. Used as the route label in records and metrics.
     pub route: Arc<str>,
-    /// How long a record lives, and how long an execution may take.
+    /// Record lifetimes and timeouts.
     pub timing: Timing,
-    /// Which answers are recorded, and what of them.
-    pub recording: Recording,
-    /// Waiters on one key (W3).
+    /// How responses are classified and recorded.
+    pub recording: RecordingPolicy,
+    /// Maximum number of duplicates that may wait on one key.
     pub max_waiters: usize,
-    /// What happens to a request whose claim the store can't take.
+    /// How to handle a store failure while claiming.
     pub on_store_error: OnStoreError,
-    /// What happens to unknown outcomes (E7).
+    /// How to handle unknown outcomes.
     pub on_unknown: OnUnknown,
-    /// An unknown outcome is followed by another execution only while the record has had fewer than this many.
+    /// An operation with an unknown outcome is executed again only if it has had fewer attempts than this.
     pub max_attempts: u32,
 }
 
-/// What happens to a request when the store can't be reached at claim time (D1).
+/// How to handle a request if the store is unavailable when claiming.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum OnStoreError {
-    /// It is refused with `store-unavailable`, and nothing is executed.
+    /// Reject the request with `store-unavailable` without executing it.
     #[default]
     Closed,
-    /// It is let through without a claim and without a record, which lowers the promise to `best_effort` (G1).
+    /// Forward the request without a claim or record. This lowers the guarantee to `best_effort`.
     Open,
 }
 
-/// The durations of a route.
+/// A route's record lifetimes and timeouts.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
-    /// From `completed` or `failed` to expiry (E9).
+    /// How long a record is retained after it becomes `completed` or `failed`.
     pub ttl: Duration,
-    /// From `unknown` to expiry (E9).
+    /// How long a record is retained after it becomes `unknown`.
     pub unknown_ttl: Duration,
-    /// How long a duplicate waits (W1).
+    /// How long a duplicate waits for the outcome.
     pub wait: Duration,
-    /// What `Retry-After` says (W2).
+    /// The value of the `Retry-After` header.
     pub retry_after: Duration,
-    /// How long the first request waits before it gets W2.
+    /// How long the first request waits before it gets an `in-progress` response.
     pub answer_timeout: Duration,
-    /// How long an execution may take, to the last byte; a streamed one to its head (E7).
+    /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,
-    /// How long connecting to the upstream may take (E6).
+    /// Time limit for connecting to the upstream.
     pub connect_timeout: Duration,
-    /// How long the first answer may be held back for its recording (D3).
+    /// How long the first response may be delayed while it is being recorded.
     pub record_timeout: Duration,
 }
 
 impl Timing {
-    /// What a claim under this policy fixes in its record (E4).
+    /// Returns the lifetimes to store with a claim.
     pub fn lifetimes(&self, lease: Duration) -> Lifetimes {
         Lifetimes { run: self.upstream_timeout.saturating_add(lease), ttl: self.ttl, unknown_ttl: self.unknown_ttl }
     }
 }
 
-/// Which upstream answers are recorded, and what of them.
+/// Controls how upstream responses are classified and recorded.
 #[derive(Clone, Debug)]
-pub struct Recording {
-    /// Delivered, state `failed`: a retry runs again (E8).
+pub struct RecordingPolicy {
+    /// Statuses that are delivered and mark the record `failed`, so that a retry executes again.
     pub retry_status: StatusSet,
-    /// Delivered, state `unknown` (E7).
+    /// Statuses that are delivered and mark the record `unknown`.
     pub unknown_status: StatusSet,
-    /// Largest body that is recorded, in bytes (R5).
+    /// Maximum size of a recorded body, in bytes.
     pub max_response: u64,
-    /// Every response of the route is streamed and recorded without its body (R7).
+    /// Whether to stream every response and record it without its body.
     pub stream: bool,
-    /// Record `Set-Cookie` too (R3).
+    /// Whether to record `Set-Cookie`.
     pub store_set_cookie: bool,
-    /// Further header fields that are not recorded (R3).
+    /// Additional headers to omit from the record.
     pub drop_headers: Vec<HeaderName>,
-    /// The upstream may say itself what its answer means (E11).
+    /// Whether the upstream may classify its response with `Oncekey-Outcome`.
     pub trust_outcome: bool,
 }
 
 impl Default for Timing {
-    /// The built-in values of the protocol.
     fn default() -> Self {
         Self {
             ttl: Duration::from_hours(48),
@@ -104,12 +103,11 @@ impl Default for Timing {
     }
 }
 
-impl Default for Recording {
-    /// The built-in values of the protocol.
+impl Default for RecordingPolicy {
     fn default() -> Self {
         Self {
-            retry_status: StatusSet::of(&[401, 403, 408, 425, 429]),
-            unknown_status: StatusSet::of(&[502, 504]),
+            retry_status: StatusSet::new(&[401, 403, 408, 425, 429]),
+            unknown_status: StatusSet::new(&[502, 504]),
             max_response: 1024 * 1024,
             stream: false,
             store_set_cookie: false,
@@ -120,12 +118,12 @@ impl Default for Recording {
 }
 
 impl Default for Policy {
-    /// The built-in values of the protocol, for the route `*`.
+    /// Returns the protocol defaults for the route `*`.
     fn default() -> Self {
         Self {
             route: "*".into(),
             timing: Timing::default(),
-            recording: Recording::default(),
+            recording: RecordingPolicy::default(),
             max_waiters: 64,
             on_store_error: OnStoreError::default(),
             on_unknown: OnUnknown::Hold,
@@ -141,8 +139,8 @@ pub struct StatusSet {
 }
 
 impl StatusSet {
-    /// The set of just these codes.
-    pub fn of(codes: &[u16]) -> Self {
+    /// Creates a set containing `codes`.
+    pub fn new(codes: &[u16]) -> Self {
         Self { codes: codes.iter().copied().collect() }
     }
 
@@ -156,7 +154,7 @@ impl StatusSet {
         self.codes.extend(class * 100..class * 100 + 100);
     }
 
-    /// Whether the set holds `code`.
+    /// Whether the set contains `code`.
     pub fn contains(&self, code: u16) -> bool {
         self.codes.contains(&code)
     }
@@ -167,79 +165,89 @@ impl StatusSet {
     }
 }
 
-/// What a whole upstream answer means for its record.
+/// The effect of a complete upstream response on its record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ResponseClass {
     /// Recorded and replayed.
     Completed,
-    /// Recorded and replayed like `Completed`; what the handler wrote in the transaction of its record is rolled back (G3).
-    /// Said of answers in transactional mode alone.
+    /// Recorded and replayed like `Completed`, but the handler's writes are rolled back. Occurs
+    /// only in transactional mode.
     Declined,
-    /// Delivered; a retry runs again (E8).
+    /// Delivered to the client. A retry executes again.
     Failed,
-    /// Delivered; nobody can tell whether it took effect (E7).
+    /// Delivered to the client. The operation may or may not have taken effect.
     Unknown,
 }
 
-impl Recording {
-    /// Judges an answer by its status (E7, E8). A 503 that is listed in either set counts there with or without
-    /// `Retry-After`; listed in neither, the upstream's own `Retry-After` makes it `Failed`, its absence `Unknown`.
-    /// A status listed in both sets is `Unknown`: the safer reading.
-    pub fn verdict(&self, status: StatusCode, has_retry_after: bool) -> Verdict {
+impl RecordingPolicy {
+    /// Classifies a response by its status (protocol rules E7 and E8).
+    ///
+    /// A status listed in both sets is `Unknown`, which is the safer choice. A 503 listed in
+    /// neither set is `Failed` if it has `Retry-After`, and `Unknown` otherwise.
+    pub fn classify(&self, status: StatusCode, has_retry_after: bool) -> ResponseClass {
         let code = status.as_u16();
         if self.unknown_status.contains(code) {
-            Verdict::Unknown
+            ResponseClass::Unknown
         } else if self.retry_status.contains(code) {
-            Verdict::Failed
+            ResponseClass::Failed
         } else if code == 503 {
-            if has_retry_after { Verdict::Failed } else { Verdict::Unknown }
+            if has_retry_after { ResponseClass::Failed } else { ResponseClass::Unknown }
         } else {
-            Verdict::Completed
+            ResponseClass::Completed
         }
     }
 
-    /// Judges by its status an answer that was made in the transaction of its record (G3). There is nothing unknown about it:
-    /// what isn't committed has no effect, so an answer that is listed in either set, and any 5xx, is `Failed`.
-    pub fn verdict_in_transaction(&self, status: StatusCode) -> Verdict {
+    /// Classifies a response in transactional mode (protocol rule G3).
+    ///
+    /// Uncommitted writes have no effect, so the result is never `Unknown`. Any 5xx, and any status
+    /// listed in either set, is `Failed`.
+    pub fn classify_in_transaction(&self, status: StatusCode) -> ResponseClass {
         let code = status.as_u16();
         if status.is_server_error() || self.retry_status.contains(code) || self.unknown_status.contains(code) {
-            Verdict::Failed
+            ResponseClass::Failed
         } else {
-            Self::settled_by(status)
+            Self::classify_recorded(status)
         }
     }
 
-    /// The same where the handler gives its own `verdict` (E11): then a 5xx may be recorded, too.
-    pub fn told_in_transaction(verdict: Verdict, status: StatusCode) -> Verdict {
-        match verdict {
-            Verdict::Completed | Verdict::Declined => Self::settled_by(status),
-            Verdict::Failed | Verdict::Unknown => Verdict::Failed,
+    /// Classifies a transactional response whose handler declared an outcome. This allows a 5xx to
+    /// be recorded.
+    pub fn classify_declared_in_transaction(declared: ResponseClass, status: StatusCode) -> ResponseClass {
+        match declared {
+            ResponseClass::Completed | ResponseClass::Declined => Self::classify_recorded(status),
+            ResponseClass::Failed | ResponseClass::Unknown => ResponseClass::Failed,
         }
     }
 
-    /// What is recorded keeps its rows unless it says that it didn't do what it was asked for.
-    fn settled_by(status: StatusCode) -> Verdict {
-        if status.is_client_error() || status.is_server_error() { Verdict::Declined } else { Verdict::Completed }
+    /// A recorded response commits the handler's writes unless it has an error status.
+    fn classify_recorded(status: StatusCode) -> ResponseClass {
+        if status.is_client_error() || status.is_server_error() {
+            ResponseClass::Declined
+        } else {
+            ResponseClass::Completed
+        }
     }
 
-    /// The upstream's own verdict in `Oncekey-Outcome`, which goes before [`Recording::verdict`] (E11). `None` where it isn't
-    /// trusted or says nothing; an error where what it says can't be understood, which counts as nothing too.
-    pub fn told(&self, headers: &HeaderMap) -> Result<Option<Verdict>, UnknownWord> {
-        let mut lines = headers.get_all(OUTCOME).iter();
-        let (Some(line), more) = (lines.next().filter(|_| self.trust_outcome), lines.next()) else { return Ok(None) };
-        match (line.as_bytes().trim_ascii(), more) {
-            (b"completed", None) => Ok(Some(Verdict::Completed)),
-            (b"failed", None) => Ok(Some(Verdict::Failed)),
-            (b"unknown", None) => Ok(Some(Verdict::Unknown)),
-            _ => Err(UnknownWord),
+    /// Parses `Oncekey-Outcome`, which takes precedence over [`Self::classify`].
+    ///
+    /// Returns `None` if the header is absent or not trusted. Returns an error if it is invalid or
+    /// repeated, in which case callers should ignore it.
+    pub fn declared_class(&self, headers: &HeaderMap) -> Result<Option<ResponseClass>, InvalidOutcomeHeader> {
+        let mut lines = headers.get_all(OUTCOME_HEADER).iter();
+        let (Some(line), extra) = (lines.next().filter(|_| self.trust_outcome), lines.next()) else { return Ok(None) };
+        match (line.as_bytes().trim_ascii(), extra) {
+            (b"completed", None) => Ok(Some(ResponseClass::Completed)),
+            (b"failed", None) => Ok(Some(ResponseClass::Failed)),
+            (b"unknown", None) => Ok(Some(ResponseClass::Unknown)),
+            _ => Err(InvalidOutcomeHeader),
         }
     }
 }
 
-/// The field in which an upstream gives its own verdict (E11).
-pub(crate) const OUTCOME: HeaderName = HeaderName::from_static("oncekey-outcome");
+/// The header in which the upstream declares the outcome.
+pub(crate) const OUTCOME_HEADER: HeaderName = HeaderName::from_static("oncekey-outcome");
 
-/// `Oncekey-Outcome` holds none of its words, or several lines.
+/// `Oncekey-Outcome` is repeated or has an unsupported value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`Oncekey-Outcome` is none of completed, failed, unknown on one line")]
-pub struct UnknownWord;
+#[error("`Oncekey-Outcome` must have a single value: completed, failed or unknown")]
+pub struct InvalidOutcomeHeader;

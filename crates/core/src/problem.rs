@@ -1,126 +1,132 @@
-//! The problems a client may see (rules P): what they say, and the JSON that says it. What belongs to each code is in
-//! `code`, how a route gives them in `style`; which situation is which problem is decided by the caller, header fields are
-//! the HTTP layer's.
+//! Error responses for clients, serialized as RFC 9457 problem details.
+//!
+//! [`Code`] identifies the problem, and [`ProblemFormat`] selects its status and type URI. The HTTP
+//! layer adds the headers.
 
 mod code;
-mod style;
+mod format;
 
 use http::{HeaderName, StatusCode};
 
-use crate::field_name::Spelled;
+use crate::header_name::TitleCase;
 use crate::json_text::write_string;
 use crate::{KeyError, RecordId, ScopeError};
 
 pub use code::{Code, Retry};
-pub use style::{Profile, Style, TYPE_BASE};
+pub use format::{DEFAULT_TYPE_BASE, ProblemFormat, Profile};
 
-/// A problem as a client sees it. It holds no body, no credential and no key (P2).
+/// An error reported to a client. It never contains a body, credential or key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// What went wrong.
     pub code: Code,
     /// One plain sentence that tells the client what to do.
     pub detail: String,
-    /// The record it concerns, if there is one (P3).
+    /// The affected record, if any.
     pub operation_id: Option<RecordId>,
-    /// Status of the response that was not kept (R5).
+    /// For `response-not-stored`, the status of the original response.
     pub original_status: Option<StatusCode>,
-    /// Whether repeating helps: [`Code::retry`], unless it is known better.
+    /// How the client should retry. Defaults to [`Code::retry`].
     pub retry: Retry,
-    /// Whether the same request may be answered otherwise in a while, so that `Retry-After` says when.
-    pub passes: bool,
+    /// Whether the condition is temporary, in which case the response has a `Retry-After` header.
+    pub is_transient: bool,
 }
 
 impl Problem {
-    /// A problem of which nothing more is known than its code.
+    /// Creates a problem with the code's default detail.
     pub fn new(code: Code) -> Self {
-        Self::because(code, code.advice())
+        Self::with_detail(code, code.default_detail())
     }
 
-    /// A problem with a detail of its own.
-    pub fn because(code: Code, detail: impl Into<String>) -> Self {
-        let (detail, retry, passes) = (detail.into(), code.retry(), code.passes());
-        Self { code, detail, operation_id: None, original_status: None, retry, passes }
+    /// Creates a problem with a custom detail.
+    pub fn with_detail(code: Code, detail: impl Into<String>) -> Self {
+        let (detail, retry, is_transient) = (detail.into(), code.retry(), code.is_transient());
+        Self { code, detail, operation_id: None, original_status: None, retry, is_transient }
     }
 
-    /// The same problem of a request that is to be repeated as it is. A request that was refused before anyone looked for its
-    /// record may be the retry of one that was executed: told to take a new key, its client would have it executed again.
+    /// Tells the client to retry with the same key.
+    ///
+    /// A request rejected before its record was looked up may be a retry of an executed operation.
+    /// A new key would execute that operation again.
     #[must_use]
-    pub fn to_repeat(self) -> Self {
+    pub fn retry_with_same_key(self) -> Self {
         Self { retry: Retry::SameKey, ..self }
     }
 
-    /// `request-invalid` for a body that did not arrive whole; `why` says how.
-    pub fn body_incomplete(why: &str) -> Self {
-        let detail =
-            format!("Send the whole request again under the same key: {why}, so this time nothing was executed.");
-        Self::because(Code::RequestInvalid, detail).to_repeat()
+    /// Creates `request-invalid` for a body that was not fully received.
+    pub fn body_incomplete(reason: &str) -> Self {
+        let detail = format!(
+            "Resend the complete request with the same key: {reason}, so nothing was executed for this attempt."
+        );
+        Self::with_detail(Code::RequestInvalid, detail).retry_with_same_key()
     }
 
-    /// `key-missing`, naming the field that was looked for (K6).
+    /// Creates `key-missing`, naming the expected header.
     pub fn key_missing(key_header: &HeaderName) -> Self {
-        let detail = format!("Send a key of your own in {}, and the same key with each retry.", Spelled(key_header));
-        Self::because(Code::KeyMissing, detail)
+        let detail =
+            format!("Send a unique key in the {} header, and reuse it for every retry.", TitleCase(key_header));
+        Self::with_detail(Code::KeyMissing, detail)
     }
 
-    /// `key-invalid`, saying what to change.
+    /// Creates `key-invalid` with the validation error.
     pub fn key_invalid(error: KeyError) -> Self {
-        Self::because(Code::KeyInvalid, format!("Send a valid key: {error}."))
+        Self::with_detail(Code::KeyInvalid, format!("Send a valid key: {error}."))
     }
 
-    /// `scope-missing`, naming what was looked for and the setting (S2).
+    /// Creates `scope-missing`, listing the sources that were checked.
     pub fn scope_missing<'a>(sources: impl IntoIterator<Item = &'a str>) -> Self {
         let sources: Vec<_> = sources.into_iter().collect();
         let detail = format!(
-            "Say whose request this is: looked for {}, as the setting `scope` says, and found no value.",
+            "Identify the caller: no value was found in {} (configured by the `scope` setting).",
             sources.join(", then ")
         );
-        Self::because(Code::ScopeMissing, detail)
+        Self::with_detail(Code::ScopeMissing, detail)
     }
 
-    /// `scope-invalid`, saying what to change and where.
+    /// Creates `scope-invalid` with the source and the validation error.
     pub fn scope_invalid(source: &str, error: ScopeError) -> Self {
-        Self::because(Code::ScopeInvalid, format!("Send a valid scope in {source}: {error}."))
+        Self::with_detail(Code::ScopeInvalid, format!("Send a valid scope in {source}: {error}."))
     }
 
-    /// `body-too-large`, saying how large a body may be, in bytes.
+    /// Creates `body-too-large`, stating the limit in bytes.
     pub fn body_too_large(max_request: u64) -> Self {
-        Self::because(Code::BodyTooLarge, format!("Send at most {max_request} bytes of body, under a new key."))
+        Self::with_detail(Code::BodyTooLarge, format!("Send a body of at most {max_request} bytes, with a new key."))
     }
 
-    /// `body-too-large` for a body that is too large once its content codings are taken off (F6).
+    /// Creates `body-too-large` for a body that exceeds the limit after decompression.
     pub fn decoded_too_large(max_request: u64) -> Self {
-        let detail = format!("Send a body of at most {max_request} bytes once it is decoded, under a new key.");
-        Self::because(Code::BodyTooLarge, detail)
+        let detail = format!("Send a body of at most {max_request} bytes once it is decoded, with a new key.");
+        Self::with_detail(Code::BodyTooLarge, detail)
     }
 
-    /// `response-not-stored`, with the status of the response that was not kept (R5).
+    /// Creates `response-not-stored` with the status of the original response.
     pub fn response_not_stored(original_status: StatusCode) -> Self {
         Self { original_status: Some(original_status), ..Self::new(Code::ResponseNotStored) }
     }
 
-    /// `outcome-unknown` where the next retry may settle it, by executing again or by asking the upstream (E7).
-    pub fn unknown_for_now() -> Self {
-        let detail = "The operation may have taken effect and nobody can tell yet: do not repeat it under a new key, but \
-                      repeat it as it is in a moment, which may settle it.";
-        Self { passes: true, ..Self::because(Code::OutcomeUnknown, detail) }
+    /// Creates `outcome-unknown` for a record that the next retry may resolve by executing again or
+    /// probing the upstream.
+    pub fn recoverable_unknown() -> Self {
+        let detail = "The operation may have taken effect, so do not repeat it under a new key; retrying shortly with \
+             the same key may resolve the outcome.";
+        Self { is_transient: true, ..Self::with_detail(Code::OutcomeUnknown, detail) }
     }
 
-    /// The same problem about a record (P3).
+    /// Sets the affected record.
     #[must_use]
-    pub fn about(self, operation_id: RecordId) -> Self {
+    pub fn with_operation_id(self, operation_id: RecordId) -> Self {
         Self { operation_id: Some(operation_id), ..self }
     }
 
     /// The media type of [`Problem::body`].
-    pub fn media_type(&self, style: &Style) -> &'static str {
-        if style.is_acceptance(self.code) { "application/json" } else { "application/problem+json" }
+    pub fn media_type(&self, style: &ProblemFormat) -> &'static str {
+        if style.uses_accepted_status(self.code) { "application/json" } else { "application/problem+json" }
     }
 
-    /// The body: RFC 9457 JSON whose `type` is the style's base and the code, or the plain answer of W2.
-    pub fn body(&self, style: &Style) -> Vec<u8> {
+    /// Serializes the problem as RFC 9457 JSON, or as a plain status object for a 202 `in-progress` response.
+    pub fn body(&self, style: &ProblemFormat) -> Vec<u8> {
         let mut json = JsonObject::new();
-        if style.is_acceptance(self.code) {
+        if style.uses_accepted_status(self.code) {
             json.text("detail", "Processing");
             json.text("status", "processing");
         } else {

@@ -1,4 +1,4 @@
-//! The record of one operation, and what it counts as at a given moment (rules E4, E5, E9).
+//! Operation records and their effective state (protocol rules E4, E5 and E9).
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,21 +7,22 @@ use std::time::Duration;
 
 use crate::{Fingerprint, Identity, OwnerId, Timestamp, Token};
 
-/// The states of a record (E5), as stored.
+/// The stored state of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum State {
     /// A claim was granted and its outcome isn't recorded yet.
     Processing,
     /// The outcome is recorded and is replayed until the record expires.
     Completed,
-    /// Known that nothing took effect, or a retry may run: the same request runs again, another one is `key-reused`.
+    /// The operation had no effect, or policy allows a retry. The same request executes again, and
+    /// a different one gets `key-reused`.
     Failed,
-    /// It may have taken effect, and nobody can tell.
+    /// The operation may or may not have taken effect.
     Unknown,
 }
 
 impl State {
-    /// All states, in the order in which a record usually meets them.
+    /// All states, in typical lifecycle order.
     pub const ALL: [Self; 4] = [Self::Processing, Self::Completed, Self::Failed, Self::Unknown];
 
     /// The state's name in SQL, the admin API, metrics and the command line.
@@ -49,44 +50,45 @@ impl FromStr for State {
     }
 }
 
-/// One record as a store reports it. The recorded response travels beside it, not in it.
+/// The stored metadata of an operation. The recorded response is held separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// Namespace, scope and key.
     pub identity: Identity,
-    /// The state as stored; [`standing`] says what it counts as now.
+    /// The stored state. Use [`effective_state`] to account for expiry.
     pub state: State,
-    /// The claim that governs the record (E4).
+    /// The fencing token of the current claim.
     pub token: Token,
-    /// The process that made that claim.
+    /// The process that made the current claim.
     pub owner: OwnerId,
-    /// The request's fingerprint and the recipe it was made by (F9).
+    /// The request's fingerprint and recipe.
     pub fingerprint: Fingerprint,
-    /// Which request made the record.
+    /// The request that created the record.
     pub origin: Origin,
-    /// How long the record lives in which state.
+    /// How long the record may remain in each state.
     pub lifetimes: Lifetimes,
-    /// When what happened.
+    /// Lifecycle timestamps.
     pub times: Times,
-    /// Status of the recorded response, where there is one.
+    /// The status of the recorded response, if any.
     pub response_status: Option<u16>,
-    /// Executions granted so far, this one included.
+    /// The number of executions granted, including the current one.
     pub attempts: u32,
-    /// Replays counted so far. Nodes add to it in batches, so it trails by about a second and a crash loses the rest.
+    /// The number of replays. Nodes update it in batches, so it lags by about a second and a crash
+    /// loses unsaved counts.
     pub replays: u64,
 }
 
 impl Record {
-    /// Whether it was accepted to be executed later and waits for that (L5).
-    pub fn is_waiting(&self) -> bool {
-        self.state == State::Processing && self.owner == OwnerId::NOBODY
+    /// Whether the operation is queued for later execution.
+    pub fn is_queued(&self) -> bool {
+        self.state == State::Processing && self.owner == OwnerId::UNASSIGNED
     }
 }
 
-/// The request that made a record, as operators see it.
+/// Describes the request that created a record, for operators.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
-    /// The configured path of the route (never the request's), `*` where none is configured.
+    /// The route's configured path (not the request path), or `*` if there is none.
     pub route: Arc<str>,
     /// The request's method.
     pub method: Arc<str>,
@@ -94,71 +96,74 @@ pub struct Origin {
     pub path: Arc<str>,
 }
 
-/// The lifetimes that a claim fixes in its record, so that any node can age it without knowing the route.
+/// Lifetimes stored with a claim, so that any node can expire the record without knowing its route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lifetimes {
-    /// From the claim to the record's own deadline: `upstream_timeout` + `lease` (E4).
+    /// Time from the claim to its deadline: `upstream_timeout` + `lease`.
     pub run: Duration,
-    /// From `completed` or `failed` to expiry (E9).
+    /// How long the record is retained after it becomes `completed` or `failed`.
     pub ttl: Duration,
-    /// From `unknown` to expiry (E9).
+    /// How long the record is retained after it becomes `unknown`.
     pub unknown_ttl: Duration,
 }
 
-/// A record's points in time, all by the store's clock.
+/// A record's timestamps, all from the store's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
     /// When the record was first claimed.
     pub created: Timestamp,
-    /// When the governing claim was granted; of an operation that waits to be executed, when it was accepted.
+    /// When the current claim was granted or, for a queued operation, when it was enqueued.
     pub started: Timestamp,
     /// When the record became `completed`, `failed` or `unknown`.
     pub ended: Option<Timestamp>,
-    /// When the governing claim lapses, whatever its owner does (E4).
+    /// When the current claim expires, even if its owner is alive.
     pub deadline: Timestamp,
-    /// When the record counts as absent; `None` while `processing` (E9).
+    /// When the record expires. `None` while `processing`.
     pub expires: Option<Timestamp>,
 }
 
-/// What a record counts as at a given moment.
+/// The state of a record after accounting for expiry and owner liveness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
-    /// Expired: counts as absent at once, swept or not (E9).
+pub enum EffectiveState {
+    /// The record has expired, whether or not it has been swept.
     Absent,
-    /// Accepted to be executed later, and not started: it neither lapses nor expires (E9, L5).
-    Waiting,
-    /// Someone who is alive executes it.
+    /// The operation is queued and has not started. Neither the claim nor the record expires.
+    Queued,
+    /// A live owner is executing the operation.
     Processing,
     /// See [`State::Completed`].
     Completed,
     /// See [`State::Failed`].
     Failed,
-    /// Recorded as unknown, or `processing` under an owner or a deadline that has passed (E4).
+    /// Stored as `unknown`, or still `processing` after the owner's lease or the claim expired.
     Unknown,
 }
 
-/// Judges a record at `now`, a reading of the store's clock. `owner_alive` is whether the owner's heartbeat was valid at
-/// `now`. With `trust_clock` false (the store's clock ran ahead, E9) nothing counts as expired.
-pub fn standing(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> Standing {
-    if record.is_waiting() {
-        return Standing::Waiting;
+/// Returns the effective state of `record` at the store time `now`.
+///
+/// `owner_alive` tells whether the owner's heartbeat was valid at `now`. If `trust_clock` is false
+/// because the store's clock jumped ahead, the result is never `Absent`.
+pub fn effective_state(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> EffectiveState {
+    if record.is_queued() {
+        return EffectiveState::Queued;
     }
-    let lapsed = now >= record.times.deadline || !owner_alive;
+    let claim_expired = now >= record.times.deadline || !owner_alive;
     let expires = match record.state {
-        // Nobody wrote the lapse down yet, so the deadline is the earliest moment that is certain on every node.
-        State::Processing if lapsed => Some(record.times.deadline.after(record.lifetimes.unknown_ttl)),
-        // Whatever the store says: what runs never expires, else it would run twice.
+        // The claim's expiry has not been recorded, so the deadline is the earliest time that all
+        // nodes agree on.
+        State::Processing if claim_expired => Some(record.times.deadline.after(record.lifetimes.unknown_ttl)),
+        // Ignore any stored expiry: expiring a running operation would let it execute twice.
         State::Processing => None,
         State::Completed | State::Failed | State::Unknown => record.times.expires,
     };
     if trust_clock && expires.is_some_and(|expires| now >= expires) {
-        return Standing::Absent;
+        return EffectiveState::Absent;
     }
     match record.state {
-        State::Processing if lapsed => Standing::Unknown,
-        State::Processing => Standing::Processing,
-        State::Completed => Standing::Completed,
-        State::Failed => Standing::Failed,
-        State::Unknown => Standing::Unknown,
+        State::Processing if claim_expired => EffectiveState::Unknown,
+        State::Processing => EffectiveState::Processing,
+        State::Completed => EffectiveState::Completed,
+        State::Failed => EffectiveState::Failed,
+        State::Unknown => EffectiveState::Unknown,
     }
 }

@@ -1,5 +1,4 @@
-//! The recorded response: what of an upstream answer is kept (R1–R6). The bytes in which stores keep it are in
-//! `head`; when an answer is recorded is the policy's, framing a replay is the server's.
+//! Recorded responses and the header filtering applied to them (protocol rules R1–R6).
 
 mod head;
 
@@ -11,22 +10,22 @@ use http::header::{
 use http::{HeaderMap, HeaderName, StatusCode};
 
 use crate::TraceContext;
-use crate::policy::{OUTCOME, Recording};
+use crate::policy::{OUTCOME_HEADER, RecordingPolicy};
 
 pub use head::DecodeError;
 
-/// A response as it is recorded and replayed: status, end-to-end header lines in their order, body, trailers.
+/// A response stored for replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedResponse {
-    /// Status of the upstream's answer.
+    /// The upstream response's status.
     pub status: StatusCode,
-    /// The header lines that rule R3 lets through; the lines of one name keep their order.
+    /// The recorded headers. Values with the same name keep their order.
     pub headers: HeaderMap,
-    /// The body, or that it wasn't kept.
+    /// The body, if it was stored.
     pub body: RecordedBody,
-    /// The lines that came after the body (R6), in their order.
+    /// The recorded trailers, in order.
     pub trailers: HeaderMap,
-    /// The span of the execution that was answered so, where it was traced. No part of what clients get.
+    /// The span of the original execution, if it was traced. It is not sent to clients.
     pub trace: Option<TraceContext>,
 }
 
@@ -35,68 +34,69 @@ pub struct RecordedResponse {
 pub enum RecordedBody {
     /// The bytes as the upstream sent them.
     Stored(Bytes),
-    /// Streamed to the first client and not kept (R5, R7); a retry gets `response-not-stored`.
+    /// The body was streamed to the first client without being stored. A retry gets `response-not-stored`.
     NotStored,
-    /// The whole response, status aside, in bytes that only a key opens. The headers are empty then. It can be kept and
-    /// moved, and is no answer: to whoever meets it the record is unreadable.
-    Sealed(Bytes),
+    /// The ciphertext of everything but the status; the headers are empty. It can be stored and
+    /// copied, but a record that is still encrypted at replay time is unreadable.
+    Encrypted(Bytes),
 }
 
 impl RecordedBody {
-    /// The bytes that a store keeps of it.
-    pub const fn kept(&self) -> Option<&Bytes> {
+    /// Returns the plaintext or ciphertext to store, if any.
+    pub const fn stored_bytes(&self) -> Option<&Bytes> {
         match self {
-            Self::Stored(bytes) | Self::Sealed(bytes) => Some(bytes),
+            Self::Stored(bytes) | Self::Encrypted(bytes) => Some(bytes),
             Self::NotStored => None,
         }
     }
 }
 
 impl std::fmt::Debug for RecordedBody {
-    /// The length only; no log line holds a body (P2).
+    /// Shows only the length, to keep bodies out of logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Stored(bytes) => write!(f, "Stored({} bytes)", bytes.len()),
             Self::NotStored => f.write_str("NotStored"),
-            Self::Sealed(bytes) => write!(f, "Sealed({} bytes)", bytes.len()),
+            Self::Encrypted(bytes) => write!(f, "Encrypted({} bytes)", bytes.len()),
         }
     }
 }
 
 impl RecordedResponse {
-    /// What is recorded of an answer without trailers (R3). `headers` are the upstream's, with or without what
-    /// [`end_hop`] removes; the fields that are oncekey's own are taken out before, by [`strip_own`].
-    pub fn of(status: StatusCode, headers: &HeaderMap, body: RecordedBody, recording: &Recording) -> Self {
-        let goes_on = goes_on(headers);
-        let headers = only(headers, |name| {
+    /// Creates a recorded response without trailers, dropping headers that must not be recorded.
+    ///
+    /// Call [`strip_reserved`] on `headers` first. Calling [`strip_hop_by_hop`] is not required.
+    pub fn new(status: StatusCode, headers: &HeaderMap, body: RecordedBody, recording: &RecordingPolicy) -> Self {
+        let is_end_to_end = end_to_end_filter(headers);
+        let headers = filter_headers(headers, |name| {
             let dropped = recording.drop_headers.contains(name) || (*name == SET_COOKIE && !recording.store_set_cookie);
-            goes_on(name) && !is_never_recorded(name) && !dropped
+            is_end_to_end(name) && !is_never_recorded(name) && !dropped
         });
         Self { status, headers, body, trailers: HeaderMap::new(), trace: None }
     }
 
-    /// The same with what is recorded of its trailers (R3, R6). They are the upstream's, with or without what
-    /// [`end_to_end_trailers`] removes.
+    /// Adds the upstream's trailers, dropping those that must not be recorded. This includes the
+    /// filtering done by [`end_to_end_trailers`].
     #[must_use]
-    pub fn with_trailers(self, trailers: &HeaderMap, recording: &Recording) -> Self {
+    pub fn with_trailers(self, trailers: &HeaderMap, recording: &RecordingPolicy) -> Self {
         let mut trailers = end_to_end_trailers(trailers);
         retain(&mut trailers, |name| !is_never_recorded(name) && !recording.drop_headers.contains(name));
         Self { trailers, ..self }
     }
 
-    /// Everything but the status in bytes that only a key opens.
+    /// Creates a response from a status and the ciphertext of its other parts.
     #[must_use]
-    pub fn sealed(status: StatusCode, bytes: Bytes) -> Self {
+    pub fn encrypted(status: StatusCode, bytes: Bytes) -> Self {
         let (headers, trailers) = (HeaderMap::new(), HeaderMap::new());
-        Self { status, headers, body: RecordedBody::Sealed(bytes), trailers, trace: None }
+        Self { status, headers, body: RecordedBody::Encrypted(bytes), trailers, trace: None }
     }
 
-    /// Whether it can't be read without a key.
-    pub const fn is_sealed(&self) -> bool {
-        matches!(self.body, RecordedBody::Sealed(_))
+    /// Whether the response must be decrypted before use.
+    pub const fn is_encrypted(&self) -> bool {
+        matches!(self.body, RecordedBody::Encrypted(_))
     }
 
-    /// The same without its body and what came after it: all that is kept of an answer that is too large to keep (R5).
+    /// Returns a copy without the body and trailers, for a response that is too large to store.
     #[must_use]
     pub fn without_body(&self) -> Self {
         let (headers, trailers) = (self.headers.clone(), HeaderMap::new());
@@ -104,28 +104,30 @@ impl RecordedResponse {
     }
 }
 
-/// Leaves the fields of a message that go further than its connection: all but the hop-by-hop ones and those that `Connection`
-/// names (H2). `Content-Length` stays; whoever sends the message checks it against the body or replaces it. `Trailer` stays
-/// too, since the trailers that it announces go on.
-pub fn end_hop(headers: &mut HeaderMap) {
-    let goes_on = goes_on(headers);
-    retain(headers, goes_on);
+/// Removes hop-by-hop headers, including those listed in `Connection` (protocol rule H2).
+///
+/// `Content-Length` is retained, so the sender must verify or replace it. `Trailer` is retained
+/// because trailers are forwarded.
+pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
+    let is_end_to_end = end_to_end_filter(headers);
+    retain(headers, is_end_to_end);
 }
 
-/// Whether a field of this message goes further than its connection.
-fn goes_on(headers: &HeaderMap) -> impl Fn(&HeaderName) -> bool + use<> {
+/// Returns a predicate that accepts the end-to-end headers of this message.
+fn end_to_end_filter(headers: &HeaderMap) -> impl Fn(&HeaderName) -> bool + use<> {
     let lines = headers.get_all(CONNECTION).iter();
     let named = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
     let named: Vec<_> = named.filter_map(|name| HeaderName::from_bytes(name.trim_ascii()).ok()).collect();
     move |name| !is_hop_by_hop(name) && !named.contains(name)
 }
 
-/// The trailers of a message that go further than its connection. What frames a message, routes it, says how its content is
-/// to be read, or carries a credential means nothing after the content, and is taken for an attempt to smuggle it past
-/// whoever has judged the head (RFC 9110, 6.5.1).
+/// Returns the trailers that are safe to forward.
+///
+/// Framing, routing, content format and credential headers are not valid as trailers and could
+/// bypass header checks (RFC 9110, section 6.5.1).
 #[must_use]
 pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
-    const NEVER: [HeaderName; 10] = [
+    const FORBIDDEN: [HeaderName; 10] = [
         AUTHORIZATION,
         CONTENT_ENCODING,
         CONTENT_LENGTH,
@@ -137,21 +139,23 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
         TRAILER,
         WWW_AUTHENTICATE,
     ];
-    let goes_on = goes_on(trailers);
-    only(trailers, |name| goes_on(name) && !NEVER.contains(name) && !name.as_str().starts_with("proxy-"))
+    let is_end_to_end = end_to_end_filter(trailers);
+    filter_headers(trailers, |name| {
+        is_end_to_end(name) && !FORBIDDEN.contains(name) && !name.as_str().starts_with("proxy-")
+    })
 }
 
-/// Removes what an upstream has no business to say, since it is oncekey that says it (R2, P1, P3) or is told it (E11).
-pub fn strip_own(headers: &mut HeaderMap, key_header: &HeaderName) {
-    const OWN: [HeaderName; 6] = [
+/// Removes the upstream's copies of headers that oncekey sets or consumes.
+pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
+    const RESERVED: [HeaderName; 6] = [
         HeaderName::from_static("idempotent-replayed"),
         HeaderName::from_static("oncekey-problem"),
         HeaderName::from_static("oncekey-problem-json"),
         HeaderName::from_static("oncekey-operation-id"),
-        OUTCOME,
+        OUTCOME_HEADER,
         HeaderName::from_static("oncekey-unguarded"),
     ];
-    retain(headers, |name| !OWN.contains(name) && name != key_header);
+    retain(headers, |name| !RESERVED.contains(name) && name != key_header);
 }
 
 fn is_hop_by_hop(name: &HeaderName) -> bool {
@@ -162,8 +166,8 @@ fn is_hop_by_hop(name: &HeaderName) -> bool {
         || matches!(name.as_str(), "keep-alive" | "proxy-connection")
 }
 
-/// Fields that were true of the first answer only. A replay is framed anew, so it has no use for `Content-Length`; whoever
-/// sends it announces the trailers that it has, so it has no use for `Trailer` either.
+/// Whether a header applies only to the original response. `Content-Length` and `Trailer` are
+/// regenerated for each replay.
 fn is_never_recorded(name: &HeaderName) -> bool {
     *name == DATE
         || *name == AGE
@@ -175,19 +179,18 @@ fn is_never_recorded(name: &HeaderName) -> bool {
         || name.as_str().starts_with("proxy-")
 }
 
-/// Keeps the lines whose names `keep` lets through, in their order; `HeaderMap::remove` would move the last name to the
-/// place of the removed one, and a first answer and its replay would differ.
+/// Retains the headers that `keep` accepts, preserving their order. `HeaderMap::remove` reorders
+/// entries, which would make a response differ from its replay.
 pub fn retain(headers: &mut HeaderMap, keep: impl Fn(&HeaderName) -> bool) {
     if !headers.keys().all(&keep) {
-        *headers = only(headers, keep);
+        *headers = filter_headers(headers, keep);
     }
 }
 
-/// The lines whose names `keep` lets through, in their order.
-fn only(headers: &HeaderMap, keep: impl Fn(&HeaderName) -> bool) -> HeaderMap {
-    let mut kept = HeaderMap::with_capacity(headers.keys_len());
+fn filter_headers(headers: &HeaderMap, keep: impl Fn(&HeaderName) -> bool) -> HeaderMap {
+    let mut filtered = HeaderMap::with_capacity(headers.keys_len());
     for (name, value) in headers.iter().filter(|(name, _)| keep(name)) {
-        kept.append(name, value.clone());
+        filtered.append(name, value.clone());
     }
-    kept
+    filtered
 }

@@ -1,5 +1,5 @@
-//! Whose key it is: the scope, and the source it was read from (rules S1–S3). Reading it out of a request is the HTTP
-//! layer's work.
+//! Scopes, which identify the owner of a key (protocol rules S1–S3). The HTTP layer extracts them
+//! from requests.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,27 +7,27 @@ use std::str::FromStr;
 use http::HeaderName;
 use sha2::{Digest, Sha256};
 
-use crate::field_name::Spelled;
+use crate::header_name::TitleCase;
 
-/// Where a scope value is read from (S1), as far as the request alone says it. What is verified first (`jwt:CLAIM`, by
-/// keys; `client-cert`, by a TLS handshake) belongs to whoever verifies it.
+/// A scope source that can be read directly from a request. Sources that need verification
+/// (`jwt:CLAIM` and `client-cert`) are implemented by the gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ScopeSource {
-    /// `header:NAME`: the value of a request header, believed as sent (S4).
+    /// `header:NAME`: the value of a request header. It is not authenticated.
     Header(HeaderName),
-    /// `cookie:NAME`: SHA-256 of the value of a cookie, a credential too.
+    /// `cookie:NAME`: the SHA-256 of a cookie value, which is treated as a credential.
     Cookie(Box<str>),
-    /// `authorization`: SHA-256 of the `Authorization` field, so that the credential itself is in no record.
+    /// `authorization`: the SHA-256 of the `Authorization` header, so that the credential is not stored.
     Authorization,
     /// `static:VALUE`: one scope for all requests of the route.
     Static(Box<str>),
 }
 
-/// A scope source that can't be used as written.
+/// An error from parsing a [`ScopeSource`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScopeSourceError {
-    /// Not a source at all.
-    #[error("`{0}` is no scope source")]
+    /// The source type is not recognized.
+    #[error("unknown scope source `{0}`")]
     Unknown(String),
     /// `header:` or `cookie:` without a name, or `static:` without a usable value.
     #[error("`{0}` needs a valid name or value after the colon")]
@@ -55,18 +55,18 @@ impl FromStr for ScopeSource {
     }
 }
 
-/// Whether a text can name a cookie: a token of RFC 9110.
+/// Whether `text` is an RFC 9110 token, as cookie names must be.
 fn is_token(text: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte);
     !text.is_empty() && text.bytes().all(allowed)
 }
 
 impl fmt::Display for ScopeSource {
-    /// The source as it stands in a record's identity. A header is named in one spelling (`X-Account-Id`) however the
-    /// configuration spells it, since header names don't know case and nodes must agree.
+    /// Writes the source name used in record identities. Header names are normalized to title case
+    /// so that all nodes agree regardless of their configuration.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Header(name) => write!(f, "header:{}", Spelled(name)),
+            Self::Header(name) => write!(f, "header:{}", TitleCase(name)),
             Self::Cookie(name) => write!(f, "cookie:{name}"),
             Self::Authorization => f.write_str("authorization"),
             Self::Static(_) => f.write_str("static"),
@@ -74,29 +74,29 @@ impl fmt::Display for ScopeSource {
     }
 }
 
-/// A scope: whose key it is, and which source said so. Both are part of a record's identity (S1).
+/// The owner of a key and the source it was read from. Both are part of a record's identity.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Scope {
     source: Box<str>,
     value: Box<str>,
 }
 
-/// A scope value that can't be used (400 `scope-invalid`).
+/// An invalid scope value, reported to the client as 400 `scope-invalid`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScopeError {
-    /// An empty value is no value (S2).
+    /// The value is empty.
     #[error("the scope is empty")]
     Empty,
-    /// More than 255 characters (S2).
+    /// The value has more than 255 characters.
     #[error("the scope is longer than 255 characters")]
     TooLong,
     /// A control character, or bytes that are not UTF-8.
-    #[error("the scope holds a control character or is not UTF-8")]
-    Character,
+    #[error("the scope contains a control character or is not UTF-8")]
+    InvalidCharacter,
 }
 
 impl Scope {
-    /// A scope from the source's name and the value it yielded; surrounding white space is the caller's to trim.
+    /// Validates a value read from `source`. The caller must trim surrounding whitespace.
     pub fn new(source: &str, value: &str) -> Result<Self, ScopeError> {
         if value.is_empty() {
             return Err(ScopeError::Empty);
@@ -105,13 +105,12 @@ impl Scope {
             return Err(ScopeError::TooLong);
         }
         if value.chars().any(char::is_control) {
-            return Err(ScopeError::Character);
+            return Err(ScopeError::InvalidCharacter);
         }
         Ok(Self { source: source.into(), value: value.into() })
     }
 
-    /// The value that stands for a credential, so that the credential itself is in no record: its SHA-256, in hex
-    /// (S1, S4).
+    /// Returns the hex SHA-256 of a credential, for use as a scope value without storing the credential.
     pub fn digest(credential: &[u8]) -> String {
         let digest = Sha256::digest(credential);
         digest.iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
@@ -122,14 +121,14 @@ impl Scope {
         &self.source
     }
 
-    /// The value: an account, a merchant, a user.
+    /// The value, such as an account, merchant or user ID.
     pub fn value(&self) -> &str {
         &self.value
     }
 }
 
 impl fmt::Debug for Scope {
-    /// Names the source only; the value may identify a person (P2).
+    /// Omits the value, which may identify a person.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Scope({})", self.source)
     }

@@ -1,10 +1,11 @@
-//! Points in time by the store's clock. Reading a clock is the store's work; this is only the value.
+//! Timestamps from the store's clock.
 
 use std::fmt;
 use std::time::Duration;
 
-/// A point in time by the store's clock: microseconds since 1970-01-01T00:00:00Z. Shown as RFC 3339 has it; what lies beyond the
-/// calendar as its end.
+/// Microseconds since the Unix epoch, according to the store's clock.
+///
+/// Displayed in RFC 3339 format. Out-of-range values are displayed as the latest supported date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
@@ -26,14 +27,14 @@ impl Timestamp {
         self.0
     }
 
-    /// This point plus `duration`; at the end of the representable range it stays there.
+    /// Adds `duration`, saturating on overflow.
     #[must_use]
     pub fn after(self, duration: Duration) -> Self {
         let micros = i64::try_from(duration.as_micros()).unwrap_or(i64::MAX);
         Self(self.0.saturating_add(micros))
     }
 
-    /// How long after `earlier` this is; zero if it is not after it.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_micros(u64::try_from(self.0.saturating_sub(earlier.0)).unwrap_or(0))
     }

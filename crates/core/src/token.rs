@@ -1,19 +1,21 @@
-//! The two identities a claim carries: its own token, and the process that owns it.
+//! Identifiers for claims and the processes that own them.
 
 use std::fmt;
 
-/// The 128 random bits of one claim (E4). Chosen by the claimant before the claim is written, so that a claim whose
-/// acknowledgement was lost can be recognised; every later write to the record compares it.
+/// A claim's random 128-bit fencing token, which every later write to the record must match.
+///
+/// The claimant generates it in advance so that it can recognize its own claim if the
+/// acknowledgement is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Token([u8; 16]);
 
 impl Token {
-    /// A token from random bytes; the caller provides the randomness.
+    /// Creates a token from random bytes supplied by the caller.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// The bytes, as stores keep them.
+    /// Returns the stored representation.
     pub const fn as_bytes(&self) -> &[u8; 16] {
         &self.0
     }
@@ -25,22 +27,22 @@ impl fmt::Debug for Token {
     }
 }
 
-/// One run of one oncekey process: random, so that a restarted process is a new owner and its predecessor's claims are
-/// seen to have no living owner (E4).
+/// A random ID for one run of a process. A restarted process gets a new ID, so its earlier claims
+/// are seen to have no live owner.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct OwnerId([u8; 16]);
 
 impl OwnerId {
-    /// Whose accepted operations are until a process starts them (L5). It never lives and never dies: what is nobody's waits, and
-    /// doesn't lapse. No random id is this one, as no two are the same.
-    pub const NOBODY: Self = Self(*b"accepted, queued");
+    /// The owner of queued operations that have not started. It has no heartbeat, and its claims
+    /// never expire. The chance that a random ID equals it is negligible.
+    pub const UNASSIGNED: Self = Self(*b"accepted, queued");
 
-    /// An owner id from random bytes; the caller provides the randomness.
+    /// Creates an ID from random bytes supplied by the caller.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// The bytes, as stores keep them.
+    /// Returns the stored representation.
     pub const fn as_bytes(&self) -> &[u8; 16] {
         &self.0
     }

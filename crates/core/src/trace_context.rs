@@ -1,34 +1,34 @@
-//! Where in a trace an execution was: what a recorded response keeps, so that its replays can point back to it.
+//! The trace context stored with a response, which links replays to the original execution.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// The trace and the span of one execution, as W3C Trace Context identifies them. Written as `TRACE-SPAN`, 32 and 16 lower-case
-/// hex digits. Neither is all zeros.
+/// The nonzero W3C trace and span IDs of an execution. Formatted as `TRACE-SPAN`, with 32 and 16
+/// lowercase hex digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct TraceContext {
     trace: u128,
     span: u64,
 }
 
-/// Text that names no span of a trace.
+/// The text is not a valid [`TraceContext`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a span of a trace is 32 and 16 lower-case hex digits with a hyphen between, neither of them all zeros")]
+#[error("a trace context must be two nonzero IDs of 32 and 16 lowercase hex digits, separated by a hyphen")]
 pub struct InvalidTraceContext;
 
 impl TraceContext {
-    /// From the two ids; `None` if one of them is all zeros, which names nothing.
+    /// Creates a context. Returns `None` if either ID is all zeros.
     pub fn new(trace: [u8; 16], span: [u8; 8]) -> Option<Self> {
         let (trace, span) = (u128::from_be_bytes(trace), u64::from_be_bytes(span));
         (trace != 0 && span != 0).then_some(Self { trace, span })
     }
 
-    /// The id of the trace.
+    /// Returns the trace ID.
     pub const fn trace_id(&self) -> [u8; 16] {
         self.trace.to_be_bytes()
     }
 
-    /// The id of the span.
+    /// Returns the span ID.
     pub const fn span_id(&self) -> [u8; 8] {
         self.span.to_be_bytes()
     }

@@ -1,24 +1,24 @@
-//! The one transition function: which event may move a record from which state to which (rules E4, E5, A3).
+//! The record state machine (protocol rules E4, E5 and A3).
 
 use crate::State;
 
-/// What may happen to a record. Claims and outcomes are the owner's, lapses are noticed by anyone, resolutions and
-/// purges are an operator's.
+/// An event that can change the state of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A claim is granted; the compare is on the token and state that the claimant saw.
+    /// A claim is granted, provided the token and state are still those that the claimant observed.
     Claim,
     /// The owner records an outcome that will be replayed.
     Complete,
-    /// The owner records that nothing took effect, or an answer after which a retry may run.
+    /// The owner records that nothing took effect, or a response that allows a retry.
     Fail,
-    /// The owner records that it can't tell.
-    WriteOff,
-    /// The claim lapsed: its owner is gone or its deadline has passed.
-    Lapse,
-    /// An operator, or the upstream when asked (E7), says how it ended. Installs a new token, so that a late outcome is fenced.
+    /// The owner records that the outcome is unknown.
+    MarkUnknown,
+    /// Any node detects that the owner is dead or that the claim's deadline has passed.
+    ExpireClaim,
+    /// An operator or an upstream probe supplies the outcome. The token is replaced to fence late writes.
     ResolveCompleted,
-    /// An operator says that nothing took effect. Leaves the token, so that a late outcome still counts until a retry claims.
+    /// An operator declares that nothing took effect. The token is retained, so a late outcome is
+    /// accepted until a retry claims the record.
     ResolveFailed,
 }
 
@@ -28,49 +28,55 @@ impl Event {
         Self::Claim,
         Self::Complete,
         Self::Fail,
-        Self::WriteOff,
-        Self::Lapse,
+        Self::MarkUnknown,
+        Self::ExpireClaim,
         Self::ResolveCompleted,
         Self::ResolveFailed,
     ];
 }
 
-/// Why an event doesn't move a record.
+/// The reason an event was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
-    /// The writer's token isn't the record's: someone else governs it now (E4). Counted as a fenced write.
+pub enum TransitionError {
+    /// The writer no longer holds the record's token. Counted as a fenced write.
     Fenced,
-    /// The writer's own earlier write got through; nothing is left to do (D2, D3).
+    /// An earlier attempt at the same write already succeeded.
     AlreadyWritten,
-    /// The record's state doesn't allow it.
-    State,
+    /// The event is not allowed in the record's state.
+    InvalidState,
 }
 
-/// The state after `event`, or why it is refused. `from` is the state as stored, `None` for no record: what only counts as
-/// unknown is moved by [`Event::Lapse`] before an operator's verdict can apply to it. `matches` is whether what the writer
-/// holds is still the record's: its token and, for a claim, also the state that it saw (the token alone would let a claim
-/// replace an outcome that came late under the same token).
-pub fn transition(from: Option<State>, event: Event, matches: bool) -> Result<State, Refusal> {
+/// Returns the state after `event`, or the reason it is rejected.
+///
+/// `from` is the stored state, or `None` if there is no record. A record that is only effectively
+/// unknown needs [`Event::ExpireClaim`] before it can be resolved.
+///
+/// `matches` tells whether the writer's token equals the record's. For a claim, the observed state
+/// must also match. Otherwise the claim could overwrite a late outcome written with the same token.
+pub fn transition(from: Option<State>, event: Event, matches: bool) -> Result<State, TransitionError> {
     use State::{Completed, Failed, Processing, Unknown};
     let Some(from) = from else {
-        return if event == Event::Claim { Ok(Processing) } else { Err(Refusal::State) };
+        return if event == Event::Claim { Ok(Processing) } else { Err(TransitionError::InvalidState) };
     };
     if !matches {
-        return Err(Refusal::Fenced);
+        return Err(TransitionError::Fenced);
     }
     match (event, from) {
-        // Whether a claim may replace this state was judged by the claimant from what it saw: failed, or expired. The match
-        // proves that nothing changed since. `Processing` is replaced only when it has lapsed: by a takeover, or expired.
+        // The claimant has already decided that the record may be replaced, and the match proves
+        // that it has not changed since. `Processing` is replaced only after its claim has expired.
         (Event::Claim, Completed | Failed | Unknown | Processing) => Ok(Processing),
-        // A late outcome counts as long as nobody took the record over, also after an operator's `failed`.
+        // A late outcome is accepted until the record is reclaimed, even if an operator resolved it
+        // as `failed`.
         (Event::Complete, Processing | Unknown | Failed) | (Event::ResolveCompleted, Unknown) => Ok(Completed),
         (Event::Fail, Processing | Unknown) | (Event::ResolveFailed, Unknown) => Ok(Failed),
-        (Event::WriteOff | Event::Lapse, Processing) => Ok(Unknown),
-        (Event::Complete, Completed) | (Event::Fail, Failed) | (Event::WriteOff | Event::Lapse, Unknown) => {
-            Err(Refusal::AlreadyWritten)
+        (Event::MarkUnknown | Event::ExpireClaim, Processing) => Ok(Unknown),
+        (Event::Complete, Completed) | (Event::Fail, Failed) | (Event::MarkUnknown | Event::ExpireClaim, Unknown) => {
+            Err(TransitionError::AlreadyWritten)
         }
         (Event::Fail, Completed)
-        | (Event::WriteOff | Event::Lapse, Completed | Failed)
-        | (Event::ResolveCompleted | Event::ResolveFailed, Processing | Completed | Failed) => Err(Refusal::State),
+        | (Event::MarkUnknown | Event::ExpireClaim, Completed | Failed)
+        | (Event::ResolveCompleted | Event::ResolveFailed, Processing | Completed | Failed) => {
+            Err(TransitionError::InvalidState)
+        }
     }
 }

@@ -1,13 +1,13 @@
-//! What goes into the engine, and what comes out.
+//! The engine's input and output types.
 
 use std::any::Any;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use oncekey_core::policy::{Policy, Verdict};
+use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Recipe, RecordedResponse};
-use oncekey_store::{KeptRequest, Transactions};
+use oncekey_store::{QueuedRequest, TransactionalStore};
 
 use crate::{Attempt, NotExecuted, Stopwatch};
 
@@ -15,74 +15,76 @@ use crate::{Attempt, NotExecuted, Stopwatch};
 pub struct Call<A> {
     /// Namespace, scope and key.
     pub identity: Identity,
-    /// The request's fingerprint under the route's present recipe.
+    /// The request's fingerprint under the route's current recipe.
     pub fingerprint: Fingerprint,
-    /// Makes the fingerprint under the recipe of an older record (F9).
+    /// Computes the fingerprint under an existing record's recipe.
     pub refingerprint: Arc<dyn Fn(&Recipe) -> Fingerprint + Send + Sync>,
-    /// The request, as operators see it.
+    /// Request details shown to operators.
     pub origin: Origin,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    /// Executes the operation. Called once per granted claim; again only after it proved that nothing was executed. With
-    /// `transactions` also after its transaction met another and was rolled back.
-    pub work: Work<A>,
-    /// Executes it in a transaction in which its record is made, too, so that both are committed together or neither (G3);
-    /// `None`: the claim is made durable before, and the outcome after.
-    pub transactions: Option<Arc<dyn Transactions>>,
-    /// Lets the request through without a claim if the store can't be reached at claim time (D1); `None`: it is refused, as
-    /// it always is with `transactions`.
-    pub unguarded: Option<Unguarded<A>>,
-    /// Asks the upstream about an unknown outcome; used where the policy says so (E7).
+    /// Executes the operation, once per granted claim. It is called again only after reporting
+    /// [`NotExecuted`], or after a serialization failure or deadlock in transactional mode.
+    pub handler: Handler<A>,
+    /// Enables transactional mode, in which the handler's writes and the record commit atomically.
+    /// Otherwise the claim is written before execution and the outcome after it.
+    pub transactions: Option<Arc<dyn TransactionalStore>>,
+    /// Runs the request without a claim if the store is unavailable at claim time. With `None` or
+    /// in transactional mode, the request is rejected instead.
+    pub fail_open: Option<FailOpenHandler<A>>,
+    /// Queries the upstream about an unknown outcome under the `probe` policy.
     pub probe: Option<Probe>,
-    /// Whether it is executed while its caller waits.
-    pub when: When,
-    /// Runs while the call waits for an execution that isn't its own.
-    pub waited: Arc<Stopwatch>,
+    /// Whether to execute or enqueue the operation.
+    pub mode: ExecutionMode,
+    /// Measures the time spent waiting for another call's execution.
+    pub wait_timer: Arc<Stopwatch>,
 }
 
-/// When an operation is executed, from its caller's point of view.
+/// When an operation is executed.
 #[derive(Clone, Debug, Default)]
-pub enum When {
-    /// Now; the caller waits for the answer.
+pub enum ExecutionMode {
+    /// Execute now while the caller waits.
     #[default]
-    Now,
-    /// Later: this request is kept, and the caller is told at once that it is accepted, or how the operation has ended (L2, L4).
-    /// `work` isn't called.
-    Later(KeptRequest),
-    /// Now, since its turn has come: nobody waits, and an attempt that settles nothing is tried again (L5, L6). Only
-    /// [`Engine::work_off`](crate::Engine::work_off) makes such calls.
-    Due,
+    Immediate,
+    /// Enqueue this request without calling the handler. The caller immediately gets `Accepted` or
+    /// the existing outcome.
+    Enqueue(QueuedRequest),
+    /// Execute a queued operation and requeue it if the attempt is retryable. Only
+    /// [`Engine::spawn_workers`](crate::Engine::spawn_workers) uses this mode.
+    Dequeued,
 }
 
-/// Executes an operation once. The future isn't dropped before `upstream_timeout`, whatever the caller does (E3).
-pub type Work<A> = Arc<dyn Fn(Attempt) -> BoxFuture<'static, Executed<A>> + Send + Sync>;
+/// Executes an operation. The future runs until `upstream_timeout` even if the caller goes away.
+pub type Handler<A> = Arc<dyn Fn(Attempt) -> BoxFuture<'static, ExecutionResult<A>> + Send + Sync>;
 
-/// Lets a request through without a claim and without a record. Called once; the future isn't dropped before
-/// `upstream_timeout`.
-pub type Unguarded<A> = Arc<dyn Fn() -> BoxFuture<'static, Passed<A>> + Send + Sync>;
+/// Runs a request without a claim or a record. It is called once, and the future is not dropped
+/// before `upstream_timeout`.
+pub type FailOpenHandler<A> = Arc<dyn Fn() -> BoxFuture<'static, FailOpenResult<A>> + Send + Sync>;
 
-/// How a request went that was let through.
-pub enum Passed<A> {
-    /// It was answered.
-    Answered(A),
+/// The result of running a request without a claim.
+pub enum FailOpenResult<A> {
+    /// The handler returned a response.
+    Responded(A),
     /// Nothing was executed.
     NotExecuted(NotExecuted),
-    /// It may have been executed, and nobody can tell. The text says why, for the log.
+    /// The request may have been executed. The reason is logged.
     Ambiguous(String),
 }
 
-/// Asks the upstream whether an operation took effect, without executing anything (E7). Asked by one caller at a time on a
-/// node, any number of times; it must end by itself, in bounded time and memory.
+/// Asks the upstream whether an operation took effect, without executing it.
+///
+/// A node runs one probe at a time per record but may repeat it. The probe must limit its own time
+/// and memory use.
 #[derive(Clone)]
-pub struct Probe(Arc<dyn Fn(Identity) -> BoxFuture<'static, Probed> + Send + Sync>);
+pub struct Probe(Arc<dyn Fn(Identity) -> BoxFuture<'static, ProbeResult> + Send + Sync>);
 
 impl Probe {
-    /// A probe that asks so.
-    pub fn new(ask: impl Fn(Identity) -> BoxFuture<'static, Probed> + Send + Sync + 'static) -> Self {
-        Self(Arc::new(ask))
+    /// Creates a probe from an async function.
+    pub fn new(probe: impl Fn(Identity) -> BoxFuture<'static, ProbeResult> + Send + Sync + 'static) -> Self {
+        Self(Arc::new(probe))
     }
 
-    pub(crate) fn ask(&self, identity: Identity) -> BoxFuture<'static, Probed> {
+    pub(crate) fn call(&self, identity: Identity) -> BoxFuture<'static, ProbeResult> {
         (self.0)(identity)
     }
 }
@@ -93,108 +95,110 @@ impl std::fmt::Debug for Probe {
     }
 }
 
-/// What a probe found.
+/// The result of a probe.
 #[derive(Clone, Debug)]
-pub enum Probed {
-    /// The operation took effect, and this is its outcome.
+pub enum ProbeResult {
+    /// The operation took effect with this response.
     Completed(Arc<RecordedResponse>),
-    /// There is no such operation at present.
+    /// The upstream currently has no such operation.
     Absent,
-    /// Neither is certain. The text says why, for the log.
-    Unclear(String),
+    /// The probe could not determine the outcome. The reason is logged.
+    Inconclusive(String),
 }
 
-/// How an execution went.
-pub enum Executed<A> {
-    /// It was answered, and the answer is whole.
-    Answered {
-        /// What the caller gets who asked first.
+/// The result of a handler.
+pub enum ExecutionResult<A> {
+    /// The handler returned a complete response.
+    Responded {
+        /// The response for the original caller.
         first: A,
-        /// What is recorded and replayed.
+        /// The response to record and replay.
         response: RecordedResponse,
-        /// What the answer means for the record.
-        verdict: Verdict,
+        /// The classification that determines the record's state.
+        class: ResponseClass,
     },
-    /// It was answered, and the answer arrives as it is read (R7); it is recorded without its body before `first` is given.
+    /// The response is streamed. It is recorded without its body before `first` is returned.
     Streaming {
-        /// What the caller gets who asked first.
+        /// The response for the original caller.
         first: A,
-        /// What is recorded; without a body.
+        /// The response to record, without a body.
         response: RecordedResponse,
-        /// What the answer's head means for the record.
-        verdict: Verdict,
-        /// Reads the rest of the answer. Runs to its end whether or not anyone takes `first`.
+        /// The classification of the response head.
+        class: ResponseClass,
+        /// Reads the rest of the response. Runs to completion even if `first` is dropped.
         rest: BoxFuture<'static, ()>,
     },
-    /// It was answered and goes on: what it comes to is recorded when that is known (L4). In a transaction, which can't
-    /// stay open for it, it is ambiguous.
+    /// The handler responded early and keeps running. Its final result is recorded. A transaction
+    /// cannot stay open for this and treats it as ambiguous.
     Continuing {
-        /// What the caller gets who asked first, now.
+        /// The immediate response for the original caller.
         first: A,
         /// The rest of the execution, within the same `upstream_timeout`.
-        rest: BoxFuture<'static, Executed<A>>,
+        rest: BoxFuture<'static, ExecutionResult<A>>,
     },
-    /// What answers it is left to be done in the attempt's transaction, right before that is committed
-    /// ([`oncekey_store::Ending::Last`]). Outside of a transaction nobody does it, and the outcome is ambiguous.
-    Deferred(Deferring<A>),
-    /// Nothing was executed (E6).
+    /// A callback produces the response inside the transaction
+    /// ([`oncekey_store::TransactionAction::BeforeCommit`]). Without a transaction, it never runs
+    /// and the outcome is unknown.
+    Deferred(DeferredExecution<A>),
+    /// Nothing was executed.
     NotExecuted(NotExecuted),
-    /// It may have been executed (E7); in a transaction, which is rolled back, it counts as not executed. The text says why,
-    /// for the log.
+    /// The operation may have been executed. A transaction is rolled back and counts as not
+    /// executed. The reason is logged.
     Ambiguous(String),
 }
 
-/// Makes the answer from the store's connection. Called once or not at all, on a thread of the store, where it may block.
-pub type Deferring<A> = Box<dyn FnOnce(&dyn Any) -> Executed<A> + Send>;
+/// Produces the result using the store's connection. It is called at most once, on a store thread,
+/// and may block.
+pub type DeferredExecution<A> = Box<dyn FnOnce(&dyn Any) -> ExecutionResult<A> + Send>;
 
-/// How a call ended.
-pub enum Ended<A> {
-    /// This caller's execution was answered and goes on; its outcome is what retries get, once there is one.
-    Begun {
-        /// The first answer.
+/// The outcome of a call.
+pub enum CallOutcome<A> {
+    /// This call's handler responded early and is still running. Retries get its final outcome.
+    Started {
+        /// The early response.
         first: A,
     },
-    /// This caller's execution was answered.
+    /// This call's handler ran and responded.
     Executed {
-        /// The first answer.
+        /// The original response.
         first: A,
-        /// What it meant for the record.
-        verdict: Verdict,
+        /// The classification of the response.
+        class: ResponseClass,
     },
-    /// The recorded response of an execution that another call made.
+    /// Another call executed the operation.
     Replayed {
-        /// What was recorded.
+        /// The recorded response.
         response: Arc<RecordedResponse>,
-        /// Whether this caller waited for it while it ran.
+        /// Whether this call waited for that execution.
         waited: bool,
-        /// Whether a retry executes again (E8): the record is `failed`, and this caller waited for that run (W4).
-        repeatable: bool,
+        /// Whether that execution left the record `failed`, so that a retry executes again.
+        retryable: bool,
     },
-    /// It still runs (W2).
+    /// The operation is still running.
     InProgress,
-    /// It is accepted, and is executed without anyone waiting for it (L2).
+    /// The operation was accepted for background execution.
     Accepted {
-        /// Whether this call had it accepted; else an earlier one.
-        anew: bool,
+        /// Whether this call enqueued it.
+        newly_queued: bool,
     },
-    /// The key belongs to another request (F8).
+    /// The key was already used for a different request.
     Mismatch,
-    /// It may have been executed, and nobody can tell (E7).
+    /// The operation may have been executed.
     Unknown {
-        /// Whether the next retry settles it, so that it is worth coming back soon: the policy lets it, or it was a
-        /// transaction, whose record is there or isn't.
-        settles: bool,
+        /// Whether a retry can determine the outcome, either through the policy or by finding out
+        /// whether a transaction committed.
+        recoverable: bool,
     },
-    /// Nothing was executed, and nothing will be for this call (E6).
+    /// Nothing was or will be executed for this call.
     NotExecuted,
-    /// Too much runs already; nothing was claimed (W3).
+    /// The concurrency limit was reached. Nothing was claimed.
     Overloaded,
-    /// The scope has as many records as it may have; nothing was claimed.
+    /// The scope reached its record quota. Nothing was claimed.
     QuotaExceeded,
-    /// The store failed before anything was executed (D1).
+    /// The store failed before anything was executed.
     StoreUnavailable,
-    /// The store failed, and the request was let through without a claim (D1). No record tells of it.
-    Unguarded(Passed<A>),
-    /// The record is there and can't be read.
+    /// The store failed, and the request ran without a claim or a record.
+    FailOpen(FailOpenResult<A>),
+    /// The record exists but cannot be read.
     Unreadable,
 }

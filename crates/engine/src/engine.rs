@@ -1,4 +1,4 @@
-//! The engine's face: calls come in, and either lead or follow.
+//! The engine's public API.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,12 +9,13 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::{Instrument as _, Span};
 
-use crate::flight::{Boarded, Flight, Leading, Phase};
-use crate::lead::Lead;
+use crate::leader::Leader;
 use crate::node::Node;
-use crate::{Call, Ended, Settings, When, fault, spans};
+use crate::single_flight::{Flight, LeaderGuard, Phase, Role};
+use crate::{Call, CallOutcome, ExecutionMode, Settings, fault, spans};
 
-/// Executes calls once. Clones share everything. `A` is what the caller gets who asked first.
+/// Executes each operation at most once. Clones share their state. `A` is the response type
+/// returned to the original caller.
 pub struct Engine<A> {
     pub(crate) node: Arc<Node<A>>,
 }
@@ -25,206 +26,207 @@ impl<A> Clone for Engine<A> {
     }
 }
 
-/// What following led to.
-enum Followed<A> {
-    Ended(Ended<A>),
-    /// The flight was another request's and is over.
-    Again(Box<Call<A>>),
+enum FollowResult<A> {
+    Finished(CallOutcome<A>),
+    /// The flight ended without an outcome that applies to this call.
+    Rejoin(Box<Call<A>>),
 }
 
 impl<A: Send + 'static> Engine<A> {
-    /// Makes this process known to the store and starts its heartbeat, sweeping and counting. Must be called within a
-    /// tokio runtime. An error means that nothing runs.
+    /// Registers this process with the store and starts the background tasks. Must be called within
+    /// a Tokio runtime. On error, no tasks are left running.
     pub async fn start(store: Arc<dyn Store>, clock: Arc<dyn Clock>, settings: Settings) -> Result<Self, StoreError> {
         let node = Node::start(store, clock, settings).await?;
         Ok(Self { node })
     }
 
-    /// Executes the call, or answers it from the record of its execution. Dropping the future changes nothing about the
-    /// execution (E3). Bounded by `wait` for a duplicate and by `answer_timeout` for the call that leads; one that is let
-    /// through without a claim is answered when it ends.
-    pub async fn run(&self, call: Call<A>) -> Ended<A> {
+    /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
+    ///
+    /// Returns within `wait` for a duplicate and within `answer_timeout` for the leader. A call
+    /// that fails open returns when its handler finishes.
+    pub async fn run(&self, call: Call<A>) -> CallOutcome<A> {
         let arrived = Instant::now();
-        let until = arrived + call.policy.timing.wait;
+        let deadline = arrived + call.policy.timing.wait;
         let id = call.identity.id();
         let mut call = call;
         loop {
-            if let Some(ended) = self.cached(id, &call) {
-                return ended;
+            if let Some(outcome) = self.cached(id, &call) {
+                return outcome;
             }
-            match self.node.flights.board(id, &call.fingerprint) {
-                Boarded::Leader(leading) => return self.lead(leading, call, arrived).await,
-                // Boxed, so that who leads doesn't carry the room for it.
-                Boarded::Follower(flight) => match Box::pin(self.wait_behind(&flight, call, until)).await {
-                    Followed::Ended(ended) => return ended,
-                    Followed::Again(back) => call = *back,
+            match self.node.flights.join(id, &call.fingerprint) {
+                Role::Leader(guard) => return self.lead(guard, call, arrived).await,
+                // Boxed to keep the leader's future small.
+                Role::Follower(flight) => match Box::pin(self.follow_traced(&flight, call, deadline)).await {
+                    FollowResult::Finished(outcome) => return outcome,
+                    FollowResult::Rejoin(returned) => call = *returned,
                 },
             }
         }
     }
 
-    /// Takes over from other settings what may change while operations run: `max_inflight`, `max_waiters_all`, `cache_for`,
-    /// `sweep_every` and `sweep_batch`. Whoever executes or waits goes on; a lowered bound is kept to as they end.
-    pub fn adjust(&self, settings: &Settings) {
-        self.node.adjust(settings);
+    /// Applies new values for `max_inflight`, `max_waiters_all`, `cache_for`, `sweep_every` and
+    /// `sweep_batch`. Lower limits take effect as running and waiting calls finish.
+    pub fn reconfigure(&self, settings: &Settings) {
+        self.node.reconfigure(settings);
     }
 
-    /// The store, as this node uses it: what others ask of it through this is timed, counted and swept in its metrics too.
+    /// Returns the store, wrapped so that calls appear in this node's metrics.
     pub fn store(&self) -> Arc<dyn Store> {
         Arc::clone(&self.node.store)
     }
 
-    /// The name of this process among the owners of records.
+    /// Returns the owner ID of this process.
     pub fn owner(&self) -> OwnerId {
         self.node.owner
     }
 
-    /// How many calls wait for the execution of another at the moment (W3).
+    /// Returns the number of calls waiting for another call's execution.
     pub fn waiters(&self) -> usize {
         self.node.flights.waiters()
     }
 
-    /// Forgets what is cached of a record: an operator resolved or purged it (R8).
-    pub fn forget(&self, id: RecordId) {
-        self.node.cache.forget(id);
+    /// Removes a record from the replay cache. Call this after resolving or purging it.
+    pub fn invalidate(&self, id: RecordId) {
+        self.node.cache.invalidate(id);
     }
 
-    /// Whether the store's clock is in step with this node's elapsed time; while it isn't, nothing expires (E9).
+    /// Returns whether the store's clock agrees with this node's elapsed time. Records do not
+    /// expire while it is ahead.
     pub fn trusts_clock(&self) -> bool {
         self.node.trusts_clock()
     }
 
-    /// Whether a reading of the store's clock, just made, is in step with this node's elapsed time: what is swept by another one
-    /// may not have expired (E9).
-    pub fn believes(&self, now: Timestamp) -> bool {
-        self.node.believes(now)
+    /// Returns whether a fresh reading of the store's clock agrees with this node's elapsed time.
+    /// Sweeping with an untrusted reading can delete unexpired records.
+    pub fn is_store_time_trusted(&self, now: Timestamp) -> bool {
+        self.node.is_store_time_trusted(now)
     }
 
-    /// Waits up to `drain` for what runs, then writes the rest off as unknown, and ends this process's claim to live (D4).
-    /// No call may come in any more. Returns how many executions were cut.
+    /// Waits up to `drain` for running executions, marks the rest unknown and releases the lease.
+    /// Returns the number of aborted executions. Stop submitting calls first.
     pub async fn shutdown(&self, drain: Duration) -> usize {
         self.node.shutdown(drain).await
     }
 
-    fn cached(&self, id: RecordId, call: &Call<A>) -> Option<Ended<A>> {
+    fn cached(&self, id: RecordId, call: &Call<A>) -> Option<CallOutcome<A>> {
         let cached = self.node.cache.get(id, self.node.clock.elapsed())?;
         if !same_operation(call, &cached.fingerprint) {
-            return Some(Ended::Mismatch);
+            return Some(CallOutcome::Mismatch);
         }
         self.node.replays.count(id);
-        Some(Ended::Replayed { response: Arc::clone(&cached.response), waited: false, repeatable: false })
+        Some(CallOutcome::Replayed { response: Arc::clone(&cached.response), waited: false, retryable: false })
     }
 
-    async fn lead(&self, leading: Leading<A>, call: Call<A>, arrived: Instant) -> Ended<A> {
-        let until = arrived + call.policy.timing.answer_timeout;
-        let flight = Arc::clone(&leading.flight);
-        let settles = call.policy.settles(0) || call.transactions.is_some();
-        let (reply, mut answer) = oneshot::channel();
-        // Boxed at once: a task would move all that it may ever need several times.
-        let lead = Box::pin(Lead::new(Arc::clone(&self.node), leading, call, arrived, Span::current()).run(reply));
+    async fn lead(&self, guard: LeaderGuard<A>, call: Call<A>, arrived: Instant) -> CallOutcome<A> {
+        let deadline = arrived + call.policy.timing.answer_timeout;
+        let flight = Arc::clone(&guard.flight);
+        let recoverable = call.policy.can_recover(0) || call.transactions.is_some();
+        let (reply, mut receiver) = oneshot::channel();
+        // Boxed early because spawning would copy this large future several times.
+        let leader = Box::pin(Leader::new(Arc::clone(&self.node), guard, call, arrived, Span::current()).run(reply));
         if fault::broken("tie_to_client") {
-            lead.await;
+            leader.await;
         } else {
-            self.node.executions.spawn(lead);
+            self.node.executions.spawn(leader);
         }
-        let ended = match timeout_at(until, &mut answer).await {
-            Ok(ended) => ended,
-            // No place among the executing operations came free: nothing is claimed (W3).
-            Err(_) if flight.is_queued() => return Ended::Overloaded,
-            // There will be no record to come back for: what isn't given now is lost. Bounded by `upstream_timeout`.
-            Err(_) if flight.is_passing() => answer.await,
-            Err(_) => return Ended::InProgress,
+        let outcome = match timeout_at(deadline, &mut receiver).await {
+            Ok(outcome) => outcome,
+            // No permit became available, so nothing was claimed.
+            Err(_) if flight.is_awaiting_permit() => return CallOutcome::Overloaded,
+            // A fail-open response cannot be replayed later, so keep waiting, up to `upstream_timeout`.
+            Err(_) if flight.is_failing_open() => receiver.await,
+            Err(_) => return CallOutcome::InProgress,
         };
-        // Without an answer, the leader panicked; its claim is being written off.
-        ended.unwrap_or(Ended::Unknown { settles })
+        // A closed channel means that the leader panicked. Its guard marks the record unknown.
+        outcome.unwrap_or(CallOutcome::Unknown { recoverable })
     }
 
-    async fn wait_behind(&self, flight: &Arc<Flight<A>>, call: Call<A>, until: Instant) -> Followed<A> {
+    async fn follow_traced(&self, flight: &Arc<Flight<A>>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
         let span = spans::wait(&Span::current(), call.identity.id());
-        let followed = self.follow(flight, call, until).instrument(span.clone()).await;
-        let outcome = match &followed {
-            Followed::Again(_) => "again",
-            Followed::Ended(Ended::Replayed { .. }) => "answered",
-            Followed::Ended(Ended::Executed { .. }) => "inherited",
-            Followed::Ended(Ended::InProgress | Ended::Accepted { .. }) => "in_progress",
-            Followed::Ended(Ended::Mismatch) => "mismatch",
-            Followed::Ended(_) => "unanswered",
+        let result = self.follow(flight, call, deadline).instrument(span.clone()).await;
+        let outcome = match &result {
+            FollowResult::Rejoin(_) => "again",
+            FollowResult::Finished(CallOutcome::Replayed { .. }) => "answered",
+            FollowResult::Finished(CallOutcome::Executed { .. }) => "inherited",
+            FollowResult::Finished(CallOutcome::InProgress | CallOutcome::Accepted { .. }) => "in_progress",
+            FollowResult::Finished(CallOutcome::Mismatch) => "mismatch",
+            FollowResult::Finished(_) => "unanswered",
         };
-        spans::ended(&span, outcome, false);
-        followed
+        spans::set_outcome(&span, outcome, false);
+        result
     }
 
-    async fn follow(&self, flight: &Arc<Flight<A>>, call: Call<A>, until: Instant) -> Followed<A> {
+    async fn follow(&self, flight: &Arc<Flight<A>>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
         let compared_with = flight.fingerprint();
-        if !same_operation(&call, &compared_with) || matches!(call.when, When::Later(_)) {
-            return follow_until_known(flight, call, until).await;
+        if !same_operation(&call, &compared_with) || matches!(call.mode, ExecutionMode::Enqueue(_)) {
+            return follow_until_claimed(flight, call, deadline).await;
         }
-        let (id, waited) = (call.identity.id(), Arc::clone(&call.waited));
-        let Some(mut waiting) = self.node.flights.wait(flight, call.policy.max_waiters) else {
-            return Followed::Ended(Ended::InProgress);
+        let (id, wait_timer) = (call.identity.id(), Arc::clone(&call.wait_timer));
+        let Some(mut waiter) = self.node.flights.add_waiter(flight, call.policy.max_waiters) else {
+            return FollowResult::Finished(CallOutcome::InProgress);
         };
-        drop(call); // a waiter holds no body (W3)
-        let _waits = waited.start();
+        drop(call); // Waiters must not hold a request body.
+        let _timer = wait_timer.start();
         let mut phase = flight.watch();
-        let mut may_inherit = true;
+        let mut may_succeed_leader = true;
         loop {
-            if let Phase::Over(over) = phase.borrow_and_update().clone() {
-                // Who inherited was answered before the flight was over.
-                if let Ok(ended) = waiting.inheritance.try_recv() {
-                    return Followed::Ended(ended);
+            if let Phase::Finished(shared) = phase.borrow_and_update().clone() {
+                // A successor receives its own outcome before the flight ends.
+                if let Ok(outcome) = waiter.reply.try_recv() {
+                    return FollowResult::Finished(outcome);
                 }
-                // The record turned out to be compared under another recipe, and this call's body is gone: it can't say
-                // any more whether the answer is its own. Whoever asks again can (F9).
+                // The record uses another recipe, and the body needed to recompute the fingerprint
+                // is gone. The client must retry.
                 if flight.fingerprint().recipe() != compared_with.recipe() {
-                    return Followed::Ended(Ended::InProgress);
+                    return FollowResult::Finished(CallOutcome::InProgress);
                 }
-                let ended = Ended::from(over);
-                if let Ended::Replayed { .. } = ended {
+                let outcome = CallOutcome::from(shared);
+                if let CallOutcome::Replayed { .. } = outcome {
                     self.node.replays.count(id);
                 }
-                return Followed::Ended(ended);
+                return FollowResult::Finished(outcome);
             }
             tokio::select! {
                 biased;
-                inherited = &mut waiting.inheritance, if may_inherit => match inherited {
-                    Ok(ended) => return Followed::Ended(ended),
-                    Err(_) => may_inherit = false,
+                received = &mut waiter.reply, if may_succeed_leader => match received {
+                    Ok(outcome) => return FollowResult::Finished(outcome),
+                    Err(_) => may_succeed_leader = false,
                 },
-                // An error means that the flight is gone; then it is over, and the check above sees it.
+                // The channel closes only after the flight has finished, which the check above handles.
                 _ = phase.changed() => {}
-                () = sleep_until(until) => return Followed::Ended(Ended::InProgress),
+                () = sleep_until(deadline) => return FollowResult::Finished(CallOutcome::InProgress),
             }
         }
     }
 }
 
-/// Waits, with its body, until it is known whose record it is: the leader's, or nobody's so far. A record that the leader
-/// met may have been made by an older recipe, under which the two are the same operation after all (F9). Who doesn't want
-/// to wait for the answer is told as soon as the operation runs (L4).
-async fn follow_until_known<A>(flight: &Flight<A>, call: Call<A>, until: Instant) -> Followed<A> {
+/// Waits until the record's fingerprint is known. The call retains its body because it may still
+/// match under the record's older recipe. An enqueue call returns as soon as the operation is
+/// running.
+async fn follow_until_claimed<A>(flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
     let mut phase = flight.watch();
-    let _waits = call.waited.start();
+    let _timer = call.wait_timer.start();
     loop {
-        // Cloned, so that comparing holds nobody up.
-        let now = phase.borrow_and_update().clone();
-        match now {
-            Phase::Running | Phase::Passing if !same_operation(&call, &flight.fingerprint()) => {
-                return Followed::Ended(Ended::Mismatch);
+        // Cloned so that the lock is not held while fingerprinting.
+        let current = phase.borrow_and_update().clone();
+        match current {
+            Phase::Running | Phase::FailOpen if !same_operation(&call, &flight.fingerprint()) => {
+                return FollowResult::Finished(CallOutcome::Mismatch);
             }
-            Phase::Running if matches!(call.when, When::Later(_)) => {
-                return Followed::Ended(Ended::Accepted { anew: false });
+            Phase::Running if matches!(call.mode, ExecutionMode::Enqueue(_)) => {
+                return FollowResult::Finished(CallOutcome::Accepted { newly_queued: false });
             }
-            Phase::Queued | Phase::Claiming | Phase::Running | Phase::Passing => {}
-            Phase::Over(_) => return Followed::Again(Box::new(call)),
+            Phase::AwaitingPermit | Phase::Claiming | Phase::Running | Phase::FailOpen => {}
+            Phase::Finished(_) => return FollowResult::Rejoin(Box::new(call)),
         }
-        match timeout_at(until, phase.changed()).await {
+        match timeout_at(deadline, phase.changed()).await {
             Ok(_) => {}
-            Err(_) => return Followed::Ended(Ended::InProgress),
+            Err(_) => return FollowResult::Finished(CallOutcome::InProgress),
         }
     }
 }
 
-/// Whether a call is the operation that `fingerprint` was made of, compared under the recipe of the latter (F9).
+/// Returns whether `call` matches `fingerprint` under that fingerprint's recipe.
 pub(crate) fn same_operation<A>(call: &Call<A>, fingerprint: &Fingerprint) -> bool {
     if call.fingerprint.recipe() == fingerprint.recipe() {
         call.fingerprint == *fingerprint

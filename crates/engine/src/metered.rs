@@ -1,5 +1,4 @@
-//! A store whose calls are timed and whose failures are counted, whoever makes them. What is watched of it besides is in
-//! `watching`.
+//! A store wrapper that records latency and error metrics.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,45 +8,45 @@ use async_trait::async_trait;
 use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
-    Acted, Again, AuditFilter, AuditPage, Claim, Claimed, Cursor, Due, Filter, Found, Gauges, KeptRequest, Operator,
-    Order, Outcome, Page, Promise, Recorded, Reseal, ShadowCount, Stats, Store, StoreError, Swept,
+    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
+    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
+    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
 };
 use tokio::time::Instant;
 
-/// Passes every call on to another store.
-pub(crate) struct Metered {
+pub(crate) struct MeteredStore {
     inner: Arc<dyn Store>,
     claim: Histogram,
     renew: Histogram,
     complete: Histogram,
     lookup: Histogram,
     sweep: Histogram,
-    /// For calls that aren't timed: they are rare, or may scan.
+    /// A no-op histogram for calls that are rare or may scan.
     untimed: Histogram,
     errors: Counter,
     swept: Counter,
-    lapsed: Counter,
+    marked_unknown: Counter,
 }
 
-/// A call that is under way. Dropped before its end, it was given up as too slow, which is a failure as well.
-struct Pending<'a> {
+/// Times a store call. A call that is dropped early has timed out and counts as an error.
+struct CallTimer<'a> {
     seconds: &'a Histogram,
     errors: &'a Counter,
-    asked: Instant,
+    started: Instant,
     failed: bool,
 }
 
-impl Drop for Pending<'_> {
+impl Drop for CallTimer<'_> {
     fn drop(&mut self) {
-        self.seconds.record(self.asked.elapsed());
+        self.seconds.record(self.started.elapsed());
         if self.failed {
             self.errors.increment(1);
         }
     }
 }
 
-impl Metered {
-    /// All its metrics are there from now on.
+impl MeteredStore {
+    /// Registers all metrics immediately.
     pub(crate) fn new(inner: Arc<dyn Store>) -> Self {
         let seconds = |op| histogram!("oncekey_store_seconds", "op" => op);
         Self {
@@ -60,7 +59,7 @@ impl Metered {
             untimed: Histogram::noop(),
             errors: store_errors(),
             swept: counter!("oncekey_swept_total"),
-            lapsed: counter!("oncekey_lapsed_total"),
+            marked_unknown: counter!("oncekey_lapsed_total"),
         }
     }
 
@@ -69,105 +68,110 @@ impl Metered {
         seconds: &Histogram,
         call: impl Future<Output = Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        let mut pending = Pending { seconds, errors: &self.errors, asked: Instant::now(), failed: true };
-        let answer = call.await;
-        pending.failed = answer.is_err();
-        answer
+        let mut timer = CallTimer { seconds, errors: &self.errors, started: Instant::now(), failed: true };
+        let result = call.await;
+        timer.failed = result.is_err();
+        result
     }
 }
 
-/// Calls of the store that failed, or were given up as too slow.
+/// Returns the counter of failed and timed-out store calls.
 pub(crate) fn store_errors() -> Counter {
     counter!("oncekey_store_errors_total")
 }
 
 #[async_trait]
-impl Store for Metered {
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError> {
+impl Store for MeteredStore {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         self.timed(&self.claim, self.inner.claim(claim)).await
     }
 
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
-        self.timed(&self.complete, self.inner.record(id, token, outcome)).await
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.timed(&self.complete, self.inner.record_outcome(id, token, outcome)).await
     }
 
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
-        self.timed(&self.lookup, self.inner.read(id)).await
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        self.timed(&self.lookup, self.inner.get(id)).await
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
-        self.timed(&self.lookup, self.inner.peek(ids)).await
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        self.timed(&self.lookup, self.inner.get_metadata(ids)).await
     }
 
-    fn ending_of(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        self.inner.ending_of(ids)
+    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+        self.inner.watch_completion(ids)
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         self.timed(&self.renew, self.inner.heartbeat(owner, lease)).await
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.retire(owner)).await
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.release_lease(owner)).await
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
-        let swept = self.timed(&self.sweep, self.inner.sweep(now, limit)).await?;
-        self.swept.increment(swept.deleted);
-        self.lapsed.increment(swept.lapsed);
-        Ok(swept)
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
+        let stats = self.timed(&self.sweep, self.inner.sweep(now, limit)).await?;
+        self.swept.increment(stats.deleted);
+        self.marked_unknown.increment(stats.marked_unknown);
+        Ok(stats)
     }
 
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
-        self.timed(&self.claim, self.inner.accept(claim, request)).await
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.timed(&self.claim, self.inner.enqueue(claim, request)).await
     }
 
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
-        self.timed(&self.lookup, self.inner.due(limit, reserve)).await
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.timed(&self.lookup, self.inner.reserve_due(limit, reserve_for)).await
     }
 
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
-        self.timed(&self.complete, self.inner.postpone(id, token, again)).await
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.timed(&self.complete, self.inner.reschedule(id, token, schedule)).await
     }
 
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
-        self.timed(&self.complete, self.inner.let_go(id, accepted)).await
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.timed(&self.complete, self.inner.discard(id, queue_token)).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.timed(&self.untimed, self.inner.count_scope(namespace, scope, limit)).await
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.count_replays(replays)).await
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.add_replays(replays)).await
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.count_shadow(owner, counts)).await
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.save_shadow_counts(owner, counts)).await
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.timed(&self.untimed, self.inner.shadow_counts(namespace, since)).await
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.timed(&self.untimed, self.inner.load_shadow_counts(namespace, since)).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         self.timed(&self.untimed, self.inner.list(filter, cursor, limit)).await
     }
 
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        self.timed(&self.untimed, self.inner.operate(ids, order)).await
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        self.timed(&self.untimed, self.inner.apply(ids, command)).await
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.note_sweep(swept, operator)).await
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.log_sweep(stats, operator)).await
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        self.timed(&self.untimed, self.inner.audit(filter, cursor, limit)).await
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.timed(&self.untimed, self.inner.audit_log(filter, cursor, limit)).await
     }
 
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        self.timed(&self.untimed, self.inner.reseal(id, reseal)).await
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.timed(&self.untimed, self.inner.reencrypt(id, update)).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -178,8 +182,8 @@ impl Store for Metered {
         self.timed(&self.untimed, self.inner.gauges()).await
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        self.timed(&self.untimed, self.inner.promise()).await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.timed(&self.untimed, self.inner.guarantee()).await
     }
 
     fn describe(&self) -> String {

@@ -1,20 +1,20 @@
-//! One oncekey process on a store: its identity there, what its calls share, and its background work.
+//! The state and background tasks shared by all calls of a process.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
 use oncekey_core::{Namespace, OwnerId, Scope, Timestamp};
-use oncekey_store::{Clock, Store, StoreError, Swept};
+use oncekey_store::{Clock, Store, StoreError, SweepStats};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::flight::Flights;
-use crate::metered::Metered;
-use crate::places::Places;
+use crate::gauges::GaugeUpdater;
+use crate::limiter::ConcurrencyLimiter;
+use crate::metered::MeteredStore;
 use crate::poller::Poller;
 use crate::quota::Quota;
 use crate::random;
@@ -22,41 +22,40 @@ use crate::recorder::Recorder;
 use crate::replay_cache::ReplayCache;
 use crate::replay_counts::ReplayCounts;
 use crate::shadow::Shadow;
+use crate::single_flight::SingleFlight;
 use crate::store_time::StoreTime;
-use crate::watching::Watching;
 use crate::{Settings, fault};
 
 /// How often replay counts are written.
-const COUNT_EVERY: Duration = Duration::from_secs(1);
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What all calls of a process share.
 pub(crate) struct Node<A> {
     pub(crate) settings: Settings,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) owner: OwnerId,
-    pub(crate) flights: Arc<Flights<A>>,
+    pub(crate) flights: Arc<SingleFlight<A>>,
     pub(crate) cache: ReplayCache,
     pub(crate) replays: ReplayCounts,
     pub(crate) recorder: Recorder,
     pub(crate) poller: Poller,
     pub(crate) quota: Option<Quota>,
     pub(crate) shadow: Shadow,
-    pub(crate) inflight: Places,
-    /// How often expired records are swept, and how many records a step deletes.
-    sweeping: watch::Sender<(Duration, u32)>,
+    pub(crate) inflight: ConcurrencyLimiter,
+    /// The sweep interval and batch size.
+    sweep_config: watch::Sender<(Duration, u32)>,
     pub(crate) executions: TaskTracker,
-    pub(crate) cut: CancellationToken,
-    /// Told when an operation is accepted here.
-    pub(crate) accepted: Notify,
-    /// Cancelled when the node begins to shut down: nothing that waits is started any more.
-    pub(crate) closing: CancellationToken,
+    pub(crate) abort: CancellationToken,
+    /// Notified when this node enqueues an operation.
+    pub(crate) enqueued: Notify,
+    /// Cancelled when shutdown begins, so that workers stop reserving operations.
+    pub(crate) draining: CancellationToken,
     store_time: StoreTime,
     pub(crate) takeovers: Counter,
-    /// Whether the store took the last heartbeat.
+    /// Whether the last heartbeat succeeded.
     up: Gauge,
-    /// [`Clock::elapsed`] from before the last heartbeat that the store took.
-    beaten: Mutex<Duration>,
+    /// [`Clock::elapsed`] just before the last successful heartbeat.
+    last_heartbeat: Mutex<Duration>,
     background: Background,
 }
 
@@ -72,54 +71,54 @@ impl<A: Send + 'static> Node<A> {
         clock: Arc<dyn Clock>,
         settings: Settings,
     ) -> Result<Arc<Self>, StoreError> {
-        let store: Arc<dyn Store> = Arc::new(Metered::new(store));
+        let store: Arc<dyn Store> = Arc::new(MeteredStore::new(store));
         let up = gauge!("oncekey_store_up");
         gauge!("oncekey_store_clock_ahead").set(0.0);
         let owner = OwnerId::from_bytes(random::bits());
-        let asked = clock.elapsed();
+        let requested_at = clock.elapsed();
         let now = store.heartbeat(owner, settings.lease).await?;
         up.set(1.0);
-        if let Some(most) = settings.max_records_per_scope {
-            // Whatever the store needs for counting, it makes before requests wait for it.
+        if let Some(limit) = settings.max_records_per_scope {
+            // The first count may build an index, so run it before serving requests.
             store
-                .count_scope(&Namespace::default(), &Scope::new("static", "none").expect("a short text"), most)
+                .count_scope(&Namespace::default(), &Scope::new("static", "none").expect("a valid scope"), limit)
                 .await?;
         }
         let background = Background { tasks: TaskTracker::new(), stop: CancellationToken::new() };
         let executions = TaskTracker::new();
         let recorder =
             Recorder::new(Arc::clone(&store), executions.clone(), settings.record_retry, settings.unrecorded_bytes);
-        let (poller, polling) = Poller::new(Arc::clone(&store));
+        let (poller, poll_task) = Poller::new(Arc::clone(&store));
         let node = Arc::new(Self {
-            flights: Flights::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
+            flights: SingleFlight::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
             cache: ReplayCache::new(settings.cache_for, settings.cache_bytes),
             replays: ReplayCounts::default(),
             recorder,
             poller,
             quota: settings.max_records_per_scope.map(Quota::new),
             shadow: Shadow::new(Arc::clone(&store), settings.record_retry),
-            inflight: Places::new(settings.max_inflight, gauge!("oncekey_inflight")),
-            sweeping: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
+            inflight: ConcurrencyLimiter::new(settings.max_inflight, gauge!("oncekey_inflight")),
+            sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
             executions,
-            cut: CancellationToken::new(),
-            accepted: Notify::new(),
-            closing: CancellationToken::new(),
+            abort: CancellationToken::new(),
+            enqueued: Notify::new(),
+            draining: CancellationToken::new(),
             store_time: StoreTime::default(),
             takeovers: counter!("oncekey_takeovers_total"),
             up,
-            beaten: Mutex::new(asked),
+            last_heartbeat: Mutex::new(requested_at),
             settings,
             store,
             clock,
             owner,
             background,
         });
-        node.trusts_expiry_at(now, asked);
-        node.spawn_background(polling);
-        node.spawn_background(Arc::clone(&node).beat());
-        node.spawn_background(Arc::clone(&node).keep_swept());
-        node.spawn_background(Arc::clone(&node).count_replays());
-        node.spawn_background(Arc::clone(&node).watch(Watching::new()));
+        node.observe_store_time(now, requested_at);
+        node.spawn_background(poll_task);
+        node.spawn_background(Arc::clone(&node).run_heartbeats());
+        node.spawn_background(Arc::clone(&node).run_sweeper());
+        node.spawn_background(Arc::clone(&node).run_flusher());
+        node.spawn_background(Arc::clone(&node).run_gauge_updater(GaugeUpdater::new()));
         Ok(node)
     }
 
@@ -128,57 +127,59 @@ impl<A: Send + 'static> Node<A> {
         self.background.tasks.spawn(async move { stop.run_until_cancelled_owned(task).await });
     }
 
-    /// Takes note of the store's time; false while it runs ahead, so that nothing may count as expired (E9). `asked` is
-    /// [`Clock::elapsed`] from before the store was asked: an answer that is noticed late then distrusts itself, and
-    /// doesn't move the base line that later ones are measured by.
-    pub(crate) fn trusts_expiry_at(&self, now: Timestamp, asked: Duration) -> bool {
-        self.store_time.observe(now, asked)
+    /// Records a reading of the store's clock. Returns `false` if the clock is ahead, in which case
+    /// no record may be treated as expired.
+    ///
+    /// `requested_at` is [`Clock::elapsed`] from before the store call, so a result that is
+    /// processed late cannot lower the baseline for later readings.
+    pub(crate) fn observe_store_time(&self, now: Timestamp, requested_at: Duration) -> bool {
+        self.store_time.observe(now, requested_at)
     }
 
-    /// Takes over what may change while operations run; see [`crate::Engine::adjust`].
-    pub(crate) fn adjust(&self, settings: &Settings) {
+    /// See [`crate::Engine::reconfigure`].
+    pub(crate) fn reconfigure(&self, settings: &Settings) {
         self.inflight.resize(settings.max_inflight);
-        self.flights.bound_waiters(settings.max_waiters_all);
-        self.cache.keep_for(settings.cache_for);
-        let sweeping = (settings.sweep_every, settings.sweep_batch);
-        self.sweeping.send_if_modified(|now| std::mem::replace(now, sweeping) != sweeping);
+        self.flights.set_max_waiters(settings.max_waiters_all);
+        self.cache.set_ttl(settings.cache_for);
+        let sweep_config = (settings.sweep_every, settings.sweep_batch);
+        self.sweep_config.send_if_modified(|current| std::mem::replace(current, sweep_config) != sweep_config);
     }
 
-    /// One heartbeat; the store's time if it can be trusted to expire records.
+    /// Sends a heartbeat. Returns the store's time if it can be trusted for expiry.
     async fn heartbeat(&self) -> Option<Timestamp> {
-        let asked = self.clock.elapsed();
-        // Given up well within the lease, so that one lost reply doesn't cost the claims their validity.
+        let requested_at = self.clock.elapsed();
+        // Time out well within the lease, so that one lost reply does not expire the claims.
         match timeout(self.settings.lease / 3, self.store.heartbeat(self.owner, self.settings.lease)).await {
             Ok(Ok(now)) => {
                 self.up.set(1.0);
-                *self.beaten.lock() = asked;
-                return self.trusts_expiry_at(now, asked).then_some(now);
+                *self.last_heartbeat.lock() = requested_at;
+                return self.observe_store_time(now, requested_at).then_some(now);
             }
-            Ok(Err(error)) => tracing::warn!(%error, "a heartbeat failed"),
-            Err(_) => tracing::warn!("a heartbeat took longer than a third of the lease"),
+            Ok(Err(error)) => tracing::warn!(%error, "heartbeat failed"),
+            Err(_) => tracing::warn!("heartbeat timed out after a third of the lease"),
         }
         self.up.set(0.0);
         None
     }
 
-    /// Whether this reading of the store's clock is in step with elapsed time (E9). It was asked for a moment ago, which the
-    /// tolerance covers.
-    pub(crate) fn believes(&self, now: Timestamp) -> bool {
-        self.store_time.believes(now, self.clock.elapsed())
+    /// Checks a recent reading of the store's clock. The tolerance covers its age.
+    pub(crate) fn is_store_time_trusted(&self, now: Timestamp) -> bool {
+        self.store_time.would_trust(now, self.clock.elapsed())
     }
 
     pub(crate) fn trusts_clock(&self) -> bool {
         self.store_time.is_trusted()
     }
 
-    /// Since when, by [`Clock::elapsed`], this process has been sure to count as alive: for a lease from then on, also
-    /// without another heartbeat. A claim is valid no longer than that, however young it is (E4).
-    pub(crate) fn alive_since(&self) -> Duration {
-        *self.beaten.lock()
+    /// Returns [`Clock::elapsed`] just before the last successful heartbeat. Even a new claim is
+    /// only known to be valid for one lease from then.
+    pub(crate) fn last_heartbeat(&self) -> Duration {
+        *self.last_heartbeat.lock()
     }
 
-    /// Keeps this process's claims valid (E4). A beat that fails is only late: what runs goes on, and counts when it ends.
-    async fn beat(self: Arc<Self>) {
+    /// Renews the lease (protocol rule E4). A failed heartbeat does not stop running executions,
+    /// whose outcomes can still be recorded.
+    async fn run_heartbeats(self: Arc<Self>) {
         let mut ticks = interval(self.settings.lease / 3);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -187,42 +188,42 @@ impl<A: Send + 'static> Node<A> {
         }
     }
 
-    async fn keep_swept(self: Arc<Self>) {
-        let mut sweeping = self.sweeping.subscribe();
+    async fn run_sweeper(self: Arc<Self>) {
+        let mut sweep_config = self.sweep_config.subscribe();
         let mut next = Instant::now();
         loop {
             tokio::select! {
                 () = sleep_until(next) => {}
-                // Sweeps at once then, and from now on as often as it says.
-                _ = sweeping.changed() => {}
+                // A configuration change triggers an immediate sweep.
+                _ = sweep_config.changed() => {}
             }
-            let (every, batch) = *sweeping.borrow_and_update();
-            next = Instant::now() + every;
+            let (period, batch) = *sweep_config.borrow_and_update();
+            next = Instant::now() + period;
             let Some(now) = self.heartbeat().await else {
-                tracing::debug!("sweeping is put off: the store's time isn't known, or not trusted");
+                tracing::debug!("skipping sweep: the store's time is unavailable or untrusted");
                 continue;
             };
             match sweep(&*self.store, now, batch).await {
-                Ok(swept) => {
-                    if swept.lapsed > 0 {
-                        tracing::warn!(lapsed = swept.lapsed, "claims whose owner is gone are unknown from now on");
+                Ok(stats) => {
+                    if stats.marked_unknown > 0 {
+                        tracing::warn!(lapsed = stats.marked_unknown, "marked expired claims unknown");
                     }
-                    if swept.deleted > 0 {
-                        tracing::info!(deleted = swept.deleted, "swept");
+                    if stats.deleted > 0 {
+                        tracing::info!(deleted = stats.deleted, "swept");
                     }
                 }
-                Err(error) => tracing::warn!(%error, "sweeping failed; it goes on next time"),
+                Err(error) => tracing::warn!(%error, "sweep failed; retrying at the next interval"),
             }
         }
     }
 
-    async fn watch(self: Arc<Self>, watching: Watching) {
-        watching.keep_up_to_date(&*self.store, &self.recorder).await;
+    async fn run_gauge_updater(self: Arc<Self>, updater: GaugeUpdater) {
+        updater.run(&*self.store, &self.recorder).await;
     }
 
-    async fn count_replays(self: Arc<Self>) {
+    async fn run_flusher(self: Arc<Self>) {
         loop {
-            tokio::time::sleep(COUNT_EVERY).await;
+            tokio::time::sleep(FLUSH_INTERVAL).await;
             self.flush_replays().await;
             self.flush_shadow().await;
         }
@@ -231,7 +232,7 @@ impl<A: Send + 'static> Node<A> {
     async fn flush_replays(&self) {
         let counts = self.replays.take();
         if !counts.is_empty()
-            && let Err(error) = self.store.count_replays(&counts).await
+            && let Err(error) = self.store.add_replays(&counts).await
         {
             tracing::debug!(%error, "replay counts were lost");
         }
@@ -241,43 +242,43 @@ impl<A: Send + 'static> Node<A> {
         if fault::broken("no_drain") {
             return 0;
         }
-        self.closing.cancel();
+        self.draining.cancel();
         self.executions.close();
-        let mut cut = 0;
+        let mut aborted = 0;
         if timeout(drain, self.executions.wait()).await.is_err() {
-            cut = self.recorder.open_claims();
-            tracing::warn!(executions = cut, "the drain time is over: what still runs becomes unknown");
-            // Whoever still queues for a place gets none: what has not begun isn't begun only to be cut.
+            aborted = self.recorder.open_claims();
+            tracing::warn!(executions = aborted, "drain timeout reached; marking running operations unknown");
+            // Reject calls that are waiting for a permit, since they would be aborted immediately.
             self.inflight.close();
-            self.cut.cancel();
+            self.abort.cancel();
             let _ = timeout(self.settings.store_timeout, self.executions.wait()).await;
         }
-        let _ = timeout(self.settings.store_timeout, self.shadow.ended()).await;
-        // Nothing is claimed any more in the name of a node that is about to be gone.
+        let _ = timeout(self.settings.store_timeout, self.shadow.drain()).await;
+        // Prevent new claims under a lease that is about to be released.
         self.inflight.close();
         self.background.stop.cancel();
         self.background.tasks.close();
-        // No heartbeat may come after the retirement; the tasks end at their next step.
+        // Wait for the tasks so that no heartbeat renews the lease after its release.
         self.background.tasks.wait().await;
         let _ = timeout(self.settings.store_timeout, self.flush_replays()).await;
         let _ = timeout(self.settings.store_timeout, self.flush_shadow()).await;
-        // Whatever could not be written counts as unknown from here on, on every node.
-        if !matches!(timeout(self.settings.store_timeout, self.store.retire(self.owner)).await, Ok(Ok(()))) {
-            tracing::warn!("the store didn't take note of the end of this node; its claims lapse with the lease");
+        // From here on, all nodes treat unrecorded outcomes as unknown.
+        if !matches!(timeout(self.settings.store_timeout, self.store.release_lease(self.owner)).await, Ok(Ok(()))) {
+            tracing::warn!("cannot release the lease; this node's claims remain until it expires");
         }
-        cut
+        aborted
     }
 }
 
-/// Sweeps until nothing is left to do, a bounded step at a time (D5). `now` is a reading of the store's clock that the
+/// Sweeps in batches until nothing is left. `now` must be a reading of the store's clock that the
 /// caller trusts.
-pub async fn sweep(store: &dyn Store, now: Timestamp, batch: u32) -> Result<Swept, StoreError> {
-    let mut total = Swept::default();
+pub async fn sweep(store: &dyn Store, now: Timestamp, batch: u32) -> Result<SweepStats, StoreError> {
+    let mut total = SweepStats::default();
     loop {
         let step = store.sweep(now, batch).await?;
         total.deleted += step.deleted;
-        total.lapsed += step.lapsed;
-        if !step.more {
+        total.marked_unknown += step.marked_unknown;
+        if !step.has_more {
             return Ok(total);
         }
         tokio::task::yield_now().await;

@@ -1,80 +1,77 @@
-//! Looks after records that other nodes own, for all waiters of this process with one query at a time (W1).
+//! Polls records owned by other nodes, batching all waiters of this process into one query.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::RecordId;
-use oncekey_store::{Found, Store};
+use oncekey_store::{RecordSnapshot, Store};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-/// How long questions are gathered. A store on the same host is asked 40 times a second while anyone waits, and never
-/// while nobody does.
-const GATHER: Duration = Duration::from_millis(25);
+/// How long requests are collected. This gives at most 40 timed queries per second, and none while idle.
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-/// How long one query may take; a store that hangs must not keep later questions from being asked.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// Prevents a hung query from blocking later polls.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Records per query.
-const BATCH: usize = 500;
+const BATCH_SIZE: usize = 500;
 
-type Question = (RecordId, oneshot::Sender<Look>);
+type PollRequest = (RecordId, oneshot::Sender<PollResult>);
 
-/// What a look at a record showed.
-pub(crate) enum Look {
+pub(crate) enum PollResult {
     /// The record, without its response.
-    Found(Box<Found>),
-    /// There is no record any more.
-    Gone,
-    /// The store did not answer.
-    NoAnswer,
+    Found(Box<RecordSnapshot>),
+    Missing,
+    Unavailable,
 }
 
-/// Answers "has it ended?" in batches.
-pub(crate) struct Poller(mpsc::Sender<Question>);
+pub(crate) struct Poller(mpsc::Sender<PollRequest>);
 
 impl Poller {
-    /// The poller, and the task that answers it.
+    /// Returns the poller and its background task, which the caller must spawn.
     pub(crate) fn new(store: Arc<dyn Store>) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (sender, receiver) = mpsc::channel(BATCH);
-        (Self(sender), poll(store, receiver))
+        let (sender, receiver) = mpsc::channel(BATCH_SIZE);
+        (Self(sender), run(store, receiver))
     }
 
-    /// The record at the next look.
-    pub(crate) async fn look(&self, id: RecordId) -> Look {
+    /// Returns the record as of the next batch.
+    pub(crate) async fn poll(&self, id: RecordId) -> PollResult {
         let (sender, receiver) = oneshot::channel();
         if self.0.send((id, sender)).await.is_err() {
-            return Look::NoAnswer;
+            return PollResult::Unavailable;
         }
-        receiver.await.unwrap_or(Look::NoAnswer)
+        receiver.await.unwrap_or(PollResult::Unavailable)
     }
 }
 
-async fn poll(store: Arc<dyn Store>, mut questions: mpsc::Receiver<Question>) {
+async fn run(store: Arc<dyn Store>, mut requests: mpsc::Receiver<PollRequest>) {
     let mut batch = Vec::new();
-    while questions.recv_many(&mut batch, BATCH).await > 0 {
-        let asked: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
-        match store.ending_of(&asked) {
-            // Woken by the store, or by the clock as everyone else: what it tells may be lost.
-            Some(ending) => _ = timeout(GATHER, ending).await,
-            None => tokio::time::sleep(GATHER).await,
+    while requests.recv_many(&mut batch, BATCH_SIZE).await > 0 {
+        let watched: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
+        match store.watch_completion(&watched) {
+            // Notifications can be lost, so the interval still applies.
+            Some(notification) => _ = timeout(POLL_INTERVAL, notification).await,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
         }
-        while batch.len() < BATCH
-            && let Ok(question) = questions.try_recv()
+        while batch.len() < BATCH_SIZE
+            && let Ok(request) = requests.try_recv()
         {
-            batch.push(question);
+            batch.push(request);
         }
         let ids: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
-        let found = timeout(PATIENCE, store.peek(&ids)).await.ok().and_then(Result::ok);
-        let found: Option<HashMap<_, _>> =
-            found.map(|all| all.into_iter().map(|found| (found.record.identity.id(), found)).collect());
-        for (id, asker) in batch.drain(..) {
-            let look = match &found {
-                None => Look::NoAnswer,
-                Some(found) => found.get(&id).map_or(Look::Gone, |found| Look::Found(Box::new(found.clone()))),
+        let records = timeout(QUERY_TIMEOUT, store.get_metadata(&ids)).await.ok().and_then(Result::ok);
+        let records: Option<HashMap<_, _>> =
+            records.map(|all| all.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect());
+        for (id, reply) in batch.drain(..) {
+            let result = match &records {
+                None => PollResult::Unavailable,
+                Some(snapshot) => snapshot
+                    .get(&id)
+                    .map_or(PollResult::Missing, |snapshot| PollResult::Found(Box::new(snapshot.clone()))),
             };
-            let _ = asker.send(look); // whoever asked may have gone
+            let _ = reply.send(result); // The receiver may be gone.
         }
     }
 }

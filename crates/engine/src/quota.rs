@@ -1,6 +1,5 @@
-//! How many records each scope has, approximately: what the store counted at most a second ago, and what this node has added
-//! since. Other nodes' claims are seen with the next count, so that several nodes together may go over by what they claim in
-//! a second.
+//! Approximate record counts per scope: the store's count, cached for one second, plus this node's
+//! claims since then. Several nodes can therefore exceed the quota by one second's worth of claims.
 
 use std::time::Duration;
 
@@ -8,15 +7,12 @@ use oncekey_core::{Identity, Namespace, Scope};
 use oncekey_store::{Store, StoreError};
 use quick_cache::sync::Cache;
 
-/// How long a count holds.
-const HOLDS: Duration = Duration::from_secs(1);
+const COUNT_TTL: Duration = Duration::from_secs(1);
 
-/// Scopes whose counts are kept. One that is left out is counted anew.
-const SCOPES: usize = 10_000;
+const MAX_CACHED_SCOPES: usize = 10_000;
 
-/// The counts of the scopes that claim at present.
 pub(crate) struct Quota {
-    most: u64,
+    limit: u64,
     counts: Cache<(Namespace, Scope), Count>,
 }
 
@@ -24,35 +20,36 @@ pub(crate) struct Quota {
 struct Count {
     records: u64,
     /// The node's elapsed time from before the store was asked.
-    asked: Duration,
+    requested_at: Duration,
 }
 
 impl Quota {
-    pub(crate) fn new(most: u64) -> Self {
-        Self { most, counts: Cache::new(SCOPES) }
+    pub(crate) fn new(limit: u64) -> Self {
+        Self { limit, counts: Cache::new(MAX_CACHED_SCOPES) }
     }
 
-    /// Whether the scope may have another record. Asks the store at most once a second for a scope, for a bounded count.
-    pub(crate) async fn has_room(
+    /// Returns whether the scope may have another record. Queries the store at most once per second
+    /// per scope.
+    pub(crate) async fn has_capacity(
         &self,
         store: &dyn Store,
         identity: &Identity,
         elapsed: Duration,
     ) -> Result<bool, StoreError> {
         let key = key(identity);
-        let known = self.counts.get(&key);
-        if let Some(known) = known.filter(|known| elapsed.saturating_sub(known.asked) < HOLDS) {
-            return Ok(known.records < self.most);
+        let cached = self.counts.get(&key);
+        if let Some(cached) = cached.filter(|cached| elapsed.saturating_sub(cached.requested_at) < COUNT_TTL) {
+            return Ok(cached.records < self.limit);
         }
-        if let Some(known) = known {
-            // Those that come while the store counts go by what was known before.
-            self.counts.insert(key.clone(), Count { asked: elapsed, ..known });
+        if let Some(cached) = cached {
+            // Concurrent calls use the stale count while the store is queried.
+            self.counts.insert(key.clone(), Count { requested_at: elapsed, ..cached });
         }
-        let counted = store.count_scope(identity.namespace(), identity.scope(), self.most).await;
-        match counted {
+        let result = store.count_scope(identity.namespace(), identity.scope(), self.limit).await;
+        match result {
             Ok(records) => {
-                self.counts.insert(key, Count { records, asked: elapsed });
-                Ok(records < self.most)
+                self.counts.insert(key, Count { records, requested_at: elapsed });
+                Ok(records < self.limit)
             }
             Err(error) => {
                 self.counts.remove(&key);
@@ -61,11 +58,11 @@ impl Quota {
         }
     }
 
-    /// A record was made here.
-    pub(crate) fn add(&self, identity: &Identity) {
+    /// Counts a record created by this node.
+    pub(crate) fn increment(&self, identity: &Identity) {
         let key = key(identity);
-        if let Some(known) = self.counts.get(&key) {
-            self.counts.insert(key, Count { records: known.records.saturating_add(1), ..known });
+        if let Some(cached) = self.counts.get(&key) {
+            self.counts.insert(key, Count { records: cached.records.saturating_add(1), ..cached });
         }
     }
 }

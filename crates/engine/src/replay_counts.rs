@@ -1,11 +1,11 @@
-//! Replays are counted in memory and added to the records in batches, so that a replay costs the store no write.
+//! Counts replays in memory and flushes them in batches, so that a replay needs no store write.
 
 use std::collections::HashMap;
 
 use oncekey_core::RecordId;
 use parking_lot::Mutex;
 
-/// Records with replays that aren't written yet; past it, further ones aren't counted until the next flush.
+/// The limit on records with unflushed counts. Replays of further records are not counted.
 const MAX_RECORDS: usize = 10_000;
 
 #[derive(Default)]

@@ -1,37 +1,36 @@
-//! The engine's settings: what is the same for all routes of a node.
+//! Node-wide engine settings.
 
 use std::time::Duration;
 
-/// How a node keeps its records. Durations that a route decides are in [`oncekey_core::policy::Timing`].
+/// Settings shared by all routes. Per-route durations are in [`oncekey_core::policy::Timing`].
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
-    /// How long a silent node counts as alive (E4). Heartbeats go out every third of it.
+    /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
     pub lease: Duration,
-    /// How long a completed record may be answered from memory without asking the store again (R8); zero: never.
+    /// How long a completed record may be replayed from memory. Zero disables the cache.
     pub cache_for: Duration,
-    /// Bytes that the replay cache may take.
+    /// The size limit of the replay cache in bytes.
     pub cache_bytes: u64,
-    /// How long a claim may take (D1).
+    /// The timeout for claims and other store calls.
     pub store_timeout: Duration,
-    /// How long an outcome is tried to be recorded (D3).
+    /// How long to keep retrying an outcome write.
     pub record_retry: Duration,
-    /// Bytes of outcomes that may wait to be recorded once their first answer was given (D3); past it, an outcome is
-    /// recorded without its body.
+    /// The byte limit for outcomes that are still unrecorded after their response was sent. Further
+    /// outcomes are recorded without their body.
     pub unrecorded_bytes: usize,
-    /// Operations executing at once (W3).
+    /// The maximum number of concurrent executions.
     pub max_inflight: usize,
-    /// Waiters on all keys together (W3).
+    /// The maximum number of waiters across all keys.
     pub max_waiters_all: usize,
-    /// Records that one scope may have (`quota-exceeded`), approximately; `None`: as many as it likes.
+    /// The approximate record limit per scope (`quota-exceeded`). `None` means unlimited.
     pub max_records_per_scope: Option<u64>,
-    /// How often expired records are swept (D5).
+    /// The interval between sweeps.
     pub sweep_every: Duration,
-    /// Records per step of sweeping (D5).
+    /// The number of records per sweep batch.
     pub sweep_batch: u32,
 }
 
 impl Default for Settings {
-    /// The built-in values of the protocol.
     fn default() -> Self {
         Self {
             lease: Duration::from_secs(30),

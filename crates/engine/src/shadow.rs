@@ -1,19 +1,19 @@
-//! Shadow mode: what would have become of requests that are let through untouched, judged beside them and counted.
+//! Shadow mode, which counts the outcomes that requests would have had without affecting them.
 //!
-//! Nothing here is in a request's way. What was seen of it goes into a queue of its record, and is judged there as soon as the
-//! store answers, in the order in which this process saw it. The store's claims decide between processes, made in a namespace of
-//! shadow mode's own: none of them is ever in the way of a real one. The price is that a duplicate that reaches another process
-//! within the time that the store takes to write an outcome counts as one that came while the first still ran.
+//! Events are queued per record and evaluated in order in the background. Processes coordinate
+//! through claims in a separate namespace, so shadow claims never block real ones. Because
+//! evaluation is asynchronous, a duplicate that reaches another process while the outcome is being
+//! written counts as concurrent.
 
-mod judging;
-mod tally;
+mod counters;
+mod evaluate;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use oncekey_core::policy::{Policy, Verdict};
+use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::problem::Code;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Namespace, Recipe, RecordId, Token};
@@ -26,41 +26,42 @@ use tokio_util::task::TaskTracker;
 use crate::Engine;
 use crate::node::Node;
 use crate::recorder::Recorder;
-use tally::Tally;
+use counters::ShadowCounters;
 
-/// Requests that are watched at a time, and so what may wait for a store that is slow or away. Past it they aren't judged.
-const WATCHED: usize = 10_000;
+/// The limit on observed requests, which caps the backlog when the store is slow. Further requests
+/// count as missed.
+const MAX_PENDING: usize = 10_000;
 
-/// Records that are judged at a time: enough for a store to gather what they ask into its batches.
-const TOGETHER: usize = 64;
+/// The number of records evaluated concurrently, high enough for stores to batch their calls.
+const MAX_CONCURRENT: usize = 64;
 
-/// What would have become of a request.
+/// The outcome that a request would have had outside shadow mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Would {
-    /// It would have been executed, and its answer recorded.
+pub enum ShadowOutcome {
+    /// Executed and recorded.
     Execute,
-    /// It would have been executed, or tried to be, and a retry would run again.
+    /// Failed, so that a retry would execute again.
     Fail,
-    /// It would have got the recorded answer.
+    /// Served from the recorded response.
     Replay,
-    /// It came while the first of its record still ran: it would have waited.
+    /// Waited for a concurrent execution.
     Wait,
-    /// It would have been refused: its key belongs to another request (F8).
+    /// Rejected because the key was used for a different request.
     Mismatch,
-    /// Nobody could tell whether it, or the first of its record, took effect: `outcome-unknown`.
+    /// This or the original request has an unknown outcome (`outcome-unknown`).
     Unknown,
-    /// It would have been refused with this problem before anything was claimed.
-    Refuse(Code),
-    /// It has no key and needs none.
+    /// Rejected with this problem before claiming.
+    Reject(Code),
+    /// Passed through because it has no key and needs none.
     Pass,
-    /// The store failed, so nobody knows.
+    /// Not evaluated because the store failed.
     StoreError,
-    /// Too much was being watched, or it was answered before it had arrived whole: nobody knows.
+    /// Not evaluated because too many requests were pending or the response preceded the end of the request.
     Missed,
 }
 
-impl Would {
-    /// Its name in the store's counts.
+impl ShadowOutcome {
+    /// Returns the name used in stored counts.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Execute => "executed",
@@ -69,7 +70,7 @@ impl Would {
             Self::Wait => "waited",
             Self::Mismatch => "mismatch",
             Self::Unknown => "unknown",
-            Self::Refuse(code) => code.as_str(),
+            Self::Reject(code) => code.as_str(),
             Self::Pass => "no_key",
             Self::StoreError => "store_error",
             Self::Missed => "missed",
@@ -77,152 +78,156 @@ impl Would {
     }
 }
 
-/// The kind of a key that came under another scope first, within its lifetime. Counted beside what would have become of the
-/// request.
+/// The count kind for an unexpired key that was first used in another scope. It is counted in
+/// addition to the request's outcome.
 pub const OTHER_SCOPE: &str = "other_scope";
 
-/// A keyed request that was seen, whole.
-pub struct Sighting {
-    /// Namespace, scope and key, as a call's.
+/// A fully received keyed request on a shadow route.
+pub struct ShadowRequest {
+    /// Namespace, scope and key.
     pub identity: Identity,
-    /// The request, as operators see it.
+    /// Request details shown to operators.
     pub origin: Origin,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    /// Makes its fingerprint, or says why it would be refused.
+    /// Computes the fingerprint, or the problem that the request would be rejected with.
     pub fingerprint: BoxFuture<'static, Result<Fingerprint, Code>>,
-    /// Makes it under the recipe of an older record (F9).
+    /// Computes the fingerprint under an existing record's recipe.
     pub refingerprint: Arc<dyn Fn(&Recipe) -> Fingerprint + Send + Sync>,
-    /// Is told, once, what would have become of the request.
-    pub told: Arc<dyn Fn(Would) + Send + Sync>,
+    /// Called once with the outcome.
+    pub on_outcome: Arc<dyn Fn(ShadowOutcome) + Send + Sync>,
 }
 
-/// A request whose answer is still to come. Dropped, its client left: in truth the execution would have gone on (E3), so that its
-/// record counts as completed.
-pub struct Sighted<A: Send + 'static> {
+/// An observed request that is awaiting its response. Dropping it counts as completion, because a
+/// real execution would continue after a client disconnect.
+pub struct PendingObservation<A: Send + 'static> {
     node: Arc<Node<A>>,
     id: RecordId,
-    end: Option<(First, OwnedSemaphorePermit)>,
+    state: Option<(ClaimSlot, OwnedSemaphorePermit)>,
 }
 
-/// The claim of a request that is the first of its record, once it is granted.
-type First = Arc<Mutex<Option<Owned>>>;
+/// Holds the claim if this request is granted one.
+type ClaimSlot = Arc<Mutex<Option<ShadowClaim>>>;
 
-/// A granted claim and whose it is.
-struct Owned {
+struct ShadowClaim {
     id: RecordId,
     token: Token,
     namespace: Namespace,
     policy: Arc<Policy>,
-    told: Arc<dyn Fn(Would) + Send + Sync>,
+    on_outcome: Arc<dyn Fn(ShadowOutcome) + Send + Sync>,
 }
 
-/// What was seen, in the order in which it is judged.
-enum Step {
-    Began(Box<Sighting>, First),
-    Ended(First, Verdict, OwnedSemaphorePermit),
+enum ShadowEvent {
+    Started(Box<ShadowRequest>, ClaimSlot),
+    Finished(ClaimSlot, ResponseClass, OwnedSemaphorePermit),
 }
 
-/// What a process has seen and not judged, and what it has counted.
+/// The pending events and counters of this process.
 pub(crate) struct Shadow {
-    queues: Mutex<HashMap<RecordId, VecDeque<Step>>>,
-    watched: Arc<Semaphore>,
-    places: Semaphore,
+    queues: Mutex<HashMap<RecordId, VecDeque<ShadowEvent>>>,
+    pending: Arc<Semaphore>,
+    concurrency: Semaphore,
     tasks: TaskTracker,
-    /// What is seen may be given up on any thread.
+    /// Needed because observations can be dropped outside the runtime.
     runtime: Handle,
-    /// Of its own: what it lets go of mustn't take the place of a real claim, nor hold up the end of the process.
+    /// A separate recorder, so that shadow claims neither use the real one's limits nor delay shutdown.
     recorder: Recorder,
-    tally: Tally,
+    counters: ShadowCounters,
 }
 
 impl Shadow {
-    /// `retry` is how long a claim that was given up is tried to be released. Must be called within a tokio runtime.
-    pub(crate) fn new(store: Arc<dyn Store>, retry: Duration) -> Self {
+    /// `retry_for` limits how long releasing an abandoned claim is retried. Must be called within a
+    /// Tokio runtime.
+    pub(crate) fn new(store: Arc<dyn Store>, retry_for: Duration) -> Self {
         let tasks = TaskTracker::new();
         Self {
             queues: Mutex::default(),
-            watched: Arc::new(Semaphore::new(WATCHED)),
-            places: Semaphore::new(TOGETHER),
-            recorder: Recorder::new(store, tasks.clone(), retry, 0),
+            pending: Arc::new(Semaphore::new(MAX_PENDING)),
+            concurrency: Semaphore::new(MAX_CONCURRENT),
+            recorder: Recorder::new(store, tasks.clone(), retry_for, 0),
             tasks,
             runtime: Handle::current(),
-            tally: Tally::default(),
+            counters: ShadowCounters::default(),
         }
     }
 
-    /// Waits until all that was seen is judged.
-    pub(crate) async fn ended(&self) {
+    /// Waits until all queued events are processed.
+    pub(crate) async fn drain(&self) {
         self.tasks.close();
         self.tasks.wait().await;
     }
 }
 
 impl<A: Send + 'static> Engine<A> {
-    /// Makes what the store needs for the counts of shadow mode. To be called before a route is in shadow; an error says
-    /// that none can be on this store.
+    /// Prepares the store for shadow counts. Call this before enabling a shadow route. An error
+    /// means that the store cannot serve one.
     pub async fn prepare_shadow(&self) -> Result<(), StoreError> {
-        self.node.store.count_shadow(self.node.owner, &[]).await
+        self.node.store.save_shadow_counts(self.node.owner, &[]).await
     }
 
-    /// Counts a request of a route in shadow, of which no more needs to be seen.
-    pub fn count_shadow(&self, namespace: &Namespace, route: &str, would: Would) {
-        self.node.count_shadow(namespace, route, would.kind());
+    /// Counts a shadow request whose outcome is already known.
+    pub fn count_shadow(&self, namespace: &Namespace, route: &str, outcome: ShadowOutcome) {
+        self.node.count_shadow(namespace, route, outcome.kind());
     }
 
-    /// Takes in a keyed request of a route in shadow. `None` if too many are being watched; it is counted as missed then. Never
-    /// waits.
-    pub fn sight(&self, sighting: Sighting) -> Option<Sighted<A>> {
-        let Ok(watched) = Arc::clone(&self.node.shadow.watched).try_acquire_owned() else {
-            self.node.tell(sighting.identity.namespace(), &sighting.policy, &*sighting.told, Would::Missed);
+    /// Starts observing a keyed request without waiting. If too many are pending, counts it as
+    /// missed and returns `None`.
+    pub fn observe(&self, request: ShadowRequest) -> Option<PendingObservation<A>> {
+        let Ok(permit) = Arc::clone(&self.node.shadow.pending).try_acquire_owned() else {
+            self.node.report_shadow(
+                request.identity.namespace(),
+                &request.policy,
+                &*request.on_outcome,
+                ShadowOutcome::Missed,
+            );
             return None;
         };
-        let (id, first) = (sighting.identity.id(), First::default());
-        self.node.saw(id, Step::Began(Box::new(sighting), Arc::clone(&first)));
-        Some(Sighted { node: Arc::clone(&self.node), id, end: Some((first, watched)) })
+        let (id, slot) = (request.identity.id(), ClaimSlot::default());
+        self.node.push_shadow_event(id, ShadowEvent::Started(Box::new(request), Arc::clone(&slot)));
+        Some(PendingObservation { node: Arc::clone(&self.node), id, state: Some((slot, permit)) })
     }
 }
 
-impl<A: Send + 'static> Sighted<A> {
-    /// Its answer has arrived whole, or won't.
-    pub fn ended(mut self, verdict: Verdict) {
-        self.end(verdict);
+impl<A: Send + 'static> PendingObservation<A> {
+    /// Reports that the response has completed or failed.
+    pub fn finish(mut self, class: ResponseClass) {
+        self.submit(class);
     }
 
-    fn end(&mut self, verdict: Verdict) {
-        if let Some((first, watched)) = self.end.take() {
-            self.node.saw(self.id, Step::Ended(first, verdict, watched));
+    fn submit(&mut self, class: ResponseClass) {
+        if let Some((slot, permit)) = self.state.take() {
+            self.node.push_shadow_event(self.id, ShadowEvent::Finished(slot, class, permit));
         }
     }
 }
 
-impl<A: Send + 'static> Drop for Sighted<A> {
+impl<A: Send + 'static> Drop for PendingObservation<A> {
     fn drop(&mut self) {
-        self.end(Verdict::Completed);
+        self.submit(ResponseClass::Completed);
     }
 }
 
-/// The queue of a record while a task works it off; gone with that task, also if it panics.
-struct Working<'a> {
+/// Removes a record's event queue when its task ends, even by panic.
+struct QueueGuard<'a> {
     shadow: &'a Shadow,
     id: RecordId,
     done: bool,
 }
 
-impl Working<'_> {
-    fn next(&mut self) -> Option<Step> {
+impl QueueGuard<'_> {
+    fn next(&mut self) -> Option<ShadowEvent> {
         let mut queues = self.shadow.queues.lock();
-        let step = queues.get_mut(&self.id).and_then(VecDeque::pop_front);
-        if step.is_none() {
-            // Under the same lock, so that nothing is added to a queue that nobody works off.
+        let event = queues.get_mut(&self.id).and_then(VecDeque::pop_front);
+        if event.is_none() {
+            // Remove it under the same lock, so that no event is added to a queue without a task.
             queues.remove(&self.id);
             self.done = true;
         }
-        step
+        event
     }
 }
 
-impl Drop for Working<'_> {
+impl Drop for QueueGuard<'_> {
     fn drop(&mut self) {
         if !self.done {
             self.shadow.queues.lock().remove(&self.id);
@@ -231,26 +236,26 @@ impl Drop for Working<'_> {
 }
 
 impl<A: Send + 'static> Node<A> {
-    fn saw(self: &Arc<Self>, id: RecordId, step: Step) {
+    fn push_shadow_event(self: &Arc<Self>, id: RecordId, event: ShadowEvent) {
         let mut queues = self.shadow.queues.lock();
         if let Some(queue) = queues.get_mut(&id) {
-            queue.push_back(step);
+            queue.push_back(event);
             return;
         }
-        queues.insert(id, VecDeque::from([step]));
-        self.shadow.tasks.spawn_on(Arc::clone(self).work_off(id), &self.shadow.runtime);
+        queues.insert(id, VecDeque::from([event]));
+        self.shadow.tasks.spawn_on(Arc::clone(self).process_shadow_events(id), &self.shadow.runtime);
     }
 
-    async fn work_off(self: Arc<Self>, id: RecordId) {
-        let mut working = Working { shadow: &self.shadow, id, done: false };
-        while let Some(step) = working.next() {
-            let _place = self.shadow.places.acquire().await;
-            match step {
-                Step::Began(sighting, first) => self.judge(*sighting, &first).await,
-                Step::Ended(first, verdict, _watched) => {
-                    let owned = first.lock().take();
-                    if let Some(owned) = owned {
-                        self.end_first(owned, verdict).await;
+    async fn process_shadow_events(self: Arc<Self>, id: RecordId) {
+        let mut queue = QueueGuard { shadow: &self.shadow, id, done: false };
+        while let Some(event) = queue.next() {
+            let _permit = self.shadow.concurrency.acquire().await;
+            match event {
+                ShadowEvent::Started(request, slot) => self.evaluate_shadow(*request, &slot).await,
+                ShadowEvent::Finished(slot, class, _pending) => {
+                    let claim = slot.lock().take();
+                    if let Some(claim) = claim {
+                        self.finish_shadow(claim, class).await;
                     }
                 }
             }
@@ -258,23 +263,29 @@ impl<A: Send + 'static> Node<A> {
     }
 
     pub(crate) fn count_shadow(&self, namespace: &Namespace, route: &str, kind: &'static str) {
-        self.shadow.tally.add(namespace, route, kind, self.clock.now());
+        self.shadow.counters.add(namespace, route, kind, self.clock.now());
     }
 
-    fn tell(&self, namespace: &Namespace, policy: &Policy, told: &(dyn Fn(Would) + Send + Sync), would: Would) {
-        self.count_shadow(namespace, &policy.route, would.kind());
-        told(would);
+    fn report_shadow(
+        &self,
+        namespace: &Namespace,
+        policy: &Policy,
+        on_outcome: &(dyn Fn(ShadowOutcome) + Send + Sync),
+        outcome: ShadowOutcome,
+    ) {
+        self.count_shadow(namespace, &policy.route, outcome.kind());
+        on_outcome(outcome);
     }
 
-    /// Writes what was counted since the last time. What the store doesn't take is written with the next.
+    /// Saves changed counts. After a failure, the next flush includes them again.
     pub(crate) async fn flush_shadow(&self) {
-        let counts = self.shadow.tally.unwritten();
+        let counts = self.shadow.counters.unwritten();
         if counts.is_empty() {
             return;
         }
-        match self.store.count_shadow(self.owner, &counts).await {
-            Ok(()) => self.shadow.tally.written(&counts, self.clock.now()),
-            Err(error) => tracing::debug!(%error, "the counts of shadow mode aren't written yet"),
+        match self.store.save_shadow_counts(self.owner, &counts).await {
+            Ok(()) => self.shadow.counters.mark_written(&counts, self.clock.now()),
+            Err(error) => tracing::debug!(%error, "failed to save shadow counts; will retry"),
         }
     }
 }

@@ -1,22 +1,22 @@
-//! The engine's `tracing` spans: claim, wait, execute, record. What becomes of them is the program's.
+//! The engine's `tracing` spans, which show the duration and outcome of each step.
 //!
-//! They tell where a call's time went and how each step ended. An attribute is an operation id, a route as configured, a
-//! number or a word from a short list; never a key, a scope or anything of a body (P2).
+//! Attributes are limited to operation IDs, configured routes, numbers and fixed labels. They must
+//! never contain keys, scopes or body data.
 
-use oncekey_core::policy::Verdict;
+use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Event, RecordId};
-use oncekey_store::{Begun, Closed, StoreError};
+use oncekey_store::{BeginResult, StoreError, TransactionResult};
 use tokio::time::error::Elapsed;
 use tracing::Span;
 use tracing::field::Empty;
 
-use crate::call::{Executed, Passed};
-use crate::claiming::Answer;
-use crate::flight::Over;
-use crate::recorder::Written;
+use crate::call::{ExecutionResult, FailOpenResult};
+use crate::claim::ClaimOutcome;
+use crate::recorder::RecordStatus;
+use crate::single_flight::SharedOutcome;
 
-/// The target of all spans of oncekey's libraries, all of them at level `INFO`. A subscriber that wants none of them turns
-/// it off, and then they cost next to nothing; one that wants nothing else asks for this alone.
+/// The target of all spans in oncekey's libraries, for use in subscriber filters. The spans are at
+/// level `INFO` and cost almost nothing when disabled.
 pub const SPAN_TARGET: &str = "oncekey::spans";
 
 macro_rules! step {
@@ -33,141 +33,144 @@ macro_rules! step {
     };
 }
 
-/// Asking the store for a claim, or for a transaction with it.
+/// Covers a claim or the start of a transaction.
 pub(crate) fn claim(parent: &Span, id: RecordId) -> Span {
     step!("claim" of id, in parent, oncekey.attempt = Empty)
 }
 
-/// Waiting for another call's execution, here or on another node.
+/// Covers a wait for another call's execution on any node.
 pub(crate) fn wait(parent: &Span, id: RecordId) -> Span {
     step!("wait" of id, in parent)
 }
 
-/// An execution: the work gets its context.
+/// Covers the handler, which runs inside this span.
 pub(crate) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) -> Span {
     step!("execute" of id, in parent, oncekey.route = route, oncekey.attempt = attempt)
 }
 
-/// A call that is let through without a claim (D1).
-pub(crate) fn pass(parent: &Span, id: RecordId, route: &str) -> Span {
+pub(crate) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
     step!("pass" of id, in parent, oncekey.route = route)
 }
 
-/// Recording an execution's end.
 pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
     let event = match event {
         Event::Complete => "complete",
         Event::Fail => "fail",
-        // An execution ends in no other way.
+        // `MarkUnknown` is the only other outcome event.
         _ => "write_off",
     };
     step!("record" of id, in parent, oncekey.event = event)
 }
 
-/// Ending a transaction, and recording with that what was executed in it.
-pub(crate) fn end(parent: &Span, id: RecordId) -> Span {
+pub(crate) fn finish_transaction(parent: &Span, id: RecordId) -> Span {
     step!("record" of id, in parent, oncekey.event = Empty)
 }
 
-/// How a step ended. `failed` is for what somebody should look at.
-pub(crate) fn ended(step: &Span, outcome: &'static str, failed: bool) {
+/// Records a step's outcome. `failed` marks the span as an error.
+pub(crate) fn set_outcome(step: &Span, outcome: &'static str, failed: bool) {
     step.record("oncekey.outcome", outcome);
     if failed {
         step.record("otel.status_code", "ERROR");
     }
 }
 
-pub(crate) fn claimed(claim: &Span, answer: &Answer) {
-    let (outcome, failed) = match answer {
-        Answer::Granted { attempt } => {
+pub(crate) fn on_claim(claim: &Span, result: &ClaimOutcome) {
+    let (outcome, failed) = match result {
+        ClaimOutcome::Granted { attempt } => {
             claim.record("oncekey.attempt", attempt);
             ("granted", false)
         }
-        Answer::Held(_) => ("held", false),
-        Answer::Unavailable => ("unavailable", true),
-        Answer::Lost => ("lost", true),
-        Answer::Unreadable => ("unreadable", true),
+        ClaimOutcome::Exists(_) => ("held", false),
+        ClaimOutcome::Unavailable => ("unavailable", true),
+        ClaimOutcome::Lost => ("lost", true),
+        ClaimOutcome::Unreadable => ("unreadable", true),
     };
-    ended(claim, outcome, failed);
+    set_outcome(claim, outcome, failed);
 }
 
-/// The first answer of the store to a call for a transaction, or the one that ends a wait for another's.
-pub(crate) fn begun(asking: &Span, begun: Result<&Begun, &Over>) {
-    let (outcome, failed) = match begun {
-        Ok(Begun::Open { attempt, .. }) => {
-            asking.record("oncekey.attempt", attempt);
+/// Records the first result of `begin`, or the result that ends a busy wait.
+pub(crate) fn on_begin(span: &Span, result: Result<&BeginResult, &SharedOutcome>) {
+    let (outcome, failed) = match result {
+        Ok(BeginResult::Open { attempt, .. }) => {
+            span.record("oncekey.attempt", attempt);
             ("granted", false)
         }
-        Ok(Begun::Held(_)) => ("held", false),
-        Ok(Begun::Busy) => ("busy", false),
-        Err(Over::Unreadable) => ("unreadable", true),
+        Ok(BeginResult::Exists(_)) => ("held", false),
+        Ok(BeginResult::Busy) => ("busy", false),
+        Err(SharedOutcome::Unreadable) => ("unreadable", true),
         Err(_) => ("unavailable", true),
     };
-    ended(asking, outcome, failed);
+    set_outcome(span, outcome, failed);
 }
 
-/// How a wait for another node's execution ended; `None`: it is this node's turn, maybe.
-pub(crate) fn outlasted(wait: &Span, over: Option<&Over>) {
-    let outcome = match over {
+/// Records the end of a wait for another node. `None` means that this node will claim again.
+pub(crate) fn on_remote_wait(wait: &Span, shared: Option<&SharedOutcome>) {
+    let outcome = match shared {
         None => "again",
-        Some(Over::Recorded { .. }) => "answered",
-        Some(Over::InProgress | Over::Accepted { .. }) => "in_progress",
-        Some(Over::Mismatch) => "mismatch",
+        Some(SharedOutcome::Recorded { .. }) => "answered",
+        Some(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => "in_progress",
+        Some(SharedOutcome::Mismatch) => "mismatch",
         Some(_) => "unanswered",
     };
-    ended(wait, outcome, false);
+    set_outcome(wait, outcome, false);
 }
 
-pub(crate) fn executed<A>(execution: &Span, executed: &Executed<A>) {
-    match executed {
-        Executed::Answered { verdict, .. } | Executed::Streaming { verdict, .. } => judged(execution, *verdict),
-        Executed::NotExecuted(_) => ended(execution, "not_executed", true),
-        Executed::Continuing { .. } | Executed::Deferred(_) | Executed::Ambiguous(_) => {
-            ended(execution, "unknown", true);
+pub(crate) fn on_execute<A>(execution: &Span, result: &ExecutionResult<A>) {
+    match result {
+        ExecutionResult::Responded { class, .. } | ExecutionResult::Streaming { class, .. } => {
+            on_response(execution, *class)
+        }
+        ExecutionResult::NotExecuted(_) => set_outcome(execution, "not_executed", true),
+        ExecutionResult::Continuing { .. } | ExecutionResult::Deferred(_) | ExecutionResult::Ambiguous(_) => {
+            set_outcome(execution, "unknown", true);
         }
     }
 }
 
-pub(crate) fn judged(execution: &Span, verdict: Verdict) {
-    let (outcome, failed) = match verdict {
-        Verdict::Completed => ("completed", false),
-        Verdict::Declined => ("declined", false),
-        Verdict::Failed => ("failed", false),
-        Verdict::Unknown => ("unknown", true),
+pub(crate) fn on_response(execution: &Span, class: ResponseClass) {
+    let (outcome, failed) = match class {
+        ResponseClass::Completed => ("completed", false),
+        ResponseClass::Declined => ("declined", false),
+        ResponseClass::Failed => ("failed", false),
+        ResponseClass::Unknown => ("unknown", true),
     };
-    ended(execution, outcome, failed);
+    set_outcome(execution, outcome, failed);
 }
 
-pub(crate) fn passed<A>(passing: &Span, passed: &Passed<A>) {
-    let (outcome, failed) = match passed {
-        Passed::Answered(_) => ("answered", false),
-        Passed::NotExecuted(_) => ("not_executed", true),
-        Passed::Ambiguous(_) => ("unknown", true),
+pub(crate) fn on_fail_open<A>(span: &Span, result: &FailOpenResult<A>) {
+    let (outcome, failed) = match result {
+        FailOpenResult::Responded(_) => ("answered", false),
+        FailOpenResult::NotExecuted(_) => ("not_executed", true),
+        FailOpenResult::Ambiguous(_) => ("unknown", true),
     };
-    ended(passing, outcome, failed);
+    set_outcome(span, outcome, failed);
 }
 
-pub(crate) fn recorded(recording: &Span, written: &Written) {
-    let (outcome, failed) = match written {
-        Written::Stands => ("written", false),
-        Written::Fenced(_) => ("fenced", true),
-        Written::GivenUp => ("given_up", true),
+pub(crate) fn on_record(span: &Span, status: &RecordStatus) {
+    let (outcome, failed) = match status {
+        RecordStatus::Written => ("written", false),
+        RecordStatus::Fenced(_) => ("fenced", true),
+        RecordStatus::Abandoned => ("given_up", true),
     };
-    ended(recording, outcome, failed);
+    set_outcome(span, outcome, failed);
 }
 
-/// `commits` is whether a record was to be committed; `None`: what was left to be done in the transaction wasn't done.
-pub(crate) fn closed(recording: &Span, closed: &Result<Result<Closed, StoreError>, Elapsed>, commits: Option<bool>) {
-    recording.record("oncekey.event", commits.map(|commits| if commits { "complete" } else { "roll_back" }));
+/// `commits` is whether a commit was requested, or `None` if the deferred handler never ran.
+pub(crate) fn on_transaction_finish(
+    span: &Span,
+    result: &Result<Result<TransactionResult, StoreError>, Elapsed>,
+    commits: Option<bool>,
+) {
+    span.record("oncekey.event", commits.map(|commits| if commits { "complete" } else { "roll_back" }));
     let rolls_back = commits == Some(false);
-    let (outcome, failed) = match closed {
-        Ok(Ok(Closed::Recorded { .. })) => ("written", rolls_back),
-        Ok(Ok(Closed::Met(_))) => ("held", false),
-        Ok(Ok(Closed::Again)) => ("again", false),
+    let (outcome, failed) = match result {
+        Ok(Ok(TransactionResult::Recorded { .. })) => ("written", rolls_back),
+        Ok(Ok(TransactionResult::RecordExists(_))) => ("held", false),
+        Ok(Ok(TransactionResult::RetryableConflict)) => ("again", false),
         Ok(_) | Err(_) if rolls_back => ("rolled_back", false),
-        Ok(Ok(Closed::RolledBack)) => ("rolled_back", true),
+        Ok(Ok(TransactionResult::RolledBack)) => ("rolled_back", true),
         Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => ("unknown", true),
         Ok(Err(_)) => ("unavailable", true),
     };
-    ended(recording, outcome, failed);
+    set_outcome(span, outcome, failed);
 }

@@ -1,4 +1,4 @@
-//! How long a call has spent on one thing: waiting, or executing.
+//! Measures the time that a call spends waiting or executing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,64 +7,64 @@ use metrics::Histogram;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Adds up the time that one call spends on one thing, and records each stretch of it.
+/// Accumulates time intervals and records each one in a histogram.
 #[derive(Debug)]
 pub struct Stopwatch {
     histogram: Histogram,
-    spent: Mutex<Spent>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Spent {
-    before: Duration,
+struct State {
+    accumulated: Duration,
     running_since: Option<Instant>,
 }
 
-/// A stretch of time, ended by dropping it.
-#[must_use = "dropped, it has ended"]
+/// Ends the current interval when dropped.
+#[must_use = "dropping the guard stops the stopwatch"]
 #[derive(Debug)]
-pub struct Running(Arc<Stopwatch>);
+pub struct StopwatchGuard(Arc<Stopwatch>);
 
 impl Default for Stopwatch {
-    /// One that records nothing.
+    /// Creates a stopwatch without a histogram.
     fn default() -> Self {
         Self::new(Histogram::noop())
     }
 }
 
 impl Stopwatch {
-    /// One that records each stretch, in seconds, in a histogram.
+    /// Creates a stopwatch that records each interval in seconds.
     pub fn new(histogram: Histogram) -> Self {
-        Self { histogram, spent: Mutex::default() }
+        Self { histogram, state: Mutex::default() }
     }
 
-    /// Begins a stretch. One at a time: a second one that overlaps begins the first anew.
-    pub fn start(self: &Arc<Self>) -> Running {
-        self.spent.lock().running_since = Some(Instant::now());
-        Running(Arc::clone(self))
+    /// Starts an interval, restarting any interval that is already running.
+    pub fn start(self: &Arc<Self>) -> StopwatchGuard {
+        self.state.lock().running_since = Some(Instant::now());
+        StopwatchGuard(Arc::clone(self))
     }
 
-    /// Does `work`, and takes its time from its first poll to its end, or until it is dropped. It is made here, so that there is
-    /// room for it once and not twice.
-    pub async fn time<F: Future>(self: Arc<Self>, work: impl FnOnce() -> F) -> F::Output {
-        let _running = self.start();
-        work().await
+    /// Times a future from its first poll until it completes or is dropped. Takes a closure so that
+    /// the future is not stored twice.
+    pub async fn time<F: Future>(self: Arc<Self>, make_future: impl FnOnce() -> F) -> F::Output {
+        let _guard = self.start();
+        make_future().await
     }
 
-    /// All stretches up to now, one that still runs included.
-    pub fn spent(&self) -> Duration {
-        let spent = self.spent.lock();
-        spent.before + spent.running_since.map_or(Duration::ZERO, |since| since.elapsed())
+    /// Returns the total time, including a running interval.
+    pub fn elapsed(&self) -> Duration {
+        let state = self.state.lock();
+        state.accumulated + state.running_since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 }
 
-impl Drop for Running {
+impl Drop for StopwatchGuard {
     fn drop(&mut self) {
-        let mut spent = self.0.spent.lock();
-        if let Some(since) = spent.running_since.take() {
-            let stretch = since.elapsed();
-            spent.before += stretch;
-            self.0.histogram.record(stretch);
+        let mut state = self.0.state.lock();
+        if let Some(since) = state.running_since.take() {
+            let interval = since.elapsed();
+            state.accumulated += interval;
+            self.0.histogram.record(interval);
         }
     }
 }
@@ -78,15 +78,15 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[tokio::test(start_paused = true)]
-    async fn stretches_add_up_and_what_runs_counts_already() {
+    async fn elapsed_includes_finished_and_running_intervals() {
         let watch = Arc::new(Stopwatch::default());
         let first = watch.start();
         advance(2 * SECOND).await;
         drop(first);
         advance(SECOND).await;
-        assert_eq!(watch.spent(), 2 * SECOND);
+        assert_eq!(watch.elapsed(), 2 * SECOND);
         let _second = watch.start();
         advance(3 * SECOND).await;
-        assert_eq!(watch.spent(), 5 * SECOND);
+        assert_eq!(watch.elapsed(), 5 * SECOND);
     }
 }

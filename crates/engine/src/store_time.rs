@@ -1,16 +1,17 @@
-//! Whether the store's clock can be trusted to expire records (E9).
+//! Decides whether the store's clock can be trusted to expire records (protocol rule E9).
 
 use std::time::Duration;
 
 use oncekey_core::Timestamp;
 use parking_lot::Mutex;
 
-/// How far the store's clock may run ahead of this node's elapsed time before nothing counts as expired.
+/// How far the store's clock may run ahead of this node's elapsed time before expiry is suspended.
 const TOLERANCE: Duration = Duration::from_mins(1);
 
-/// Compares the store's clock with this node's elapsed time. A store clock that jumps ahead would expire records early,
-/// and an early expiry is a second execution; so while it is ahead, nothing expires. A clock that is set back moves the
-/// base line with it: that only makes records live longer.
+/// Compares the store's clock with this node's elapsed time.
+///
+/// A forward jump would expire records early and allow a second execution, so expiry is suspended
+/// while the clock is ahead. A backward jump only extends lifetimes and becomes the new baseline.
 #[derive(Debug, Default)]
 pub(crate) struct StoreTime(Mutex<Readings>);
 
@@ -22,18 +23,18 @@ struct Readings {
 }
 
 impl StoreTime {
-    /// Whether the last reading was in step.
+    /// Returns whether the last reading was within the tolerance.
     pub(crate) fn is_trusted(&self) -> bool {
         !self.0.lock().ahead
     }
 
-    /// Whether a reading is in step, without taking note of it.
-    pub(crate) fn believes(&self, now: Timestamp, elapsed: Duration) -> bool {
+    /// Checks a reading without recording it.
+    pub(crate) fn would_trust(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         self.0.lock().base.is_none_or(|base| !is_ahead(offset, base))
     }
 
-    /// Takes note of a reading and says whether expiry can be trusted.
+    /// Records a reading and returns whether it can be trusted for expiry.
     pub(crate) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         let mut readings = self.0.lock();
@@ -44,9 +45,9 @@ impl StoreTime {
             readings.ahead = ahead;
             metrics::gauge!("oncekey_store_clock_ahead").set(f64::from(u8::from(ahead)));
             if ahead {
-                tracing::error!("the store's clock runs ahead by over a minute: nothing expires and nothing is swept");
+                tracing::error!("the store's clock is more than a minute ahead; expiry and sweeping are suspended");
             } else {
-                tracing::info!("the store's clock is back in step: records expire again");
+                tracing::info!("the store's clock is back in sync; expiry has resumed");
             }
         }
         !ahead
@@ -73,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_in_step_are_trusted() {
+    fn synchronized_clock_is_trusted() {
         let time = StoreTime::default();
         for (store, elapsed) in [(0, 0), (10, 10), (10_000, 9_950)] {
             let (now, elapsed) = at(store, elapsed);
@@ -82,18 +83,18 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_ahead_is_not_trusted_until_it_is_undone() {
+    fn forward_jump_is_untrusted_until_reverted() {
         let time = StoreTime::default();
         let readings = [((0, 0), true), ((3600, 1), false), ((3700, 101), false), ((110, 110), true)];
         for ((store, elapsed), trusted) in readings {
             let (now, elapsed) = at(store, elapsed);
-            assert_eq!(time.believes(now, elapsed), trusted, "store {store}s");
+            assert_eq!(time.would_trust(now, elapsed), trusted, "store {store}s");
             assert_eq!(time.observe(now, elapsed), trusted, "store {store}s");
         }
     }
 
     #[test]
-    fn a_clock_that_was_set_back_moves_the_base_line() {
+    fn backward_jump_moves_baseline() {
         let time = StoreTime::default();
         let readings = [((7200, 0), true), ((10, 10), true), ((7220, 20), false)];
         for ((store, elapsed), trusted) in readings {

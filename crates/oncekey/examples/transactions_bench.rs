@@ -1,5 +1,7 @@
-//! What `cargo xtask bench transactions` measures: a handler of axum that inserts an order and answers, as one writes it without
-//! oncekey and in transactional mode. `HOW STORE ANSWER`: how the order is inserted, where, and the body of every answer.
+//! The server for `cargo xtask bench transactions`: an axum handler that inserts an order, either
+//! without oncekey or in transactional mode.
+//!
+//! The arguments are the insert mode, the store URL and the response body.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -11,24 +13,24 @@ use axum::{Router, routing::post};
 use deadpool_postgres::{Manager, Pool};
 use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
 use oncekey::sqlite::{SqliteTransaction, rusqlite::Connection};
-use oncekey::{Oncekey, Options, Store, Transactions};
+use oncekey::{Oncekey, Options, Store, TransactionalStore};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio_postgres::NoTls;
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-/// As many as there are clients: nobody waits for one.
-const POOL: usize = 32;
+/// One connection per client, so that no client waits for the pool.
+const POOL_SIZE: usize = 32;
 
 #[tokio::main]
-async fn main() -> Result<(), Failure> {
+async fn main() -> Result<(), BoxError> {
     let mut arguments = std::env::args().skip(1);
-    let mut argument = || arguments.next().ok_or("HOW STORE ANSWER");
-    let (how, store, answer) = (argument()?, argument()?, Answer(argument()?.leak()));
+    let mut argument = || arguments.next().ok_or("usage: transactions_bench MODE STORE BODY");
+    let (mode, store, response) = (argument()?, argument()?, Created(argument()?.leak()));
     let (app, _oncekey) = match store.strip_prefix("sqlite:") {
-        Some(path) => in_sqlite(&how, path, answer).await?,
-        None => in_postgres(&how, &store, answer).await?,
+        Some(path) => sqlite_app(&mode, path, response).await?,
+        None => postgres_app(&mode, &store, response).await?,
     };
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     writeln!(std::io::stdout(), "listening on {}", listener.local_addr()?)?;
@@ -36,94 +38,98 @@ async fn main() -> Result<(), Failure> {
 }
 
 #[derive(Clone, Copy)]
-struct Answer(&'static str);
+struct Created(&'static str);
 
-impl IntoResponse for Answer {
+impl IntoResponse for Created {
     fn into_response(self) -> Response {
         (StatusCode::CREATED, [(header::CONTENT_TYPE, "application/json")], self.0).into_response()
     }
 }
 
-/// The database failed, which ends the benchmark.
-struct Failed;
+/// Becomes a 500 response, which aborts the benchmark.
+struct DatabaseError;
 
-impl<E: std::error::Error> From<E> for Failed {
+impl<E: std::error::Error> From<E> for DatabaseError {
     fn from(error: E) -> Self {
         eprintln!("{error}");
         Self
     }
 }
 
-impl IntoResponse for Failed {
+impl IntoResponse for DatabaseError {
     fn into_response(self) -> Response {
         StatusCode::INTERNAL_SERVER_ERROR.into_response()
     }
 }
 
-async fn guarded(
+async fn with_oncekey(
     app: Router,
     store: Arc<dyn Store>,
-    transactions: Arc<dyn Transactions>,
-) -> Result<(Router, Option<Oncekey>), Failure> {
+    transactions: Arc<dyn TransactionalStore>,
+) -> Result<(Router, Option<Oncekey>), BoxError> {
     let oncekey = Oncekey::start(store, Options { transactions: Some(transactions), ..Options::default() }).await?;
     Ok((app.layer(oncekey.layer()), Some(oncekey)))
 }
 
-async fn in_postgres(how: &str, url: &str, answer: Answer) -> Result<(Router, Option<Oncekey>), Failure> {
+async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Router, Option<Oncekey>), BoxError> {
     const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, \
                          content TEXT NOT NULL)";
     const INSERT: &str = "INSERT INTO orders (content) VALUES ($1)";
-    type Shared = State<(Pool, Answer)>;
-    async fn statement(State((pool, answer)): Shared, order: String) -> Result<Answer, Failed> {
+    type Shared = State<(Pool, Created)>;
+    async fn statement(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let client = pool.get().await?;
         client.execute(&client.prepare_cached(INSERT).await?, &[&order]).await?;
-        Ok(answer)
+        Ok(response)
     }
-    async fn transaction(State((pool, answer)): Shared, order: String) -> Result<Answer, Failed> {
+    async fn transaction(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let mut client = pool.get().await?;
         let transaction = client.transaction().await?;
         transaction.execute(&transaction.prepare_cached(INSERT).await?, &[&order]).await?;
         transaction.commit().await?;
-        Ok(answer)
+        Ok(response)
     }
-    async fn guarding(State((_, answer)): Shared, tx: PgTransaction, order: String) -> Result<Answer, Failed> {
+    async fn protected(
+        State((_, response)): Shared,
+        tx: PgTransaction,
+        order: String,
+    ) -> Result<Created, DatabaseError> {
         tx.execute(&tx.prepare_cached(INSERT).await?, &[&order]).await?;
-        Ok(answer)
+        Ok(response)
     }
-    let pool = Pool::builder(Manager::new(url.parse()?, NoTls)).max_size(POOL).build()?;
+    let pool = Pool::builder(Manager::new(url.parse()?, NoTls)).max_size(POOL_SIZE).build()?;
     pool.get().await?.batch_execute(TABLE).await?;
-    let shared = (pool.clone(), answer);
+    let shared = (pool.clone(), response);
     let app = |route| Router::new().route("/orders", route).with_state(shared);
-    match how {
+    match mode {
         "statement" => Ok((app(post(statement)), None)),
         "transaction" => Ok((app(post(transaction)), None)),
         _ => {
             let store = oncekey::postgres::open(url).await?;
             let transactions = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await?;
-            guarded(app(post(guarding)), store, Arc::new(transactions)).await
+            with_oncekey(app(post(protected)), store, Arc::new(transactions)).await
         }
     }
 }
 
-async fn in_sqlite(how: &str, path: &str, answer: Answer) -> Result<(Router, Option<Oncekey>), Failure> {
+async fn sqlite_app(mode: &str, path: &str, response: Created) -> Result<(Router, Option<Oncekey>), BoxError> {
     const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT";
     const INSERT: &str = "INSERT INTO orders (content) VALUES (?1)";
-    type Shared = State<(Arc<Mutex<Connection>>, Answer)>;
-    async fn statement(State((connection, answer)): Shared, order: String) -> Result<Answer, Failed> {
+    type Shared = State<(Arc<Mutex<Connection>>, Created)>;
+    async fn statement(State((connection, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let connection = connection.lock_owned().await;
         tokio::task::spawn_blocking(move || connection.prepare_cached(INSERT)?.execute([order])).await??;
-        Ok(answer)
+        Ok(response)
     }
-    if how == "statement" {
+    if mode == "statement" {
         let connection = Connection::open(path)?;
         connection.execute_batch(&format!("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; {TABLE}"))?;
-        let shared = (Arc::new(Mutex::new(connection)), answer);
+        let shared = (Arc::new(Mutex::new(connection)), response);
         return Ok((Router::new().route("/orders", post(statement)).with_state(shared), None));
     }
     let store = oncekey::sqlite::open(path)?;
-    store.make_tables(TABLE).await?;
-    let guarding = async move |transaction: SqliteTransaction, order: String| {
-        transaction.run(move |connection| connection.prepare_cached(INSERT)?.execute([order]).map(|_| answer))
+    store.create_tables(TABLE).await?;
+    let protected = async move |transaction: SqliteTransaction, order: String| {
+        transaction.run(move |connection| connection.prepare_cached(INSERT)?.execute([order]).map(|_| response))
     };
-    guarded(Router::new().route("/orders", post(guarding)), store.clone(), store).await
+    with_oncekey(Router::new().route("/orders", post(protected)), store.clone(), store).await
 }

@@ -1,8 +1,9 @@
 //! Executes each operation once.
 //!
-//! A client that gets no answer can't know whether its order was placed. It sends the order again, and hopes. With oncekey it
-//! sends an `Idempotency-Key` along, and the same key with each retry: the first request is executed, every other gets the
-//! recorded answer, whatever crashes, hangs up or times out in between.
+//! A client that receives no response cannot know whether its request took effect, so retrying
+//! risks a duplicate. With oncekey, the client sends the same `Idempotency-Key` header on every
+//! attempt. The first request executes and retries receive the recorded response, even after a
+//! crash, disconnect or timeout.
 //!
 //! ```no_run
 //! use std::sync::Arc;
@@ -10,14 +11,14 @@
 //! use axum::{Router, routing::post};
 //! use oncekey::{MemoryStore, Oncekey, Options};
 //!
-//! async fn place() -> &'static str {
+//! async fn create_order() -> &'static str {
 //!     "order 1"
 //! }
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     let oncekey = Oncekey::start(Arc::new(MemoryStore::default()), Options::default()).await?;
-//!     let app = Router::new().route("/orders", post(place)).layer(oncekey.layer());
+//!     let app = Router::new().route("/orders", post(create_order)).layer(oncekey.layer());
 //!
 //!     let listener = tokio::net::TcpListener::bind("127.0.0.1:3000").await?;
 //!     axum::serve(listener, app).await?;
@@ -26,61 +27,79 @@
 //! }
 //! ```
 //!
-//! `MemoryStore` forgets everything when the process ends. For records that survive it, take the feature `sqlite` and
+//! `MemoryStore` loses its records when the process exits. For durable records, enable the `sqlite`
+//! feature and use
 #![cfg_attr(feature = "sqlite", doc = "[`sqlite::open`].")]
 #![cfg_attr(not(feature = "sqlite"), doc = "`sqlite::open`.")]
-//! For records that many processes share, take `postgres` and
+//! To share records between hosts, enable `postgres` and use
 #![cfg_attr(feature = "postgres", doc = "[`postgres::open`].")]
 #![cfg_attr(not(feature = "postgres"), doc = "`postgres::open`.")]
 //!
-//! # The one decision, and its price
+//! # Unknown outcomes
 //!
-//! **What can't be known is never executed again.** The claim is durable before a handler runs, and its answer is durable
-//! before the client gets it. If the process dies in between, nobody can tell whether the operation took effect; its retries
-//! get 504 `outcome-unknown` until an operator says how it ended, or the record expires. The price: two durable writes for
-//! each first execution, answers that are held until they are recorded, and now and then a question for a person.
+//! **By default, an operation that may have taken effect is never executed again.** The claim is
+//! durable before the handler runs, and the response is durable before the client receives it. If
+//! the process dies in between, the outcome is unknown. Retries then receive 504 `outcome-unknown`
+//! until an operator resolves the record or it expires.
 //!
-//! # How it behaves
+//! This costs two durable writes per execution, buffering of responses until they are recorded, and
+//! an occasional manual resolution.
 //!
-//! - A request is guarded if a [`Route`] says so; by default every POST, PUT, PATCH and DELETE. Without a key it
-//!   passes untouched, unless the route requires one.
-//! - A key lives in a scope: whose key it is. By default that is what `X-Account-Id` says, and a request without it is refused.
-//!   Behind a proxy that doesn't set that field, read the scope from your own session or token by a
-//!   [`ScopeReader`].
-//! - The same key with another request is 409 `key-reused`. A duplicate of a running request waits a second, then gets 202.
-//! - Answers of any status are recorded and replayed, but for those that invite a retry (401, 403, 408, 425, 429, a 503 with
-//!   `Retry-After`), and those that leave it open whether it took effect (502, 504, a 503 without).
-//! - A handler belongs to oncekey, not to the connection: it runs to its end when its client hangs up. It finds an
-//!   [`Attempt`] in the request's extensions: the operation's id, and which attempt this is.
-//! - gRPC calls carry the key as metadata `idempotency-key`; oncekey's own problems are gRPC statuses then.
-//! - In transactional mode a handler works in the database transaction in which its answer is recorded: rows and record are
-//!   committed together or not at all, so nothing is ever unknown for long. See [transactional mode](#transactional-mode).
-//! - Without HTTP, [`Engine::once`] runs any async operation once: a queue's message, a job.
+//! # Behavior
+//!
+//! - A request is protected if it matches a [`Route`]. The default route matches every POST, PUT,
+//!   PATCH and DELETE. A request without a key passes through unless the route requires one.
+//! - Each key belongs to a scope, such as an account. By default the scope comes from
+//!   `X-Account-Id`, and a keyed request without that header is rejected. If no trusted proxy sets
+//!   the header, use a [`ScopeExtractor`] to read the scope from your session or token.
+//! - Reusing a key for a different request returns 409 `key-reused`. A duplicate of a running
+//!   request waits for up to one second and then receives 202.
+//! - Responses are recorded and replayed unless their status is retryable (401, 403, 408, 425, 429,
+//!   or 503 with `Retry-After`) or ambiguous (502, 504, or 503 without `Retry-After`).
+//! - A handler runs to completion even if its client disconnects. The [`Attempt`] request extension
+//!   holds the operation ID and the attempt number.
+//! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
+//! - In [transactional mode](#transactional-mode), the handler's writes and the record commit
+//!   atomically, so an outcome never stays unknown for long.
+//! - Outside HTTP, [`Engine::once`] runs any async operation once, such as a job or a queue message.
 //!
 //! # Transactional mode
 //!
-//! A route that is given a store's [`Transactions`] (or all of them, by `Options::transactions`) makes claim, handler and
-//! record one transaction of one database. A 2xx or 3xx is committed with the handler's rows. A 4xx is recorded without
-//! them. A 5xx, the answers that invite a retry, a panic, an error and a crash leave nothing, and a retry runs again. What
-//! a handler does outside of that database, a call to a payment provider above all, is not part of it: it stays when the
-//! transaction is rolled back, and happens again when it runs again. Such handlers are better off without this mode, with
-//! recovery points (`postgres::PgSteps`). Jobs have it by [`Job::within`].
+//! Give a route a store's [`Transactions`], or set `Options::transactions` for all routes, to run
+//! the claim, the handler and the recording in one database transaction. For jobs, use
+//! [`Job::transactional`].
+//!
+//! - A 2xx or 3xx response commits together with the handler's writes.
+//! - A 4xx response is recorded, and the handler's writes are rolled back.
+//! - A 5xx or retryable response, a panic, an error or a crash rolls back everything. A retry executes again.
+//!
+//! Effects outside the database, such as a call to a payment provider, survive a rollback and are
+//! repeated on retry. Handlers with such effects should use recovery points (`postgres::PgSteps`)
+//! instead.
 //!
 //! # Caveats
 //!
-//! - Put the layer outside of axum's `nest`, which takes the front off the path: two nested routers with equal paths would
-//!   be one to the layer.
-//! - A keyed request is read whole before it executes (1 MiB at most by default), and an answer over 1 MiB is given but not
-//!   kept.
-//! - A panic or an error of the inner service leaves the outcome unknown, unless [`NotExecuted`] is among the error's sources.
-//! - What the scope says is believed. A client that may choose it freely may read what another's request was answered.
+//! - Apply the layer outside axum's `nest`, which strips the path prefix. Otherwise the layer
+//!   cannot distinguish equal paths in different nested routers.
+//! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
+//!   1 MiB is delivered but not stored.
+//! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
+//!   chain contains [`NotExecuted`].
+//! - oncekey does not authenticate the scope. A client that can choose its scope can read other
+//!   clients' responses.
 //!
 //! # Features
 //!
-//! `tower` (default): the layer. `sqlite`: the embedded store. `postgres`: the store that many nodes share. `sqlx`: its
-//! transactional mode on sqlx. `redis`: the store in Redis, which promises less. `tiered`: Redis in front of PostgreSQL.
-//! `encryption`: of recorded responses and fingerprints, in front of any store. These compile C (SQLite itself, and the
-//! cryptography of TLS and of encryption). Without any: the engine and the memory store.
+//! - `tower` (default): the HTTP layer.
+//! - `sqlite`: the embedded store.
+//! - `postgres`: a store shared by multiple nodes.
+//! - `sqlx`: PostgreSQL transactional mode with sqlx.
+//! - `redis`: the Redis store, which has a weaker guarantee.
+//! - `tiered`: Redis as a cache in front of PostgreSQL.
+//! - `encryption`: encrypts recorded responses and fingerprints in any store.
+//!
+//! All features except `tower` compile C code (SQLite or cryptography). The engine and the memory
+//! store are always available.
 
 pub use oncekey_core as protocol;
 pub use oncekey_engine as engine;
@@ -91,12 +110,12 @@ pub use oncekey_store_sealed as encryption;
 pub use oncekey_tower as tower;
 
 pub use oncekey_core::{Key, Namespace, Scope, ScopeSource};
-pub use oncekey_engine::{Attempt, Engine, InvalidJob, Job, NotExecuted, Once, Settings};
-pub use oncekey_store::{Fence, MemoryStore, Store, StoreError, SystemClock, TransactionHandle, Transactions};
+pub use oncekey_engine::{Attempt, Engine, InvalidJobError, Job, JobOutcome, NotExecuted, Settings};
+pub use oncekey_store::{Fence, MemoryStore, Store, StoreError, SystemClock, TransactionHandle, TransactionalStore};
 #[cfg(feature = "tower")]
 pub use oncekey_tower::{
-    Accepting, Finish, Guard, IdempotencyLayer, InvalidScope, Later, Oncekey, Options, RequestBody, ResponseBody,
-    Route, RouteError, ScopeReader, StartError,
+    AsyncMode, CompletionHandle, DeferredResponse, IdempotencyLayer, InvalidScope, Oncekey, Options, RequestBody,
+    RequestRules, ResponseBody, Route, RouteError, ScopeExtractor, StartError,
 };
 
 #[cfg(feature = "postgres")]

@@ -1,10 +1,10 @@
-//! The shared store, opened in one step. What it promises and when is told in `oncekey-store-postgres`.
+//! The PostgreSQL store. See `oncekey-store-postgres` for its guarantees.
 //!
 //! # Transactional mode
 //!
-//! Business rows in the same database, and the record: committed together, or not at all. With it an operation has one
-//! effect and one answer whatever crashes (`exactly_once`), one commit a request instead of two, and nothing is unknown:
-//! what isn't committed didn't happen.
+//! Application rows and the record commit atomically in the same database. Each operation has one
+//! effect and one response, even after a crash (`exactly_once`). A request needs one commit instead
+//! of two, and a crash leaves no unknown outcome because uncommitted work has no effect.
 //!
 #![cfg_attr(feature = "tower", doc = "```no_run")]
 #![cfg_attr(not(feature = "tower"), doc = "```ignore")]
@@ -30,39 +30,44 @@
 //! # }
 //! ```
 //!
-//! With a pool of your own: `PgTransactions::with_pool`. With sqlx (feature `sqlx`) it is `SqlxTransactions::with_pool` and the
-//! extractor `SqlxTransaction`, on which `sqlx::query("…").execute(&mut *tx)` runs. Without axum: `PgTransaction::of` and
-//! `SqlxTransaction::of` a request's extensions.
+//! To use your own pool, call `PgTransactions::with_pool`. With the `sqlx` feature, use
+//! `SqlxTransactions::with_pool` and the `SqlxTransaction` extractor, and run queries with
+//! `sqlx::query("…").execute(&mut *tx)`. Without axum, pass the request extensions to
+//! `PgTransaction::from_extensions` or `SqlxTransaction::from_extensions`.
 //!
-//! - There is no `COMMIT` to call: a 2xx or 3xx commits, another 4xx is recorded without the rows, and a 5xx, what invites a retry
-//!   (429, say) and a panic leave nothing, so that a retry runs again.
-//! - A failure to serialize and a deadlock run the handler again, whatever it answered. So it should do nothing outside of its
-//!   transaction.
-//! - A duplicate of a running request waits without a connection. Another request waits for one of the pool, as long as
-//!   `TransactionOptions::wait`.
-//! - A handler that sends `COMMIT` or `ROLLBACK` by itself is found out; its operation is `unknown`.
+//! - The response decides whether the transaction commits. A 2xx or 3xx commits. A 5xx, a retryable
+//!   status such as 429, or a panic rolls back everything, so a retry executes again. Any other 4xx
+//!   is recorded without the handler's writes.
+//! - After a serialization failure or deadlock, the handler runs again regardless of its response.
+//!   It should have no effects outside the transaction.
+//! - A duplicate of a running request waits without holding a connection. Other requests wait up to
+//!   `TransactionOptions::wait` for a pooled connection.
+//! - If the handler issues `COMMIT` or `ROLLBACK` itself, the operation is marked `unknown`.
 //!
 //! # Recovery points
 //!
-//! A handler that calls another service can't be one transaction. `PgSteps` lets it save what it has done, so that its next
-//! execution goes on from there, and gives it keys for its calls that stay the same; `PgRecoveryPoints` opens them.
+//! A handler that calls another service cannot run as one transaction. With `PgSteps`, it saves its
+//! progress so that the next attempt resumes from there, and derives stable idempotency keys for
+//! its outgoing calls. Start with `PgRecoveryPoints`.
 
 use std::sync::Arc;
 
 use oncekey_store::StoreError;
-pub use oncekey_store_postgres::{
-    InvalidUrl, Migrated, PostgresOptions, PostgresStore, SchemaError, migrate, migration_sql,
-};
 #[cfg(feature = "tower")]
 pub use oncekey_store_postgres::{
-    Isolation, NoTransaction, PgRecoveryPoints, PgSavepoint, PgSteps, PgStepsError, PgTransaction, PgTransactionError,
-    PgTransactions, TransactionOptions,
+    Isolation, NoTransactionError, PgRecoveryPoints, PgSavepoint, PgSteps, PgStepsError, PgTransaction,
+    PgTransactionError, PgTransactions, TransactionOptions,
+};
+pub use oncekey_store_postgres::{
+    MigrationReport, PostgresOptions, PostgresStore, SchemaError, UrlError, migrate, migration_sql,
 };
 #[cfg(feature = "sqlx")]
 pub use oncekey_store_postgres::{SqlxConnection, SqlxTransaction, SqlxTransactions};
 
-/// Opens the database that a URL names (`postgres://USER@HOST/DATABASE?sslmode=verify-full`), and creates the tables or brings
-/// them up to date first. Needs a Tokio runtime, on which the store keeps its tasks.
+/// Creates or migrates the tables and opens the store.
+///
+/// The URL has the form `postgres://USER@HOST/DATABASE?sslmode=verify-full`. Requires a Tokio
+/// runtime for the store's background tasks.
 pub async fn open(url: &str) -> Result<Arc<PostgresStore>, StoreError> {
     let options = PostgresOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     migrate(&options).await?;

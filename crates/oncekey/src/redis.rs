@@ -1,12 +1,14 @@
-//! The store in Redis and Valkey, opened in one step. What it promises, and what it can't, is told in `oncekey-store-redis`.
+//! The Redis and Valkey store. See `oncekey-store-redis` for its guarantees and limitations.
 
 use std::sync::Arc;
 
 use oncekey_store::StoreError;
-pub use oncekey_store_redis::{Declared, RedisOptions, RedisStore};
+pub use oncekey_store_redis::{DeclaredSettings, RedisOptions, RedisStore};
 
-/// Opens the store that a URL names (`redis://HOST`, `rediss://USER:PASSWORD@HOST`, `redis-cluster://HOST:PORT,HOST:PORT`,
-/// `redis-sentinel://HOST:PORT,HOST:PORT/MASTER`). Needs a Tokio runtime, on which its connections are driven.
+/// Opens the store at `url`. Requires a Tokio runtime to drive the connections.
+///
+/// The URL has the form `redis://HOST`, `rediss://USER:PASSWORD@HOST`,
+/// `redis-cluster://HOST:PORT,HOST:PORT` or `redis-sentinel://HOST:PORT,HOST:PORT/MASTER`.
 pub async fn open(url: &str) -> Result<Arc<RedisStore>, StoreError> {
     let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     oncekey_store_redis::migrate(options.clone()).await?;

@@ -1,9 +1,10 @@
-//! The embedded store, opened in one step. What it promises and where is told in `oncekey-store-sqlite`.
+//! The embedded SQLite store. See `oncekey-store-sqlite` for its guarantees.
 //!
 //! # Transactional mode
 //!
-//! Business rows in the same file, and the record: committed together, or not at all. With it an operation has one effect and
-//! one answer whatever crashes (`exactly_once`), and nothing is ever unknown: what isn't committed didn't happen.
+//! Application rows and the record commit atomically in the same file. Each operation has one
+//! effect and one response, even after a crash (`exactly_once`). No outcome is unknown, because
+//! uncommitted work has no effect.
 //!
 #![cfg_attr(feature = "tower", doc = "```no_run")]
 #![cfg_attr(not(feature = "tower"), doc = "```ignore")]
@@ -12,7 +13,7 @@
 //! use oncekey::{Oncekey, Options};
 //!
 //! async fn place(transaction: SqliteTransaction, order: String) -> axum::response::Response {
-//!     // Here is time for what takes long. The work that is handed over should take milliseconds: all writing waits for it.
+//!     // Do slow work here. The closure blocks all other writes, so it should take milliseconds.
 //!     transaction.run(move |connection| {
 //!         connection.execute("INSERT INTO orders (content) VALUES (?1)", [order])?;
 //!         let number = connection.last_insert_rowid();
@@ -22,7 +23,7 @@
 //!
 //! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 //! let store = oncekey::sqlite::open("orders.db")?;
-//! store.make_tables("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT").await?;
+//! store.create_tables("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT").await?;
 //! let options = Options { transactions: Some(store.clone()), ..Options::default() };
 //! let oncekey = Oncekey::start(store, options).await?;
 //! let app: Router = Router::new().route("/orders", post(place)).layer(oncekey.layer());
@@ -30,25 +31,28 @@
 //! # }
 //! ```
 //!
-//! Without axum: `SqliteTransaction::of` the request's extensions, and `answer`.
+//! Without axum, pass the request extensions to `SqliteTransaction::from_extensions` and call
+//! `SqliteTransaction::respond`.
 //!
-//! - An error of the work is logged and answered with 500; it, a panic, any 5xx and what invites a retry (429, say) leave
-//!   nothing, and a retry runs again. Another 4xx is recorded without the rows.
-//! - The answer's head is the work's, too: what a layer between oncekey and the handler adds to the answer that the handler returned is
-//!   lost. Put such layers around oncekey.
-//! - The work can do nothing to its connection but read and write rows; see [`SqliteTransaction`]. `query` of [`SqliteStore`] reads
-//!   outside of transactions.
+//! - An error from the closure is logged and becomes a 500 response. A 5xx, a retryable status such
+//!   as 429, or a panic rolls back everything, so a retry executes again. Any other 4xx is recorded
+//!   without the closure's writes.
+//! - The closure also produces the status and headers. Changes to the response by middleware
+//!   between oncekey and the handler are lost, so apply such middleware outside oncekey.
+//! - The closure may only read and write rows; see [`SqliteTransaction`]. To read outside a
+//!   transaction, use `query` on [`SqliteStore`].
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use oncekey_store::{StoreError, SystemClock};
 pub use oncekey_store_sqlite::{
-    Migrated, NoTransaction, SchemaError, SqliteOptions, SqliteStore, SqliteTransaction, migrate, rusqlite,
+    MigrationReport, NoTransactionError, SchemaError, SqliteOptions, SqliteStore, SqliteTransaction, migrate, rusqlite,
 };
 
-/// Opens the database at `path`, and creates it or brings its schema up to date first. Blocks meanwhile. Processes of one host
-/// may share it.
+/// Creates or migrates the database at `path` and opens it.
+///
+/// This function blocks. Processes on the same host may share the file.
 pub fn open(path: impl Into<PathBuf>) -> Result<Arc<SqliteStore>, StoreError> {
     let options = SqliteOptions::new(path);
     migrate(&options)?;

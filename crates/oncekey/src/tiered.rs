@@ -1,4 +1,5 @@
-//! Redis in front of PostgreSQL, which alone decides; opened in one step. What it promises is told in `oncekey-store-tiered`.
+//! Redis as a cache in front of PostgreSQL, which remains the source of truth. See
+//! `oncekey-store-tiered` for its guarantees.
 
 use std::sync::Arc;
 
@@ -6,11 +7,13 @@ use oncekey_store::{StoreError, SystemClock};
 use oncekey_store_redis::RedisOptions;
 pub use oncekey_store_tiered::TieredStore;
 
-/// Opens the database that one URL names, as [`crate::postgres::open`] does, behind the Redis that another names
-/// ([`crate::redis::open`] tells their forms). Redis needn't be there. Needs a Tokio runtime.
+/// Opens PostgreSQL like [`crate::postgres::open`] and adds Redis as the cache tier.
+///
+/// See [`crate::redis::open`] for the Redis URL formats. Succeeds even if Redis is unavailable.
+/// Requires a Tokio runtime.
 pub async fn open(postgres: &str, redis: &str) -> Result<Arc<TieredStore>, StoreError> {
     let redis = RedisOptions::from_url(redis).map_err(|error| StoreError::Misconfigured(error.into()))?;
     let durable = crate::postgres::open(postgres).await?;
-    let space = durable.identity().await?;
-    Ok(Arc::new(TieredStore::new(durable, redis.within(&space), Arc::new(SystemClock))?))
+    let store_id = durable.identity().await?;
+    Ok(Arc::new(TieredStore::new(durable, redis.with_subprefix(&store_id), Arc::new(SystemClock))?))
 }

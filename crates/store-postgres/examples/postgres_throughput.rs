@@ -1,7 +1,8 @@
-//! How many claims and outcomes a second the store takes, at 1, 32 and 128 at once, and what CPU time they cost the server.
+//! Measures claims and outcomes per second, and server CPU time, at concurrency 1, 32 and 128.
 //!
-//! `cargo run -p oncekey-store-postgres --release --example postgres_throughput [URL]`. Without a URL, PostgreSQL 15 is started for
-//! it, with `fsync` on: then the disk of the temporary directory is measured. What another's server does isn't counted.
+//! Run `cargo run -p oncekey-store-postgres --release --example postgres_throughput [URL]`. Without
+//! a URL, the example starts PostgreSQL 15 with `fsync` on, so the result depends on the disk of
+//! the temporary directory. CPU time is not measured for an external server.
 
 use std::sync::Arc;
 
@@ -16,13 +17,16 @@ async fn main() {
         Some(_) => None,
         None => Some(PostgresServer::start_with(Release::V15, "fsync = on", &[]).expect("PostgreSQL 15 starts")),
     };
-    let url = std::env::args().nth(1).or(server.as_ref().map(|server| server.url("postgres"))).expect("one of the two");
-    let options = PostgresOptions::from_url(&url).expect("a URL");
+    let url = std::env::args()
+        .nth(1)
+        .or(server.as_ref().map(|server| server.url("postgres")))
+        .expect("a URL or a local server");
+    let options = PostgresOptions::from_url(&url).expect("valid URL");
     migrate(&options).await.expect("migrated");
     let store: Arc<dyn Store> = Arc::new(PostgresStore::open(options).await.expect("the store opens"));
-    let worked = || {
-        let worked = server.as_ref().map(|server| server.cpu_time().expect("the server's times"));
-        worked.map_or(0, |worked| u64::try_from(worked.as_micros()).expect("no age of the world"))
+    let cpu_micros = || {
+        let cpu_time = server.as_ref().map(|server| server.cpu_time().expect("server CPU time"));
+        cpu_time.map_or(0, |time| u64::try_from(time.as_micros()).expect("CPU time fits in u64"))
     };
-    throughput(&store, "µs of the server", worked).await;
+    throughput(&store, "µs of server CPU", cpu_micros).await;
 }

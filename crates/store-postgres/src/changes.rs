@@ -1,7 +1,7 @@
-//! A batch of claims and outcomes, as the statements that write it.
+//! Writes a mixed batch of claims and outcomes.
 //!
-//! Those that wait at the same time share a statement, and so a commit: to begin a statement, to end it and to flush the
-//! log costs the server as much as writing a dozen records.
+//! Concurrent writes share one statement and one commit, because the statement overhead and WAL
+//! flush cost as much as writing a dozen records.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -9,28 +9,27 @@ use std::time::Duration;
 use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 
-use crate::claims::{self, Duplicates, MakeClaim, Tried, claim_first, claims, insert};
-use crate::error::Failure;
-use crate::outcomes::{self, Ended, RecordOutcome, expires, record, record_first};
-use crate::row::{few, lock_timeout, now};
+use crate::claims::{self, ClaimAttempt, DuplicateRate, PendingClaim, claim_first, claims, insert};
+use crate::error::PgError;
+use crate::outcomes::{self, OutcomeTimes, PendingOutcome, expires, record, record_first};
+use crate::row::{few_rows_hint, lock_timeout, now};
 use crate::session::Session;
-use crate::writer::{Answer, Write, Writer};
+use crate::writer::{BatchWrite, ItemResult, Writer};
 
-/// What is written of a record.
+/// A pending write to one record.
 pub(crate) enum Change {
-    Claim(MakeClaim),
-    Outcome(RecordOutcome),
+    Claim(PendingClaim),
+    Outcome(PendingOutcome),
 }
 
-/// What became of it.
-pub(crate) enum Changed {
-    Claim(Tried),
-    Outcome(Ended),
+pub(crate) enum ChangeResult {
+    Claim(ClaimAttempt),
+    Outcome(OutcomeTimes),
 }
 
-/// The claims come first, which keeps nodes from waiting for each other in a circle: who waits for another's claim has written no
-/// outcome yet, and for a written outcome only those wait who claim.
-const BOTH: &str = concat!(
+/// Claims are written first to prevent deadlocks between nodes. A statement that waits for
+/// another's claim has not written any outcome yet, and only claims wait for a written outcome.
+const CLAIM_AND_RECORD: &str = concat!(
     "WITH claimed AS (",
     claim_first!(),
     "), ended AS (",
@@ -39,22 +38,22 @@ const BOTH: &str = concat!(
 );
 
 impl Writer<Change> {
-    /// Has a claim made. `None`: a record is in its way.
-    pub(crate) async fn claim(&self, claim: MakeClaim) -> Result<Option<Tried>, StoreError> {
-        let changed = self.run(Change::Claim(claim)).await?;
-        Ok(changed.and_then(|changed| if let Changed::Claim(tried) = changed { Some(tried) } else { None }))
+    /// Writes a claim. Returns `None` if an existing record prevents it.
+    pub(crate) async fn claim(&self, claim: PendingClaim) -> Result<Option<ClaimAttempt>, StoreError> {
+        let result = self.run(Change::Claim(claim)).await?;
+        Ok(result.and_then(|result| if let ChangeResult::Claim(claim) = result { Some(claim) } else { None }))
     }
 
-    /// Has an outcome written. `None`: the record isn't there, or not as it must be.
-    pub(crate) async fn record(&self, outcome: RecordOutcome) -> Result<Option<Ended>, StoreError> {
-        let changed = self.run(Change::Outcome(outcome)).await?;
-        Ok(changed.and_then(|changed| if let Changed::Outcome(ended) = changed { Some(ended) } else { None }))
+    /// Writes an outcome. Returns `None` if the record is missing or its token or state does not match.
+    pub(crate) async fn record_outcome(&self, outcome: PendingOutcome) -> Result<Option<OutcomeTimes>, StoreError> {
+        let result = self.run(Change::Outcome(outcome)).await?;
+        Ok(result.and_then(|result| if let ChangeResult::Outcome(recorded) = result { Some(recorded) } else { None }))
     }
 }
 
-impl Write for Change {
-    type Written = Changed;
-    type Memory = Duplicates;
+impl BatchWrite for Change {
+    type Output = ChangeResult;
+    type State = DuplicateRate;
 
     fn id(&self) -> RecordId {
         match self {
@@ -70,8 +69,8 @@ impl Write for Change {
         }
     }
 
-    /// An execution has ended, and its caller waits.
-    fn is_pressing(&self) -> bool {
+    /// Outcomes take priority because a finished response is waiting for them.
+    fn is_urgent(&self) -> bool {
         matches!(self, Self::Outcome(_))
     }
 
@@ -79,8 +78,8 @@ impl Write for Change {
         batch: &[&Self],
         session: &Session,
         lock_timeout: Duration,
-        duplicates: &mut Duplicates,
-    ) -> Result<Vec<Answer<Self>>, Failure> {
+        duplicates: &mut DuplicateRate,
+    ) -> Result<Vec<ItemResult<Self>>, PgError> {
         let (mut claims, mut outcomes) = (Vec::new(), Vec::new());
         for change in batch {
             match change {
@@ -88,26 +87,29 @@ impl Write for Change {
                 Self::Outcome(outcome) => outcomes.push(outcome),
             }
         }
-        let (mut tried, mut ended) = (HashMap::with_capacity(claims.len()), HashMap::with_capacity(outcomes.len()));
-        let new = claims::begin(&claims, session, lock_timeout, duplicates, &mut tried).await?;
+        let (mut claim_results, mut recorded) =
+            (HashMap::with_capacity(claims.len()), HashMap::with_capacity(outcomes.len()));
+        let new = claims::handle_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
         if new.is_empty() {
-            outcomes::run(outcomes::RECORD, &outcomes, session, lock_timeout, &mut ended).await?;
+            outcomes::run(outcomes::RECORD, &outcomes, session, lock_timeout, &mut recorded).await?;
         } else {
-            let columns = outcomes::Columns::of(&outcomes);
+            let columns = outcomes::Columns::new(&outcomes);
             let rows = if outcomes.is_empty() {
                 claims::run(claims::INSERT, &new, &[], session, lock_timeout).await?
             } else {
-                claims::run(BOTH, &new, &columns.params(), session, lock_timeout).await?
+                claims::run(CLAIM_AND_RECORD, &new, &columns.params(), session, lock_timeout).await?
             };
-            claims::take(&mut tried, &rows)?;
-            outcomes::take(&mut ended, &rows)?;
+            claims::collect_results(&mut claim_results, &rows)?;
+            outcomes::collect_results(&mut recorded, &rows)?;
         }
-        outcomes::run(outcomes::RECORD_AND_LET_GO, &outcomes, session, lock_timeout, &mut ended).await?;
-        duplicates.note(&claims, &tried);
-        let answer = |change: &&Self| match change {
-            Self::Claim(claim) => tried.remove(&claim.id()).map(|tried| tried.map(Changed::Claim)),
-            Self::Outcome(outcome) => ended.remove(&outcome.id()).map(|ended| Ok(Changed::Outcome(ended))),
+        outcomes::run(outcomes::RECORD_AND_DISCARD, &outcomes, session, lock_timeout, &mut recorded).await?;
+        duplicates.update(&claims, &claim_results);
+        let take_result = |change: &&Self| match change {
+            Self::Claim(claim) => claim_results.remove(&claim.id()).map(|result| result.map(ChangeResult::Claim)),
+            Self::Outcome(outcome) => {
+                recorded.remove(&outcome.id()).map(|recorded| Ok(ChangeResult::Outcome(recorded)))
+            }
         };
-        Ok(batch.iter().map(answer).collect())
+        Ok(batch.iter().map(take_result).collect())
     }
 }

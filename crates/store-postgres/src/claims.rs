@@ -1,46 +1,45 @@
-//! Claiming in batches: insert what isn't there, replace what a claimant saw, and say which claims were granted.
+//! Writes claims in batches, by inserting new records or replacing expected ones.
 //!
-//! The statements compare and write; what a claim that wasn't granted met is read by a statement of its own: only that sees
-//! what the winner committed (READ COMMITTED). Usually it comes afterwards. While many claims are duplicates it comes
-//! first: those that it finds need nothing else.
+//! The statements are conditional writes. If a claim is not granted, a separate statement reads the
+//! existing record, because under READ COMMITTED only a new statement sees the winner's commit.
+//! That read normally follows the write. While duplicates are frequent it runs first, so they need
+//! no write at all.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Event, RecordId, Timestamp, transition};
-use oncekey_store::{Claim, Found};
+use oncekey_store::{Claim, RecordSnapshot};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::error::Failure;
+use crate::error::PgError;
 use crate::lookup;
-use crate::row::{self, At, few, lock_timeout, micros, now};
+use crate::row::{self, PgTimestamp, few_rows_hint, lock_timeout, micros, now};
 use crate::session::{Param, Session};
 
 /// See [`oncekey_store::Store::claim`].
-pub(crate) struct MakeClaim {
+pub(crate) struct PendingClaim {
     id: RecordId,
     claim: Arc<Claim>,
     recipe: String,
 }
 
-/// What became of a claim.
+/// The result of one attempt to write a claim.
 #[derive(Debug)]
-pub(crate) enum Tried {
-    Granted(Granted),
-    /// This was there already.
-    Met(Box<Found>),
+pub(crate) enum ClaimAttempt {
+    Granted(Grant),
+    Exists(Box<RecordSnapshot>),
 }
 
-/// A claim that was granted.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Granted {
+pub(crate) struct Grant {
     pub(crate) attempt: u32,
     pub(crate) now: Timestamp,
 }
 
-impl MakeClaim {
+impl PendingClaim {
     pub(crate) fn new(claim: Arc<Claim>) -> Self {
         let recipe = claim.fingerprint.recipe().to_string();
         Self { id: claim.identity.id(), claim, recipe }
@@ -50,14 +49,13 @@ impl MakeClaim {
         self.id
     }
 
-    /// Whether it means to replace a record.
     pub(crate) fn replaces(&self) -> bool {
         self.claim.replaces.is_some()
     }
 }
 
-/// The claims as a table, in the order of the batch: `$1` is the time that tests give, `$2` the lock timeout, `$18` the
-/// state of a claimed record.
+/// The claims as a table, in batch order. `$1` is the test clock override, `$2` the lock timeout
+/// and `$18` the state of a claimed record.
 macro_rules! claims {
     () => {
         "unnest($3::bytea[], $4::text[], $5::text[], $6::text[], $7::text[], $8::bytea[], $9::bytea[], $10::bytea[], $11::text[], \
@@ -68,17 +66,18 @@ macro_rules! claims {
 }
 pub(crate) use claims;
 
-/// The same, made once, where more than one part of a statement reads them.
-macro_rules! made {
+/// The claims as a materialized CTE, for statements that read them more than once.
+macro_rules! claims_cte {
     () => {
-        concat!("claims AS MATERIALIZED (SELECT * FROM ", claims!(), few!(), ")")
+        concat!("claims AS MATERIALIZED (SELECT * FROM ", claims!(), few_rows_hint!(), ")")
     };
 }
-pub(crate) use made;
+pub(crate) use claims_cte;
 
-/// Inserts the claims of `$from`, which count as `$attempts`. Nothing is done for an id that is there, not even a lock
-/// taken: a duplicate costs no transaction id and no wait for the disk (but for the claim number that it takes in vain: of
-/// those, one in 32 is logged).
+/// Inserts the claims in `$from` with an attempt count of `$attempts`.
+///
+/// Existing IDs are skipped without locking, so a duplicate needs no transaction ID and no disk
+/// flush. It does consume a sequence value, and one in 32 of those is written to the WAL.
 macro_rules! insert {
     ($from:expr, $deadline:expr, $sweep_at:expr, $attempts:literal) => {
         concat!(
@@ -106,16 +105,18 @@ macro_rules! insert {
 }
 pub(crate) use insert;
 
-/// What [`replace`] goes by. `$19` and `$20` are the tokens and states that the claimants saw, `$21` whether the record had
-/// expired, so that it starts afresh. Whether an owner lives is read under a lock: a heartbeat either came before and is
-/// seen, or waits, and then its owner finds that it was replaced (E10).
-macro_rules! seen {
+/// The CTEs that [`replace`] needs. `$19` and `$20` are the expected tokens and states. `$21` is
+/// whether the record had expired and must be reset.
+///
+/// Leases are read under a lock. A concurrent heartbeat either commits first and is seen, or waits,
+/// in which case its owner finds that the claim was replaced.
+macro_rules! expected_ctes {
     () => {
         concat!(
             "clock AS MATERIALIZED (SELECT coalesce($1, clock_timestamp()) AS now, ",
             now!(),
             " AS seen, set_config('lock_timeout', $2, true)), ",
-            made!(),
+            claims_cte!(),
             ", seen AS MATERIALIZED ( \
                  SELECT * FROM unnest($19::bytea[], $20::text[], $21::boolean[]) WITH ORDINALITY AS seen (token, status, fresh, place)), \
              living AS MATERIALIZED ( \
@@ -126,12 +127,12 @@ macro_rules! seen {
         )
     };
 }
-pub(crate) use seen;
+pub(crate) use expected_ctes;
 
-/// Puts claims in the place of the records that were [`seen`]; they count as so many attempts where the record starts
-/// afresh, or goes on. A record whose claim is valid is never replaced (E1).
+/// Replaces the expected records with new claims. The last two arguments are the attempt counts for
+/// a reset record and for a retry. A valid claim is never replaced (protocol rule E1).
 macro_rules! replace {
-    ($deadline:expr, $sweep_at:expr, $afresh:literal, $again:literal) => {
+    ($deadline:expr, $sweep_at:expr, $reset_attempts:literal, $retry_attempts:literal) => {
         concat!(
             "UPDATE idempotency_keys AS k SET status = $18, token = c.token, owner = c.owner, \
                  request_hash = CASE WHEN s.fresh THEN c.request_hash ELSE k.request_hash END, \
@@ -144,9 +145,9 @@ macro_rules! replace {
             ", expires_at = NULL, sweep_at = ",
             $sweep_at,
             ", unknown_since = NULL, claim_no = nextval('idempotency_claims'), attempts = CASE WHEN s.fresh THEN ",
-            $afresh,
+            $reset_attempts,
             " ELSE ",
-            $again,
+            $retry_attempts,
             " END, replays = CASE WHEN s.fresh THEN 0 ELSE k.replays END, \
                  response_status = NULL, response_headers = NULL, response_body = NULL \
              FROM clock, claims AS c JOIN seen AS s USING (place) \
@@ -159,7 +160,7 @@ macro_rules! replace {
 }
 pub(crate) use replace;
 
-/// Makes first claims.
+/// Inserts first attempts.
 macro_rules! claim_first {
     () => {
         insert!(
@@ -176,7 +177,7 @@ pub(crate) const INSERT: &str = claim_first!();
 
 const REPLACE: &str = concat!(
     "WITH ",
-    seen!(),
+    expected_ctes!(),
     " ",
     replace!(
         "now + c.run_micros * interval '1 microsecond'",
@@ -186,72 +187,74 @@ const REPLACE: &str = concat!(
     )
 );
 
-/// How many of a thousand claims were duplicates lately.
+/// Moving average of duplicates per thousand claims.
 #[derive(Debug, Default)]
-pub(crate) struct Duplicates(usize);
+pub(crate) struct DuplicateRate(usize);
 
-impl Duplicates {
-    /// From here on reading first costs less than trying in vain.
-    const MANY: usize = 300;
+impl DuplicateRate {
+    /// At this rate, reading first is cheaper than attempting the insert.
+    const HIGH: usize = 300;
 
-    fn are_many(&self) -> bool {
-        self.0 >= Self::MANY
+    fn is_high(&self) -> bool {
+        self.0 >= Self::HIGH
     }
 
-    /// Takes note of how a batch went.
-    pub(crate) fn note(&mut self, batch: &[&MakeClaim], tried: &HashMap<RecordId, Result<Tried, Failure>>) {
-        let first: Vec<_> = batch.iter().filter(|work| !work.replaces()).collect();
+    pub(crate) fn update(
+        &mut self,
+        batch: &[&PendingClaim],
+        results: &HashMap<RecordId, Result<ClaimAttempt, PgError>>,
+    ) {
+        let first: Vec<_> = batch.iter().filter(|item| !item.replaces()).collect();
         if !first.is_empty() {
-            let granted = |work: &&&&MakeClaim| matches!(tried.get(&work.id), Some(Ok(Tried::Granted(_))));
+            let granted = |item: &&&&PendingClaim| matches!(results.get(&item.id), Some(Ok(ClaimAttempt::Granted(_))));
             let duplicates = first.len() - first.iter().filter(granted).count();
             self.0 = (self.0 * 7 + duplicates * 1000 / first.len()) / 8;
         }
     }
 }
 
-/// Makes the claims of a batch that replace something, and while duplicates are many reads what is in the way of the
-/// others. Gives those that are left: to be inserted.
-pub(crate) async fn begin<'a>(
-    batch: &[&'a MakeClaim],
+/// Writes the claims that replace a record. If duplicates are frequent, also looks up existing
+/// records for the others. Returns the claims that remain to be inserted.
+pub(crate) async fn handle_existing<'a>(
+    batch: &[&'a PendingClaim],
     session: &Session,
     lock_timeout: Duration,
-    duplicates: &Duplicates,
-    tried: &mut HashMap<RecordId, Result<Tried, Failure>>,
-) -> Result<Vec<&'a MakeClaim>, Failure> {
-    let (replacing, first): (Vec<&MakeClaim>, Vec<&MakeClaim>) = batch.iter().partition(|work| work.replaces());
+    duplicates: &DuplicateRate,
+    results: &mut HashMap<RecordId, Result<ClaimAttempt, PgError>>,
+) -> Result<Vec<&'a PendingClaim>, PgError> {
+    let (replacing, first): (Vec<&PendingClaim>, Vec<&PendingClaim>) = batch.iter().partition(|item| item.replaces());
     if !replacing.is_empty() {
-        let seen = Seen::of(&replacing);
-        take(tried, &run(REPLACE, &replacing, &seen.params(), session, lock_timeout).await?)?;
+        let expected = ExpectedColumns::new(&replacing);
+        collect_results(results, &run(REPLACE, &replacing, &expected.params(), session, lock_timeout).await?)?;
     }
-    if duplicates.are_many() {
-        let ids: Vec<_> = first.iter().map(|work| work.id).collect();
-        for ids in ids.chunks(lookup::TOGETHER) {
-            let found = lookup::read_several(session, ids).await?;
-            let met = ids
-                .iter()
-                .zip(found)
-                .filter_map(|(id, found)| Some((*id, found.transpose()?.map(|found| Tried::Met(Box::new(found))))));
-            tried.extend(met);
+    if duplicates.is_high() {
+        let ids: Vec<_> = first.iter().map(|item| item.id).collect();
+        for ids in ids.chunks(lookup::MAX_BATCH) {
+            let found = lookup::get_many(session, ids).await?;
+            let existing = ids.iter().zip(found).filter_map(|(id, found)| {
+                Some((*id, found.transpose()?.map(|found| ClaimAttempt::Exists(Box::new(found)))))
+            });
+            results.extend(existing);
         }
     }
-    // Also those that meant to replace: what they saw may be gone.
-    Ok(batch.iter().filter(|work| !tried.contains_key(&work.id)).copied().collect())
+    // Includes failed replacements, because the expected record may have been deleted.
+    Ok(batch.iter().filter(|item| !results.contains_key(&item.id)).copied().collect())
 }
 
-/// What the claimants of a batch saw of the records that they mean to replace.
-pub(crate) struct Seen<'a> {
+/// The records that a batch expects to replace, as array parameters.
+pub(crate) struct ExpectedColumns<'a> {
     tokens: Vec<&'a [u8]>,
     states: Vec<&'static str>,
     fresh: Vec<bool>,
 }
 
-impl<'a> Seen<'a> {
-    pub(crate) fn of(batch: &[&'a MakeClaim]) -> Self {
-        let seen = || batch.iter().filter_map(|work| work.claim.replaces.as_ref());
+impl<'a> ExpectedColumns<'a> {
+    pub(crate) fn new(batch: &[&'a PendingClaim]) -> Self {
+        let expected = || batch.iter().filter_map(|item| item.claim.replaces.as_ref());
         Self {
-            tokens: seen().map(|seen| &seen.token.as_bytes()[..]).collect(),
-            states: seen().map(|seen| seen.state.name()).collect(),
-            fresh: seen().map(|seen| seen.expired).collect(),
+            tokens: expected().map(|record| &record.token.as_bytes()[..]).collect(),
+            states: expected().map(|record| record.state.name()).collect(),
+            fresh: expected().map(|record| record.expired).collect(),
         }
     }
 
@@ -260,52 +263,56 @@ impl<'a> Seen<'a> {
     }
 }
 
-/// Reads which claims a statement granted. A row without an attempt is an outcome's.
-pub(crate) fn take(tried: &mut HashMap<RecordId, Result<Tried, Failure>>, rows: &[Row]) -> Result<(), Failure> {
+/// Collects the granted claims. Rows without an attempt count belong to outcomes.
+pub(crate) fn collect_results(
+    results: &mut HashMap<RecordId, Result<ClaimAttempt, PgError>>,
+    rows: &[Row],
+) -> Result<(), PgError> {
     for row in rows {
         let Some(attempt) = row.try_get::<_, Option<i32>>(1)? else { continue };
         let attempt = u32::try_from(attempt).unwrap_or(u32::MAX);
-        let granted = Granted { attempt, now: row.try_get::<_, At>(2)?.0 };
-        tried.insert(row::id(row.try_get(0)?)?, Ok(Tried::Granted(granted)));
+        let granted = Grant { attempt, now: row.try_get::<_, PgTimestamp>(2)?.0 };
+        results.insert(row::id(row.try_get(0)?)?, Ok(ClaimAttempt::Granted(granted)));
     }
     Ok(())
 }
 
-/// Runs a statement about [`claims`], with parameters of its own behind theirs.
+/// Runs a statement built on [`claims`], appending `extra_params` to the claim parameters.
 pub(crate) async fn run(
     sql: &'static str,
-    batch: &[&MakeClaim],
-    more: &[Param<'_>],
+    batch: &[&PendingClaim],
+    extra_params: &[Param<'_>],
     session: &Session,
     lock_timeout: Duration,
-) -> Result<Vec<Row>, Failure> {
+) -> Result<Vec<Row>, PgError> {
     let Ok(state) = transition(None, Event::Claim, true) else { return Ok(Vec::new()) };
     let state = state.name();
     let lock_timeout = lock_timeout.as_millis().max(1).to_string();
-    let now = session.server().given_time();
-    let bytes = |field: fn(&MakeClaim) -> &[u8]| batch.iter().map(|work| field(work)).collect::<Vec<_>>();
-    let texts = |field: fn(&MakeClaim) -> &str| batch.iter().map(|work| field(work)).collect::<Vec<_>>();
-    let spans = |field: fn(&MakeClaim) -> Duration| batch.iter().map(|work| micros(field(work))).collect::<Vec<_>>();
+    let now = session.server().clock_override();
+    let bytes = |field: fn(&PendingClaim) -> &[u8]| batch.iter().map(|item| field(item)).collect::<Vec<_>>();
+    let texts = |field: fn(&PendingClaim) -> &str| batch.iter().map(|item| field(item)).collect::<Vec<_>>();
+    let durations =
+        |field: fn(&PendingClaim) -> Duration| batch.iter().map(|item| micros(field(item))).collect::<Vec<_>>();
     let columns: [Vec<&[u8]>; 4] = [
-        bytes(|work| work.id.as_bytes()),
-        bytes(|work| work.claim.token.as_bytes()),
-        bytes(|work| work.claim.owner.as_bytes()),
-        bytes(|work| work.claim.fingerprint.digest()),
+        bytes(|item| item.id.as_bytes()),
+        bytes(|item| item.claim.token.as_bytes()),
+        bytes(|item| item.claim.owner.as_bytes()),
+        bytes(|item| item.claim.fingerprint.digest()),
     ];
     let names: [Vec<&str>; 8] = [
-        texts(|work| work.claim.identity.namespace().as_str()),
-        texts(|work| work.claim.identity.scope().source()),
-        texts(|work| work.claim.identity.scope().value()),
-        texts(|work| work.claim.identity.key().as_str()),
-        texts(|work| &work.recipe),
-        texts(|work| &work.claim.origin.route),
-        texts(|work| &work.claim.origin.method),
-        texts(|work| &work.claim.origin.path),
+        texts(|item| item.claim.identity.namespace().as_str()),
+        texts(|item| item.claim.identity.scope().source()),
+        texts(|item| item.claim.identity.scope().value()),
+        texts(|item| item.claim.identity.key().as_str()),
+        texts(|item| &item.recipe),
+        texts(|item| &item.claim.origin.route),
+        texts(|item| &item.claim.origin.method),
+        texts(|item| &item.claim.origin.path),
     ];
     let lifetimes: [Vec<i64>; 3] = [
-        spans(|work| work.claim.lifetimes.run),
-        spans(|work| work.claim.lifetimes.ttl),
-        spans(|work| work.claim.lifetimes.unknown_ttl),
+        durations(|item| item.claim.lifetimes.run),
+        durations(|item| item.claim.lifetimes.ttl),
+        durations(|item| item.claim.lifetimes.unknown_ttl),
     ];
     let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&lock_timeout, Type::TEXT)];
     let [id, token, owner, hash] = columns.each_ref().map(|column| (column as _, Type::BYTEA_ARRAY));
@@ -314,6 +321,6 @@ pub(crate) async fn run(
     params.extend([id, namespace, source, scope, key, token, owner, hash, recipe, route, method, path]);
     params.extend(lifetimes.each_ref().map(|column| (column as _, Type::INT8_ARRAY)));
     params.push((&state, Type::TEXT));
-    params.extend_from_slice(more);
-    session.query_often(sql, &params).await
+    params.extend_from_slice(extra_params);
+    session.query_cached(sql, &params).await
 }

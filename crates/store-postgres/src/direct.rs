@@ -1,11 +1,11 @@
-//! Whether a connection is the server's own, or a pooler's that may hand each statement to another one.
+//! Detects whether a connection goes directly to the server or through a pooler.
 //!
-//! Only on the server's own connection does what is set up in its session (settings, prepared statements) belong to us. The
-//! server says at the beginning which of its processes serves the connection; a pooler answers for itself there, with numbers
-//! of its own. So the two are told apart by asking the process that runs the statements who it is.
+//! Session state (settings and prepared statements) is reliable only on a direct connection. The
+//! server reports its backend PID at startup, whereas a pooler makes one up. Comparing that PID
+//! with `pg_backend_pid()` distinguishes the two.
 //!
-//! tokio-postgres keeps what the server said, and gives it away in one place: the request to cancel. That is written into
-//! memory here, and sent to nobody.
+//! tokio-postgres exposes the startup PID only inside a cancel request, so this module writes one
+//! to memory and parses it. The request is never sent.
 
 use std::io;
 use std::pin::Pin;
@@ -15,49 +15,48 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream
 use tokio_postgres::Client;
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
 
-/// The server's process that serves this connection, as it was said when the connection was made.
-pub(crate) async fn process(client: &Client) -> Option<i32> {
-    /// A request to cancel: length, code, process, secret.
-    const REQUEST: usize = 16;
-    let (near, mut far) = duplex(64);
-    // The answer to being asked for TLS, which is asked for under some `sslmode`s.
-    far.write_all(b"S").await.ok()?;
-    client.cancel_token().cancel_query_raw(near, Unencrypted).await.ok()?;
+/// Returns the backend PID reported at connection startup.
+pub(crate) async fn backend_pid(client: &Client) -> Option<i32> {
+    /// A cancel request consists of length, code, PID and secret.
+    const REQUEST_LEN: usize = 16;
+    let (client_end, mut server_end) = duplex(64);
+    // Accept the TLS request that some `sslmode` values send first.
+    server_end.write_all(b"S").await.ok()?;
+    client.cancel_token().cancel_query_raw(client_end, FakeTls).await.ok()?;
     let mut written = Vec::new();
-    far.read_to_end(&mut written).await.ok()?;
-    let request = written.get(written.len().checked_sub(REQUEST)?..)?;
+    server_end.read_to_end(&mut written).await.ok()?;
+    let request = written.get(written.len().checked_sub(REQUEST_LEN)?..)?;
     request.get(8..12)?.try_into().ok().map(i32::from_be_bytes)
 }
 
-/// What stands for TLS where nothing leaves the process.
-struct Unencrypted;
+/// A no-op TLS connector for the in-memory stream.
+struct FakeTls;
 
-/// Its stream.
-struct Memory(DuplexStream);
+struct MemoryStream(DuplexStream);
 
-impl TlsConnect<DuplexStream> for Unencrypted {
-    type Stream = Memory;
+impl TlsConnect<DuplexStream> for FakeTls {
+    type Stream = MemoryStream;
     type Error = io::Error;
-    type Future = std::future::Ready<io::Result<Memory>>;
+    type Future = std::future::Ready<io::Result<MemoryStream>>;
 
     fn connect(self, stream: DuplexStream) -> Self::Future {
-        std::future::ready(Ok(Memory(stream)))
+        std::future::ready(Ok(MemoryStream(stream)))
     }
 }
 
-impl TlsStream for Memory {
+impl TlsStream for MemoryStream {
     fn channel_binding(&self) -> ChannelBinding {
         ChannelBinding::none()
     }
 }
 
-impl AsyncRead for Memory {
+impl AsyncRead for MemoryStream {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_read(context, out)
     }
 }
 
-impl AsyncWrite for Memory {
+impl AsyncWrite for MemoryStream {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.0).poll_write(context, bytes)
     }

@@ -1,9 +1,9 @@
-//! What is watched all the time, at a cost that doesn't grow with the table.
+//! Reads gauges at a cost that is independent of the table size.
 //!
-//! No index tells the states of records apart: outcomes are written without touching one. So the states of a large table
-//! are estimated from a sample of its pages; what is unknown has an index of its own and is counted; and what is processing
-//! is looked for at both ends of the claims that have not reached their deadline: the newest, and those closest to it. Of
-//! what waits to be executed the pages are sampled.
+//! The state column has no index, so that writing an outcome updates none. Counts by state and the
+//! queue length are therefore sampled in large tables. Unknown records have their own index and are
+//! counted. Processing records are searched at both ends of the unexpired claims: the newest and
+//! those nearest their deadline.
 
 use std::time::Duration;
 
@@ -11,34 +11,32 @@ use oncekey_core::State;
 use oncekey_store::Gauges;
 use tokio_postgres::SimpleQueryRow;
 
-use crate::backlog::far;
-use crate::error::Failure;
-use crate::front::Place;
+use crate::error::PgError;
 use crate::listing;
-use crate::row::At;
+use crate::queue::far_future;
+use crate::row::PgTimestamp;
+use crate::scan_cursor::ScanPosition;
 use crate::session::Session;
 
-/// Pages of the table that are read for the counts: 4 MB. A table that has no more is counted whole.
-const PAGES: f64 = 500.0;
+/// Pages to sample (4 MB). Smaller tables are counted exactly.
+const SAMPLE_PAGES: f64 = 500.0;
 
-/// Claims that are looked at, at each end.
-const CLAIMS: u32 = 5_000;
+const CLAIMS_PER_END: u32 = 5_000;
 
-/// Unknown records that are counted at most.
-const UNKNOWN: u32 = 100_000;
+const MAX_UNKNOWN: u32 = 100_000;
 
-/// Without these, PostgreSQL reads a table whole about which it knows nothing, or knows it no more. They are in the same
-/// message as what they are for, and end with it, whoever gets the connection next (a pooler's other clients, too).
-const BY_INDEX: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
+/// Prevents full scans when table statistics are missing or stale. The settings last for one
+/// message, so they cannot leak to a pooler's other clients.
+const FORCE_INDEXES: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
 
-/// Live claims, lapsed ones that no sweep has marked yet, and for how many microseconds the oldest live one has been
-/// running. What only waits to be executed has its deadline far away.
-fn processing(now: &str) -> String {
-    let end = |order: &str| {
+/// Selects the number of live claims, the number of expired claims not yet swept, and the age of
+/// the oldest live claim in microseconds. Queued records are excluded by their deadline.
+fn processing_sql(now: &str) -> String {
+    let end = |direction: &str| {
         format!(
             "(SELECT id, status, owner, started_at FROM idempotency_keys \
-             WHERE deadline > {now} AND deadline < {now} + {} ORDER BY deadline {order} LIMIT {CLAIMS})",
-            far!()
+             WHERE deadline > {now} AND deadline < {now} + {} ORDER BY deadline {direction} LIMIT {CLAIMS_PER_END})",
+            far_future!()
         )
     };
     format!(
@@ -53,16 +51,16 @@ fn processing(now: &str) -> String {
     )
 }
 
-/// Only its own index knows these: no other holds the column.
-fn unknown() -> String {
+/// Counts unknown records through the only index on `unknown_since`.
+fn unknown_sql() -> String {
     format!(
-        "SELECT count(*) FROM (SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL LIMIT {UNKNOWN}) AS unknown"
+        "SELECT count(*) FROM (SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL LIMIT {MAX_UNKNOWN}) AS unknown"
     )
 }
 
-/// For how many microseconds the record has been expired that expired first. What a sweep looks at first expired first, give or
-/// take how long executions take: hence a few more than one.
-fn expired(now: &str) -> String {
+/// Selects the microseconds since the earliest expiry. Sweep order differs from expiry order by the
+/// execution time, so several rows are examined.
+fn expired_sql(now: &str) -> String {
     format!(
         "SELECT (extract(epoch FROM {now} - min(expires_at)) * 1000000)::bigint \
          FROM (SELECT expires_at FROM idempotency_keys WHERE sweep_at <= {now} ORDER BY sweep_at LIMIT 1000) AS first \
@@ -70,37 +68,43 @@ fn expired(now: &str) -> String {
     )
 }
 
-/// How many accepted operations haven't ended, how many of them nobody has started yet, and for how many microseconds the
-/// next one has been waiting, whose turn isn't before `front`. Of a large backlog a sample of its pages is counted.
-fn backlog(now: &str, front: i64) -> String {
-    let part = format!(
-        "greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * {PAGES:.1}))"
+/// Selects the number of unfinished queued operations, the number not yet started, and the age in
+/// microseconds of the next one from `first_turn` on. Large queues are sampled.
+fn backlog_sql(now: &str, first_turn: i64) -> String {
+    let scale = format!(
+        "greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
     );
     format!(
-        "SELECT (count(*) * {part})::bigint, (count(turn) * {part})::bigint, ( \
+        "SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, ( \
             SELECT (extract(epoch FROM {now} - since) * 1000000)::bigint FROM idempotency_accepted \
-            WHERE turn IS NOT NULL AND turn >= {front} ORDER BY turn, since LIMIT 1) \
-         FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / {part})"
+            WHERE turn IS NOT NULL AND turn >= {first_turn} ORDER BY turn, since LIMIT 1) \
+         FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / {scale})"
     )
 }
 
-/// See [`oncekey_store::Store::gauges`]. `front` is where the backlog begins.
-pub(crate) async fn read(session: &Session, front: Place) -> Result<Gauges, Failure> {
-    let (mut stats, is_whole) = listing::count(session, PAGES).await?;
-    let given = session.server().given_time();
-    let now = given.map_or_else(
+/// See [`oncekey_store::Store::gauges`].
+pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result<Gauges, PgError> {
+    let (mut stats, is_exact) = listing::count(session, SAMPLE_PAGES).await?;
+    let clock_override = session.server().clock_override();
+    let now = clock_override.map_or_else(
         || "statement_timestamp()".to_owned(),
-        |At(now)| format!("(timestamptz 'epoch' + interval '{} microseconds')", now.as_micros()),
+        |PgTimestamp(now)| format!("(timestamptz 'epoch' + interval '{} microseconds')", now.as_micros()),
     );
-    let asked =
-        [BY_INDEX.to_owned(), processing(&now), unknown(), expired(&now), backlog(&now, front.turn.0)].join("; ");
-    let rows = session.read_simply(&asked).await?;
-    let [looked, unknown, expired, backlog] = &rows[..] else {
-        return Err(Failure::Refused("the gauges were not answered"));
+    let sql = [
+        FORCE_INDEXES.to_owned(),
+        processing_sql(&now),
+        unknown_sql(),
+        expired_sql(&now),
+        backlog_sql(&now, queue_start.turn.0),
+    ]
+    .join("; ");
+    let rows = session.read_simple(&sql).await?;
+    let [claims, unknown, expired, backlog] = &rows[..] else {
+        return Err(PgError::Other("gauge query returned an unexpected number of rows"));
     };
-    if !is_whole {
-        let unknown = number(unknown, 0).unwrap_or(0) + number(looked, 1).unwrap_or(0);
-        let processing = number(looked, 0).unwrap_or(0) + number(backlog, 1).unwrap_or(0);
+    if !is_exact {
+        let unknown = number(unknown, 0).unwrap_or(0) + number(claims, 1).unwrap_or(0);
+        let processing = number(claims, 0).unwrap_or(0) + number(backlog, 1).unwrap_or(0);
         for (state, count) in [(State::Processing, processing), (State::Unknown, unknown)] {
             stats.records.insert(state.name(), count);
         }
@@ -108,14 +112,14 @@ pub(crate) async fn read(session: &Session, front: Place) -> Result<Gauges, Fail
     let age = |row, column| number(row, column).map(Duration::from_micros);
     Ok(Gauges {
         stats,
-        oldest_processing: age(looked, 2),
+        oldest_processing: age(claims, 2),
         oldest_expired: age(expired, 0),
         backlog: number(backlog, 0).unwrap_or(0),
-        oldest_waiting: age(backlog, 2),
+        oldest_queued: age(backlog, 2),
     })
 }
 
-/// A number in a row of text; what is before its time counts as now.
+/// Parses a numeric column, clamping negative ages to zero.
 fn number(row: &SimpleQueryRow, column: usize) -> Option<u64> {
     let number: i64 = row.get(column)?.parse().ok()?;
     Some(u64::try_from(number).unwrap_or(0))

@@ -1,14 +1,14 @@
-//! The shared store of oncekey: PostgreSQL, with claims and outcomes committed in batches.
+//! A PostgreSQL store for oncekey, shared by any number of nodes.
 //!
-//! A record is a row; many nodes share them. Which states an outcome may be written over comes from `oncekey_core`, and
-//! what a write that wasn't made has met is judged by `oncekey_store::change`, as in every store. Accepted work waits in a
-//! table beside the records, which says when an operation is looked at; its record says whose it is.
+//! Each record is one row. As in every store, `oncekey_core` defines the valid state transitions
+//! and `oncekey_store::change` interprets writes that conflict with an existing record. A separate
+//! table schedules queued operations, but the record alone determines who owns an operation.
 //!
-//! The one decision: every statement is a transaction of its own that needs no session, and everything that waits when a
-//! batch has been committed becomes the next statement. Nothing is ever left open on the server between two messages, so a
-//! node that is paused or cut off holds up nobody, and PgBouncer in transaction mode may stand in between. A commit costs a
-//! flush of the server's log however much is in it, so a busy node pays it once for hundreds of claims. The price is that a
-//! claim and its outcome are two commits, and that what a duplicate met is read by a statement more.
+//! Every statement is its own transaction and needs no session state. A paused or disconnected node
+//! therefore holds no locks, and PgBouncer in transaction mode is supported. Writes that arrive
+//! during a commit form the next batch, so a busy node flushes the WAL once for hundreds of claims.
+//! In exchange, a claim and its outcome take two commits, and a duplicate needs an extra statement
+//! to read the existing record.
 //!
 //! ```no_run
 //! use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
@@ -21,62 +21,63 @@
 //! # }
 //! ```
 //!
-//! With the feature `tower`, `PgTransactions` holds claims in transactions in which handlers work too (G3); with `sqlx`,
-//! `SqlxTransactions` does so on that driver.
+//! With the `tower` feature, `PgTransactions` commits a handler's rows and its record in one
+//! transaction. With the `sqlx` feature, `SqlxTransactions` does the same for sqlx.
 //!
-//! Caveats:
+//! # Limitations
 //!
-//! - The class is `at_most_once` only while commits are durable wherever a failover may go; else
-//!   [`promise`](oncekey_store::Store::promise) says which setting falls short (G1, G4).
-//! - Times are the server's. Two servers whose clocks differ, before and after a failover, age records differently.
-//! - Counts in `stats` are exact up to 400 MB of records, and estimates from a sample beyond.
-//! - Behind a pooler no statement is prepared, so each costs the server its parsing and planning.
-//! - A listing filtered by scope, key or route reads all records that are newer than its last.
+//! - The guarantee level is `at_most_once` only if commits are durable on every failover target.
+//!   Otherwise [`guarantee`](oncekey_store::Store::guarantee) names the limiting setting.
+//! - Expiry uses the server's clock. A failover to a server with a different clock changes the age
+//!   of records.
+//! - Counts in `stats` are exact up to 400 MB of records and sampled above that.
+//! - Behind a pooler, statements are not prepared, so the server parses and plans each one.
+//! - A listing filtered by scope, key or route scans all records newer than its last result.
 
-mod acceptances;
-mod audit;
-mod backlog;
+mod admin;
+mod audit_log;
 mod changes;
 mod claims;
 mod config;
 mod direct;
+mod enqueue;
 mod error;
-mod front;
 mod gauges;
+mod guarantee;
+mod leases;
+mod legacy;
 mod listing;
 mod lookup;
-mod operating;
 mod outcomes;
-mod owners;
+mod preflight;
 mod prepared;
-mod promise;
+mod queue;
 mod reader;
+mod reencrypt;
 mod replays;
-mod reseal;
 mod row;
+mod scan_cursor;
 mod schema;
 mod scopes;
-mod seed;
 mod session;
 mod shadow;
 mod store;
-mod survey;
 mod sweep;
 mod tls;
 #[cfg(feature = "tower")]
 mod transactions;
 mod writer;
 
-pub use config::{InvalidUrl, PostgresOptions};
+pub use config::{PostgresOptions, UrlError};
 pub use error::SchemaError;
-pub use promise::{Declared, Undeclarable};
-pub use schema::{Migrated, migrate, migration_sql};
+pub use guarantee::{DeclarationError, DeclaredSettings};
+pub use preflight::{PreflightReport, preflight};
+pub use schema::{MigrationReport, migrate, migration_sql};
 pub use store::PostgresStore;
-pub use survey::{Survey, survey};
 #[cfg(feature = "tower")]
 pub use transactions::{
-    Isolation, NoTransaction, PgRecoveryPoints, PgSavepoint, PgSteps, PgStepsError, PgTransaction, PgTransactionError,
-    PgTransactions, TransactionOptions,
+    Isolation, NoTransactionError, PgRecoveryPoints, PgSavepoint, PgSteps, PgStepsError, PgTransaction,
+    PgTransactionError, PgTransactions, TransactionOptions,
 };
 #[cfg(feature = "sqlx")]
 pub use transactions::{SqlxConnection, SqlxTransaction, SqlxTransactions};

@@ -1,56 +1,56 @@
-//! Reading single records.
+//! Looks up records by ID.
 
 use std::collections::HashMap;
 
 use oncekey_core::RecordId;
-use oncekey_store::Found;
+use oncekey_store::RecordSnapshot;
 use tokio_postgres::types::Type;
 
-use crate::error::Failure;
-use crate::row::{self, columns, few};
+use crate::error::PgError;
+use crate::row::{self, columns, few_rows_hint};
 use crate::session::Session;
 
-/// Most records of one statement: it bounds what their bodies take in memory, and how long the first waits for the last.
-pub(crate) const TOGETHER: usize = 32;
+/// Maximum records per statement. Limits both latency and the memory used by bodies.
+pub(crate) const MAX_BATCH: usize = 32;
 
-/// The record under `id` with its response.
+/// Reads a record and its response.
 #[cfg(feature = "tower")]
-pub(crate) async fn read(session: &Session, id: RecordId) -> Result<Option<Found>, Failure> {
-    read_several(session, &[id]).await?.pop().unwrap_or(Ok(None))
+pub(crate) async fn get(session: &Session, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
+    get_many(session, &[id]).await?.pop().unwrap_or(Ok(None))
 }
 
-/// The records under `ids` with their responses, in their order. One that can't be read fails alone.
-pub(crate) async fn read_several(
+/// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
+pub(crate) async fn get_many(
     session: &Session,
     ids: &[RecordId],
-) -> Result<Vec<Result<Option<Found>, Failure>>, Failure> {
-    const READ: &str = concat!(
+) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
+    const SELECT: &str = concat!(
         "SELECT ",
         columns!(),
         ", k.response_headers, k.response_body \
          FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS n USING (owner) WHERE k.id = ANY ($2)"
     );
-    let now = session.server().given_time();
-    let wanted: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
-    let rows = session.read_often(READ, &[(&now, Type::TIMESTAMPTZ), (&wanted, Type::BYTEA_ARRAY)]).await?;
+    let now = session.server().clock_override();
+    let id_bytes: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
+    let rows = session.read_cached(SELECT, &[(&now, Type::TIMESTAMPTZ), (&id_bytes, Type::BYTEA_ARRAY)]).await?;
     let mut rows_by_id = HashMap::new();
     for row in &rows {
         rows_by_id.insert(row.try_get::<_, &[u8]>(1)?, row);
     }
-    Ok(wanted.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_whole(row)).transpose()).collect())
+    Ok(id_bytes.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
 }
 
-/// The records of those `ids` that have one, without responses.
-pub(crate) async fn peek(session: &Session, ids: &[RecordId]) -> Result<Vec<Found>, Failure> {
-    const PEEK: &str = concat!(
+/// Reads records without their responses, omitting missing ones.
+pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
+    const SELECT_METADATA: &str = concat!(
         "SELECT ",
         columns!(),
         " FROM unnest($2::bytea[]) WITH ORDINALITY AS wanted (id, place) JOIN idempotency_keys AS k USING (id) \
          LEFT JOIN idempotency_nodes AS n USING (owner)",
-        few!()
+        few_rows_hint!()
     );
-    let now = session.server().given_time();
+    let now = session.server().clock_override();
     let ids: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
-    let rows = session.read_often(PEEK, &[(&now, Type::TIMESTAMPTZ), (&ids, Type::BYTEA_ARRAY)]).await?;
-    rows.iter().map(|row| Ok(row::decode(row)?.found(None))).collect()
+    let rows = session.read_cached(SELECT_METADATA, &[(&now, Type::TIMESTAMPTZ), (&ids, Type::BYTEA_ARRAY)]).await?;
+    rows.iter().map(|row| Ok(row::decode(row)?.into_snapshot(None))).collect()
 }

@@ -1,4 +1,4 @@
-//! Writing in batches how claims ended.
+//! Writes outcomes in batches.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -8,29 +8,29 @@ use oncekey_store::Outcome;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::error::Failure;
-use crate::row::{self, At, few, lock_timeout, now};
+use crate::error::PgError;
+use crate::row::{self, PgTimestamp, few_rows_hint, lock_timeout, now};
 use crate::session::{Param, Session};
 
-/// See [`oncekey_store::Store::record`].
-pub(crate) struct RecordOutcome {
+/// See [`oncekey_store::Store::record_outcome`].
+pub(crate) struct PendingOutcome {
     id: RecordId,
     token: Token,
     outcome: Outcome,
     head: Option<Vec<u8>>,
-    /// The state that it makes, and those it may be made from.
+    /// The target state. `from` lists the valid source states.
     state: State,
     from: String,
 }
 
-/// An outcome that was written.
+/// When an outcome was written and when it expires.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Ended {
+pub(crate) struct OutcomeTimes {
     pub(crate) expires: Timestamp,
     pub(crate) now: Timestamp,
 }
 
-/// When the record expires: `k` is the record, `o` its outcome.
+/// The expiry time of record `k` with outcome `o`.
 macro_rules! expires {
     () => {
         concat!(
@@ -41,9 +41,11 @@ macro_rules! expires {
     };
 }
 
-/// `$1` is the time that tests give, `$2` the lock timeout. Which states an outcome may be written over is the core's to say;
-/// it comes as `from_states`. No indexed column changes unless the record is, or was, unknown: then it is looked for elsewhere
-/// and elsewhen. (Assigning a column its own value keeps the update within the page.)
+/// Writes outcomes. `$1` is the test clock override and `$2` the lock timeout. `from_states` comes
+/// from the core state machine.
+///
+/// Indexed columns change only if the record is or was unknown. Otherwise they keep their values,
+/// which allows a heap-only (HOT) update.
 macro_rules! record {
     ($arrays:literal) => {
         concat!(
@@ -61,7 +63,7 @@ macro_rules! record {
              FROM unnest(",
             $arrays,
             ") WITH ORDINALITY AS o (id, token, state, from_states, response_status, response_headers, response_body, place)",
-            few!(),
+            few_rows_hint!(),
             " AND ",
             lock_timeout!(),
             " AND k.id = o.id AND k.token = o.token AND k.status = ANY (string_to_array(o.from_states, ' '))"
@@ -69,8 +71,7 @@ macro_rules! record {
     };
 }
 
-/// The outcome of a first claim: nearly every one. None of these was accepted before it was claimed, so none has a request
-/// to let go of.
+/// Fast path for first attempts. These were never queued, so there is no request to delete.
 macro_rules! record_first {
     ($arrays:literal) => {
         concat!(
@@ -84,8 +85,8 @@ pub(crate) use {expires, record, record_first};
 pub(crate) const RECORD: &str =
     record_first!("$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]");
 
-/// Any other's. The request of accepted work goes with its end.
-pub(crate) const RECORD_AND_LET_GO: &str = concat!(
+/// Writes all other outcomes and deletes the queued requests of finished operations.
+pub(crate) const RECORD_AND_DISCARD: &str = concat!(
     "WITH written AS (",
     record!("$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]"),
     " RETURNING k.id, k.expires_at, k.completed_at, k.status), \
@@ -93,10 +94,10 @@ pub(crate) const RECORD_AND_LET_GO: &str = concat!(
      SELECT id, NULL::integer, completed_at, expires_at FROM written"
 );
 
-impl RecordOutcome {
-    /// `None` if the event ends no claim.
+impl PendingOutcome {
+    /// Returns `None` if the event does not finish a claim.
     pub(crate) fn new(id: RecordId, token: Token, outcome: Outcome) -> Option<Self> {
-        let (state, from) = ends(outcome.event)?;
+        let (state, from) = transition_states(outcome.event)?;
         let head = outcome.response.as_ref().map(|response| response.encode_head());
         Some(Self { id, token, outcome, head, state, from })
     }
@@ -105,7 +106,7 @@ impl RecordOutcome {
         self.id
     }
 
-    /// The bytes of the body.
+    /// Returns the body size in bytes.
     pub(crate) fn size(&self) -> usize {
         self.response().and_then(|response| columns(response).1).map_or(0, <[u8]>::len)
     }
@@ -115,9 +116,9 @@ impl RecordOutcome {
     }
 }
 
-/// What an owner's event makes of a record, and from which states, as the core says.
-pub(crate) fn ends(event: Event) -> Option<(State, String)> {
-    if !matches!(event, Event::Complete | Event::Fail | Event::WriteOff) {
+/// Returns the target state and the space-separated source states of an outcome event.
+pub(crate) fn transition_states(event: Event) -> Option<(State, String)> {
+    if !matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown) {
         return None;
     }
     let allowed = |from: &State| transition(Some(*from), event, true);
@@ -127,13 +128,13 @@ pub(crate) fn ends(event: Event) -> Option<(State, String)> {
     Some((state, names.join(" ")))
 }
 
-/// The columns of a response: status and body.
+/// Returns the status and body columns of a response.
 pub(crate) fn columns(response: &RecordedResponse) -> (i16, Option<&[u8]>) {
-    let body = response.body.kept().map(|bytes| &bytes[..]);
+    let body = response.body.stored_bytes().map(|bytes| &bytes[..]);
     (i16::try_from(response.status.as_u16()).unwrap_or(i16::MAX), body)
 }
 
-/// Outcomes by column.
+/// A batch of outcomes as array parameters.
 pub(crate) struct Columns<'a> {
     ids: Vec<&'a [u8]>,
     tokens: Vec<&'a [u8]>,
@@ -145,15 +146,15 @@ pub(crate) struct Columns<'a> {
 }
 
 impl<'a> Columns<'a> {
-    pub(crate) fn of(batch: &[&'a RecordOutcome]) -> Self {
-        let responses = || batch.iter().map(|work| work.response().map(columns));
+    pub(crate) fn new(batch: &[&'a PendingOutcome]) -> Self {
+        let responses = || batch.iter().map(|item| item.response().map(columns));
         Self {
-            ids: batch.iter().map(|work| &work.id.as_bytes()[..]).collect(),
-            tokens: batch.iter().map(|work| &work.token.as_bytes()[..]).collect(),
-            states: batch.iter().map(|work| work.state.name()).collect(),
-            from: batch.iter().map(|work| &work.from[..]).collect(),
+            ids: batch.iter().map(|item| &item.id.as_bytes()[..]).collect(),
+            tokens: batch.iter().map(|item| &item.token.as_bytes()[..]).collect(),
+            states: batch.iter().map(|item| item.state.name()).collect(),
+            from: batch.iter().map(|item| &item.from[..]).collect(),
             statuses: responses().map(|response| response.map(|(status, _)| status)).collect(),
-            heads: batch.iter().map(|work| work.head.as_deref()).collect(),
+            heads: batch.iter().map(|item| item.head.as_deref()).collect(),
             bodies: responses().map(|response| response.and_then(|(_, body)| body)).collect(),
         }
     }
@@ -171,34 +172,35 @@ impl<'a> Columns<'a> {
     }
 }
 
-/// Writes those outcomes of a batch that a statement is for and that haven't `ended` yet.
+/// Runs `sql` for the outcomes that are not yet in `recorded`.
 pub(crate) async fn run(
     sql: &'static str,
-    batch: &[&RecordOutcome],
+    batch: &[&PendingOutcome],
     session: &Session,
     lock_timeout: Duration,
-    ended: &mut HashMap<RecordId, Ended>,
-) -> Result<(), Failure> {
-    let batch: Vec<_> = batch.iter().filter(|work| !ended.contains_key(&work.id)).copied().collect();
+    recorded: &mut HashMap<RecordId, OutcomeTimes>,
+) -> Result<(), PgError> {
+    let batch: Vec<_> = batch.iter().filter(|item| !recorded.contains_key(&item.id)).copied().collect();
     if batch.is_empty() {
         return Ok(());
     }
     let lock_timeout = lock_timeout.as_millis().max(1).to_string();
-    let now = session.server().given_time();
-    let columns = Columns::of(&batch);
+    let now = session.server().clock_override();
+    let columns = Columns::new(&batch);
     let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&lock_timeout, Type::TEXT)];
     params.extend(columns.params());
-    take(ended, &session.query_often(sql, &params).await?)
+    collect_results(recorded, &session.query_cached(sql, &params).await?)
 }
 
-/// Reads which outcomes a statement wrote. A row with an attempt is a claim's.
-pub(crate) fn take(ended: &mut HashMap<RecordId, Ended>, rows: &[Row]) -> Result<(), Failure> {
+/// Collects the written outcomes. Rows with an attempt count belong to claims.
+pub(crate) fn collect_results(recorded: &mut HashMap<RecordId, OutcomeTimes>, rows: &[Row]) -> Result<(), PgError> {
     for row in rows {
         if row.try_get::<_, Option<i32>>(1)?.is_some() {
             continue;
         }
-        let times = Ended { now: row.try_get::<_, At>(2)?.0, expires: row.try_get::<_, At>(3)?.0 };
-        ended.insert(row::id(row.try_get(0)?)?, times);
+        let times =
+            OutcomeTimes { now: row.try_get::<_, PgTimestamp>(2)?.0, expires: row.try_get::<_, PgTimestamp>(3)?.0 };
+        recorded.insert(row::id(row.try_get(0)?)?, times);
     }
     Ok(())
 }

@@ -1,9 +1,9 @@
-//! Connections: opened when needed, given up when broken, and shared by many calls at a time.
+//! Shared connections that open lazily and reconnect after a failure.
 //!
-//! A connection carries statements one after another without waiting for each answer in between (pipelining), so a few of
-//! them serve all readers of a process. Every statement is a transaction of its own: nothing is ever left open on the server
-//! between two messages of ours, so a process that is paused holds up nobody, and PgBouncer may hand each statement to another
-//! connection. Those that are sent often are prepared where the connection is the server's own (see `prepared`).
+//! Statements are pipelined, so a few connections serve all readers in a process. Each statement is
+//! its own transaction. A paused process therefore holds no locks, and PgBouncer may route each
+//! statement to a different backend. Frequent statements are prepared on direct connections (see
+//! `prepared`).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,44 +19,42 @@ use tokio_postgres::{AsyncMessage, Client, Connection, Row, SimpleQueryMessage, 
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_util::task::TaskTracker;
 
-use crate::error::Failure;
-use crate::prepared::{Prepared, set_up_for_rare_ones};
-use crate::row::At;
+use crate::error::PgError;
+use crate::prepared::{StatementCache, disable_jit};
+use crate::row::PgTimestamp;
 use crate::{PostgresOptions, tls};
 
-/// How long a statement may take that reads or sweeps much.
-const LONG: Duration = Duration::from_mins(10);
+const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
 
-/// A parameter and its type: nothing is left to the server to guess.
+/// A parameter with an explicit type, so the server need not infer it.
 pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
 
-/// How to reach the server; shared by all connections.
+/// Connection settings and background tasks shared by all sessions.
 pub(crate) struct Server {
     options: PostgresOptions,
     tls: MakeRustlsConnect,
     tasks: TaskTracker,
 }
 
-/// A live connection.
 #[derive(Clone)]
-struct Live {
+struct OpenConnection {
     client: Arc<Client>,
-    /// Set when the server has warned of something since it was last looked at.
+    /// Set when the server sends a warning. Cleared by `take_warning`.
     warned: Arc<AtomicBool>,
-    prepared: Option<Arc<Prepared>>,
+    prepared: Option<Arc<StatementCache>>,
 }
 
-/// A place for one connection.
+/// A slot for one connection.
 pub(crate) struct Session {
     server: Arc<Server>,
-    live: Mutex<Option<Live>>,
-    patience: Option<Duration>,
-    /// Whether all its statements are short ones, that are planned for indexes.
-    is_short: bool,
+    connection: Mutex<Option<OpenConnection>>,
+    timeout: Option<Duration>,
+    /// Whether the session runs only short statements, for which it forces index plans.
+    short_queries: bool,
 }
 
 impl Server {
-    pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, Failure> {
+    pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
         let tls = tls::connector(&options.verify)?;
         Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new() }))
     }
@@ -69,46 +67,46 @@ impl Server {
         &self.tasks
     }
 
-    /// The time that statements go by instead of the server's own, in tests.
-    pub(crate) fn given_time(&self) -> Option<At> {
-        self.options.clock.as_ref().map(|clock: &Arc<dyn Clock>| At(clock.now()))
+    /// Returns the test clock's time, which statements use instead of the server's.
+    pub(crate) fn clock_override(&self) -> Option<PgTimestamp> {
+        self.options.clock.as_ref().map(|clock: &Arc<dyn Clock>| PgTimestamp(clock.now()))
     }
 
-    async fn connect(&self, is_short: bool) -> Result<Live, Failure> {
+    async fn connect(&self, short_queries: bool) -> Result<OpenConnection, PgError> {
         let (client, connection) = self.options.config.connect(self.tls.clone()).await?;
         let warned = Arc::new(AtomicBool::new(false));
         self.tasks.spawn(drive(connection, warned.clone()));
-        let prepared = if is_short {
-            Prepared::set_up(&client).await?.map(Arc::new)
+        let prepared = if short_queries {
+            StatementCache::set_up(&client).await?.map(Arc::new)
         } else {
-            set_up_for_rare_ones(&client).await?;
+            disable_jit(&client).await?;
             None
         };
-        Ok(Live { client: Arc::new(client), warned, prepared })
+        Ok(OpenConnection { client: Arc::new(client), warned, prepared })
     }
 }
 
-impl Live {
-    async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
+impl OpenConnection {
+    async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         Ok(self.client.query_typed(sql, params).await?)
     }
 
-    async fn query_often(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         match &self.prepared {
             Some(prepared) => prepared.query(&self.client, sql, params).await,
             None => self.query(sql, params).await,
         }
     }
 
-    /// Whether a statement failed with its connection, which may not know yet that the server has closed it.
-    fn broke_by(&self, failure: &Failure) -> bool {
-        let (Failure::Postgres(error) | Failure::Unreached(error)) = failure else { return false };
+    /// Whether `failure` broke the connection. The client may not have noticed the close yet.
+    fn is_broken_by(&self, failure: &PgError) -> bool {
+        let (PgError::Postgres(error) | PgError::Connect(error)) = failure else { return false };
         let severity = error.as_db_error().and_then(DbError::parsed_severity);
         self.client.is_closed() || error.is_closed() || matches!(severity, Some(Severity::Fatal | Severity::Panic))
     }
 }
 
-/// Moves a connection's messages until its client is gone or it breaks.
+/// Polls a connection until its client is dropped or it fails.
 async fn drive<S, T>(mut connection: Connection<S, T>, warned: Arc<AtomicBool>)
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -117,12 +115,12 @@ where
     while let Some(message) = std::future::poll_fn(|context| connection.poll_message(context)).await {
         match message {
             Ok(AsyncMessage::Notice(notice)) if notice.parsed_severity() == Some(Severity::Warning) => {
-                tracing::warn!(code = notice.code().code(), "PostgreSQL warns: {}", notice.message());
+                tracing::warn!(code = notice.code().code(), "PostgreSQL warning: {}", notice.message());
                 warned.store(true, Ordering::Release);
             }
             Ok(_) => {}
             Err(error) => {
-                tracing::debug!(%error, "a connection to PostgreSQL broke");
+                tracing::debug!(%error, "PostgreSQL connection lost");
                 return;
             }
         }
@@ -130,116 +128,120 @@ where
 }
 
 impl Session {
-    /// A place for a connection whose statements are bounded by the options' patience.
+    /// Creates a session for short statements, with the configured timeout.
     pub(crate) fn new(server: &Arc<Server>) -> Self {
-        let patience = Some(server.options.patience);
-        Self { server: Arc::clone(server), live: Mutex::default(), patience, is_short: true }
+        let time_limit = Some(server.options.timeout);
+        Self { server: Arc::clone(server), connection: Mutex::default(), timeout: time_limit, short_queries: true }
     }
 
-    /// One for statements that may take long, but not for ever: a server that hangs would stop all sweeping.
-    pub(crate) fn patient(server: &Arc<Server>) -> Self {
-        Self { patience: Some(LONG), is_short: false, ..Self::new(server) }
+    /// Creates a session for slow statements. It still has a timeout, or a hung server would stop
+    /// sweeping forever.
+    pub(crate) fn for_scans(server: &Arc<Server>) -> Self {
+        Self { timeout: Some(SCAN_TIMEOUT), short_queries: false, ..Self::new(server) }
     }
 
-    /// One for what takes as long as it takes: making an index.
-    pub(crate) fn unhurried(server: &Arc<Server>) -> Self {
-        Self { patience: None, is_short: false, ..Self::new(server) }
+    /// Creates a session for migrations and index builds.
+    pub(crate) fn without_timeout(server: &Arc<Server>) -> Self {
+        Self { timeout: None, short_queries: false, ..Self::new(server) }
     }
 
     pub(crate) fn server(&self) -> &Arc<Server> {
         &self.server
     }
 
-    /// Connects if there is no connection. Nothing was sent when this fails.
-    pub(crate) async fn connect(&self) -> Result<(), Failure> {
-        self.live().await.map(drop)
+    /// Connects if necessary. On failure, no statement was sent.
+    pub(crate) async fn connect(&self) -> Result<(), PgError> {
+        self.connection().await.map(drop)
     }
 
-    async fn live(&self) -> Result<Live, Failure> {
-        let mut live = self.live.lock().await;
-        if let Some(live) = live.as_ref().filter(|live| !live.client.is_closed()) {
-            return Ok(live.clone());
+    async fn connection(&self) -> Result<OpenConnection, PgError> {
+        let mut connection = self.connection.lock().await;
+        if let Some(connection) = connection.as_ref().filter(|connection| !connection.client.is_closed()) {
+            return Ok(connection.clone());
         }
-        // Boxed, so that a statement on the connection that is there doesn't carry the room for it.
-        let connecting = Box::pin(self.server.connect(self.is_short));
-        let fresh = match timeout(self.server.options.patience, connecting).await {
-            Ok(connected) => connected.map_err(Failure::while_connecting)?,
-            Err(_) => return Err(Failure::Refused("the server could not be reached in time")),
+        // Boxed to keep the future small in the common case of an open connection.
+        let connecting = Box::pin(self.server.connect(self.short_queries));
+        let fresh = match timeout(self.server.options.timeout, connecting).await {
+            Ok(connected) => connected.map_err(PgError::while_connecting)?,
+            Err(_) => return Err(PgError::Other("timed out connecting to PostgreSQL")),
         };
-        *live = Some(fresh.clone());
+        *connection = Some(fresh.clone());
         Ok(fresh)
     }
 
-    /// Gives up a connection, unless it is another's by now.
-    async fn give_up(&self, broken: &Live) {
-        let mut live = self.live.lock().await;
-        if live.as_ref().is_some_and(|live| Arc::ptr_eq(&live.client, &broken.client)) {
-            *live = None;
+    /// Drops a broken connection unless it has already been replaced.
+    async fn discard(&self, broken: &OpenConnection) {
+        let mut connection = self.connection.lock().await;
+        if connection.as_ref().is_some_and(|connection| Arc::ptr_eq(&connection.client, &broken.client)) {
+            *connection = None;
         }
     }
 
-    /// Runs a statement, a transaction of its own; it has been committed when this returns. Sent when first polled after the
-    /// connection is there; dropping the future cancels nothing on the server.
-    pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
-        let live = self.live().await?;
-        self.bounded(&live, live.query(sql, params)).await
+    /// Runs and commits one statement. It is sent on the first poll after connecting, and dropping
+    /// the future does not cancel it on the server.
+    pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        self.with_timeout(&connection, connection.query(sql, params)).await
     }
 
-    /// The same of a statement that is sent often, always with the same types.
-    pub(crate) async fn query_often(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
-        let live = self.live().await?;
-        self.bounded(&live, live.query_often(sql, params)).await
+    /// Like `query`, but prepares the statement if possible. The parameter types must not vary.
+    pub(crate) async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        self.with_timeout(&connection, connection.query_cached(sql, params)).await
     }
 
-    async fn bounded<T>(&self, live: &Live, asking: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-        let answer = match self.patience {
-            Some(patience) => timeout(patience, asking).await.unwrap_or(Err(Failure::TookTooLong)),
-            None => asking.await,
+    async fn with_timeout<T>(
+        &self,
+        connection: &OpenConnection,
+        query: impl Future<Output = Result<T, PgError>>,
+    ) -> Result<T, PgError> {
+        let result = match self.timeout {
+            Some(time_limit) => timeout(time_limit, query).await.unwrap_or(Err(PgError::Timeout)),
+            None => query.await,
         };
-        if let Err(failure) = &answer
-            && (matches!(failure, Failure::TookTooLong) || live.broke_by(failure))
+        if let Err(failure) = &result
+            && (matches!(failure, PgError::Timeout) || connection.is_broken_by(failure))
         {
-            self.give_up(live).await;
+            self.discard(connection).await;
         }
-        answer
+        result
     }
 
-    /// Runs a statement that changes nothing. One whose connection turns out to be broken is sent again on a new one: a
-    /// server that was restarted costs its readers nothing.
-    pub(crate) async fn read(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
-        let live = self.live().await?;
-        match self.bounded(&live, live.query(sql, params)).await {
-            Err(failure) if live.broke_by(&failure) => self.query(sql, params).await,
-            answer => answer,
+    /// Runs a read-only statement. Retries once if the connection is broken, so that readers do not
+    /// notice a server restart.
+    pub(crate) async fn read(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        match self.with_timeout(&connection, connection.query(sql, params)).await {
+            Err(failure) if connection.is_broken_by(&failure) => self.query(sql, params).await,
+            result => result,
         }
     }
 
-    /// The rows of several statements in one message that change nothing: one transaction, in which settings may be made
-    /// that end with it.
-    pub(crate) async fn read_simply(&self, sql: &str) -> Result<Vec<SimpleQueryRow>, Failure> {
-        let live = self.live().await?;
-        let asking = async { Ok(live.client.simple_query(sql).await?) };
-        let said = self.bounded(&live, asking).await?;
-        let row = |said| if let SimpleQueryMessage::Row(row) = said { Some(row) } else { None };
-        Ok(said.into_iter().filter_map(row).collect())
+    /// Runs several read-only statements in one message and one transaction, which allows `SET LOCAL`.
+    pub(crate) async fn read_simple(&self, sql: &str) -> Result<Vec<SimpleQueryRow>, PgError> {
+        let connection = self.connection().await?;
+        let query = async { Ok(connection.client.simple_query(sql).await?) };
+        let messages = self.with_timeout(&connection, query).await?;
+        let row = |message| if let SimpleQueryMessage::Row(row) = message { Some(row) } else { None };
+        Ok(messages.into_iter().filter_map(row).collect())
     }
 
-    /// The same of a statement that is sent often.
-    pub(crate) async fn read_often(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, Failure> {
-        let live = self.live().await?;
-        match self.bounded(&live, live.query_often(sql, params)).await {
-            Err(failure) if live.broke_by(&failure) => self.query_often(sql, params).await,
-            answer => answer,
+    /// Like `read`, but prepares the statement if possible.
+    pub(crate) async fn read_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        match self.with_timeout(&connection, connection.query_cached(sql, params)).await {
+            Err(failure) if connection.is_broken_by(&failure) => self.query_cached(sql, params).await,
+            result => result,
         }
     }
 
     /// Runs several statements in the simple protocol.
-    pub(crate) async fn batch(&self, sql: &str) -> Result<(), Failure> {
-        Ok(self.live().await?.client.batch_execute(sql).await?)
+    pub(crate) async fn batch(&self, sql: &str) -> Result<(), PgError> {
+        Ok(self.connection().await?.client.batch_execute(sql).await?)
     }
 
-    /// Whether the server has warned since this was last asked.
+    /// Returns whether the server has sent a warning since the last call.
     pub(crate) async fn take_warning(&self) -> bool {
-        self.live.lock().await.as_ref().is_some_and(|live| live.warned.swap(false, Ordering::AcqRel))
+        self.connection.lock().await.as_ref().is_some_and(|connection| connection.warned.swap(false, Ordering::AcqRel))
     }
 }

@@ -1,28 +1,27 @@
-//! The counts of shadow mode, in a table that only those have who use it.
+//! Shadow mode counts, stored in a table that is created on first use.
 
 use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
-use oncekey_store::shadow::kept_since;
+use oncekey_store::shadow::first_retained_day;
 use tokio_postgres::types::Type;
 
-use crate::error::Failure;
-use crate::row::few;
-use crate::schema::ADVISORY;
+use crate::error::PgError;
+use crate::row::few_rows_hint;
+use crate::schema::MIGRATION_LOCK;
 use crate::session::Session;
 
-const LOOK: &str = "SELECT to_regclass('oncekey_shadow_counts') IS NOT NULL";
+const TABLE_EXISTS: &str = "SELECT to_regclass('oncekey_shadow_counts') IS NOT NULL";
 
-/// Makes the table, as the index that quotas count by is made: at the first use, for which the role needs to be allowed to
-/// create tables unless it is there. Nothing of the schema needs it; `DROP TABLE oncekey_shadow_counts` is safe while no
-/// route is in shadow.
-pub(crate) async fn prepare(session: &Session) -> Result<(), Failure> {
-    if is_there(session).await? {
+/// Creates the table if it is missing, which requires the CREATE privilege. Nothing else depends on
+/// it, so `DROP TABLE oncekey_shadow_counts` is safe while no route is in shadow mode.
+pub(crate) async fn ensure_table(session: &Session) -> Result<(), PgError> {
+    if table_exists(session).await? {
         return Ok(());
     }
-    // Of several nodes that start at once one makes it.
+    // The advisory lock serializes nodes that start together.
     let sql = format!(
         "DO $shadow$ BEGIN\n\
-         PERFORM pg_advisory_xact_lock({ADVISORY});\n\
+         PERFORM pg_advisory_xact_lock({MIGRATION_LOCK});\n\
          CREATE TABLE IF NOT EXISTS oncekey_shadow_counts (\n\
              day INTEGER NOT NULL,\n\
              namespace TEXT COLLATE \"C\" NOT NULL,\n\
@@ -37,23 +36,23 @@ pub(crate) async fn prepare(session: &Session) -> Result<(), Failure> {
     session.batch(&sql).await
 }
 
-async fn is_there(session: &Session) -> Result<bool, Failure> {
-    let rows = session.read(LOOK, &[]).await?;
+async fn table_exists(session: &Session) -> Result<bool, PgError> {
+    let rows = session.read(TABLE_EXISTS, &[]).await?;
     Ok(rows.first().map_or(Ok(false), |row| row.try_get(0))?)
 }
 
-/// See [`oncekey_store::Store::count_shadow`]. No two owners write the same row.
-pub(crate) async fn count(session: &Session, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), Failure> {
-    const COUNT: &str = concat!(
+/// See [`oncekey_store::Store::save_counts`]. Each owner writes its own rows.
+pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), PgError> {
+    const UPSERT: &str = concat!(
         "WITH gone AS (DELETE FROM oncekey_shadow_counts WHERE day < $1) \
          INSERT INTO oncekey_shadow_counts AS c (day, namespace, route, kind, owner, count) \
          SELECT day, namespace, route, kind, $2, count \
          FROM unnest($3::integer[], $4::text[], $5::text[], $6::text[], $7::bigint[]) \
              WITH ORDINALITY AS u (day, namespace, route, kind, count, place)",
-        few!(),
+        few_rows_hint!(),
         " ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(c.count, excluded.count)"
     );
-    let Some(first) = kept_since(counts) else { return Ok(()) };
+    let Some(first) = first_retained_day(counts) else { return Ok(()) };
     let (first, owner) = (day(first), &owner.as_bytes()[..]);
     let days: Vec<i32> = counts.iter().map(|count| day(count.day)).collect();
     let namespaces: Vec<&str> = counts.iter().map(|count| count.namespace.as_str()).collect();
@@ -69,18 +68,22 @@ pub(crate) async fn count(session: &Session, owner: OwnerId, counts: &[ShadowCou
         (&kinds as _, Type::TEXT_ARRAY),
         (&totals as _, Type::INT8_ARRAY),
     ];
-    session.query(COUNT, params).await.map(drop)
+    session.query(UPSERT, params).await.map(drop)
 }
 
-/// See [`oncekey_store::Store::shadow_counts`].
-pub(crate) async fn sums(session: &Session, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, Failure> {
+/// See [`oncekey_store::Store::load_counts`].
+pub(crate) async fn load_counts(
+    session: &Session,
+    namespace: &Namespace,
+    since: u32,
+) -> Result<Vec<ShadowCount>, PgError> {
     const SUMS: &str = "SELECT day, route, kind, sum(count)::bigint FROM oncekey_shadow_counts \
         WHERE day >= $1 AND namespace = $2 GROUP BY day, route, kind";
-    if !is_there(session).await? {
+    if !table_exists(session).await? {
         return Ok(Vec::new());
     }
     let rows = session.read(SUMS, &[(&day(since), Type::INT4), (&namespace.as_str(), Type::TEXT)]).await?;
-    let count = |row: &tokio_postgres::Row| -> Result<ShadowCount, Failure> {
+    let decode = |row: &tokio_postgres::Row| -> Result<ShadowCount, PgError> {
         Ok(ShadowCount {
             namespace: namespace.clone(),
             day: u32::try_from(row.try_get::<_, i32>(0)?).unwrap_or(0),
@@ -89,7 +92,7 @@ pub(crate) async fn sums(session: &Session, namespace: &Namespace, since: u32) -
             count: u64::try_from(row.try_get::<_, i64>(3)?).unwrap_or(0),
         })
     };
-    rows.iter().map(count).collect()
+    rows.iter().map(decode).collect()
 }
 
 fn day(day: u32) -> i32 {

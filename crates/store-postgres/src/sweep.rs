@@ -1,17 +1,19 @@
-//! Sweeping: one bounded step (D5). Any number of nodes may sweep at once; each passes over what another holds.
+//! Sweeps one bounded batch (protocol rule D5). Nodes can sweep concurrently, skipping each other's
+//! locked rows.
 
 use oncekey_core::{Event, State, Timestamp, transition};
-use oncekey_store::Swept;
+use oncekey_store::SweepStats;
 use tokio_postgres::types::Type;
 
-use crate::audit;
-use crate::backlog::far;
-use crate::error::Failure;
-use crate::row::At;
+use crate::audit_log;
+use crate::error::PgError;
+use crate::queue::far_future;
+use crate::row::PgTimestamp;
 use crate::session::Session;
 
-/// Marks claims that lapsed, chosen by the condition. As of the deadline, if that has passed: what a record counts as mustn't
-/// depend on when it was swept. `$1` is the time of the sweep, `$2` the limit, `$3` the state.
+/// Marks matching claims unknown. A claim past its deadline is marked as of that deadline, so the
+/// result does not depend on when the sweep ran. `$1` is the sweep time, `$2` the limit and `$3`
+/// the state.
 macro_rules! mark {
     ($which:expr) => {
         concat!(
@@ -28,24 +30,23 @@ macro_rules! mark {
     };
 }
 
-/// Those past their own deadline, from a little before where the last sweep came to.
+/// Marks claims past their deadline, starting shortly before the previous sweep's position.
 const MARK_OVERDUE: &str = mark!(
     "k.deadline <= $1 AND k.deadline > \
          coalesce((SELECT least(lapsed_until, $1) - interval '1 minute' FROM idempotency_sweeps), '-infinity')"
 );
 
-/// Those of owners that are gone. Earlier ones are overdue, and what has its deadline far away only waits. While no owner
-/// is gone, no claim is looked at: that is the usual case, and joined the other way round it would read the whole table.
+/// Marks claims whose owner's lease expired, excluding overdue and queued ones. Usually no lease
+/// has expired, and the `EXISTS` check then avoids a table scan.
 const MARK_ABANDONED: &str = mark!(concat!(
     "k.deadline > $1 AND k.deadline < $1 + ",
-    far!(),
+    far_future!(),
     " AND EXISTS (SELECT FROM idempotency_nodes WHERE alive_until <= $1) \
          AND k.owner = ANY (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until <= $1))"
 ));
 
-/// `$2` is the limit. A claim that lapsed so long ago that it counts as absent goes whether it was marked or not. Its steps
-/// go with it, and the request of accepted work: a record without any costs a look into an index, which is empty if nobody
-/// saves steps or accepts work.
+/// Deletes up to `$2` expired records, including claims that outlived `unknown_ttl` without being
+/// marked. Also deletes their steps and queued requests, at the cost of one index lookup each.
 const DELETE: &str = "\
     WITH expired AS MATERIALIZED ( \
         SELECT id FROM idempotency_keys WHERE sweep_at <= $1 AND (expires_at <= $1 OR (status = 'processing' \
@@ -56,28 +57,34 @@ const DELETE: &str = "\
     DELETE FROM idempotency_keys AS k USING expired WHERE k.id = expired.id RETURNING 1";
 
 /// See [`oncekey_store::Store::sweep`].
-pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Result<Swept, Failure> {
-    let Ok(state) = transition(Some(State::Processing), Event::Lapse, true) else { return Ok(Swept::default()) };
-    let (at, limit) = (At(now), i64::from(limit));
-    let run = async |sql: &str, limit: i64, state: Option<&str>| -> Result<i64, Failure> {
+pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Result<SweepStats, PgError> {
+    let Ok(state) = transition(Some(State::Processing), Event::ExpireClaim, true) else {
+        return Ok(SweepStats::default());
+    };
+    let (at, limit) = (PgTimestamp(now), i64::from(limit));
+    let run = async |sql: &str, limit: i64, state: Option<&str>| -> Result<i64, PgError> {
         let mut params: Vec<crate::session::Param<'_>> = vec![(&at, Type::TIMESTAMPTZ), (&limit, Type::INT8)];
         params.extend(state.as_ref().map(|state| (state as _, Type::TEXT)));
         Ok(i64::try_from(session.query(sql, &params).await?.len()).unwrap_or(i64::MAX))
     };
-    // Marked first, so that a claim that lapsed long ago goes in one step.
+    // Mark first, so that a long-expired claim is deleted in the same sweep.
     let overdue = run(MARK_OVERDUE, limit, Some(state.name())).await?;
     if overdue < limit {
-        let reached = "UPDATE idempotency_sweeps SET lapsed_until = $1 WHERE lapsed_until <> $1";
-        session.query(reached, &[(&at, Type::TIMESTAMPTZ)]).await?;
+        let save_position = "UPDATE idempotency_sweeps SET lapsed_until = $1 WHERE lapsed_until <> $1";
+        session.query(save_position, &[(&at, Type::TIMESTAMPTZ)]).await?;
     }
     let abandoned = run(MARK_ABANDONED, limit - overdue, Some(state.name())).await?;
     let marked = overdue + abandoned;
     if marked < limit {
-        // An owner without a heartbeat and one whose heartbeat has lapsed are the same.
+        // A missing lease is equivalent to an expired one.
         session.query("DELETE FROM idempotency_nodes WHERE alive_until <= $1", &[(&at, Type::TIMESTAMPTZ)]).await?;
     }
     let deleted = run(DELETE, limit, None).await?;
-    let cut = audit::shorten(session, now, limit).await?;
+    let trimmed = audit_log::trim(session, now, limit).await?;
     let count = |count: i64| u64::try_from(count).unwrap_or(0);
-    Ok(Swept { deleted: count(deleted), lapsed: count(marked), more: [deleted, marked, cut].contains(&limit) })
+    Ok(SweepStats {
+        deleted: count(deleted),
+        marked_unknown: count(marked),
+        has_more: [deleted, marked, trimmed].contains(&limit),
+    })
 }

@@ -1,4 +1,4 @@
-//! How connections are encrypted: one provider, passed explicitly, and the certificate checks of libpq's `sslmode`.
+//! TLS setup with an explicit crypto provider and the certificate checks of libpq's `sslmode`.
 
 use std::sync::Arc;
 
@@ -11,56 +11,56 @@ use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootC
 use rustls_platform_verifier::Verifier;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use crate::config::{Roots, Verify};
-use crate::error::Failure;
+use crate::config::{Roots, TlsVerification};
+use crate::error::PgError;
 
-/// The connector for a way to verify. Reads the file of roots, if one is named.
-pub(crate) fn connector(verify: &Verify) -> Result<MakeRustlsConnect, Failure> {
+/// Builds the TLS connector, reading the root certificate file if there is one.
+pub(crate) fn connector(verify: &TlsVerification) -> Result<MakeRustlsConnect, PgError> {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let verifier: Arc<dyn ServerCertVerifier> = match verify {
-        Verify::Nothing => Arc::new(Lenient { provider: provider.clone(), authority: None }),
-        Verify::Authority(roots) => {
+        TlsVerification::Disabled => Arc::new(LenientVerifier { provider: provider.clone(), authority: None }),
+        TlsVerification::Authority(roots) => {
             let authority = Some(verifier(roots, &provider)?);
-            Arc::new(Lenient { provider: provider.clone(), authority })
+            Arc::new(LenientVerifier { provider: provider.clone(), authority })
         }
-        Verify::Host(roots) => verifier(roots, &provider)?,
+        TlsVerification::Host(roots) => verifier(roots, &provider)?,
     };
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
-        .map_err(Failure::tls)?
+        .map_err(PgError::tls)?
         .dangerous()
         .with_custom_certificate_verifier(verifier)
         .with_no_client_auth();
     Ok(MakeRustlsConnect::new(config))
 }
 
-fn verifier(roots: &Roots, provider: &Arc<CryptoProvider>) -> Result<Arc<dyn ServerCertVerifier>, Failure> {
+fn verifier(roots: &Roots, provider: &Arc<CryptoProvider>) -> Result<Arc<dyn ServerCertVerifier>, PgError> {
     let path = match roots {
-        Roots::System => return Ok(Arc::new(Verifier::new(provider.clone()).map_err(Failure::tls)?)),
+        Roots::System => return Ok(Arc::new(Verifier::new(provider.clone()).map_err(PgError::tls)?)),
         Roots::File(path) => path,
     };
-    let unreadable = |what: String| Failure::Roots { path: path.clone(), what };
+    let unreadable = |reason: String| PgError::Roots { path: path.clone(), reason };
     let mut store = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(path).map_err(|error| unreadable(error.to_string()))? {
         let certificate = certificate.map_err(|error| unreadable(error.to_string()))?;
         store.add(certificate).map_err(|error| unreadable(error.to_string()))?;
     }
     if store.is_empty() {
-        return Err(unreadable("it holds no certificate".to_owned()));
+        return Err(unreadable("the file contains no certificates".to_owned()));
     }
-    Ok(WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone()).build().map_err(Failure::tls)?)
+    Ok(WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone()).build().map_err(PgError::tls)?)
 }
 
-/// What `require` and `verify-ca` ask for: less than that the certificate is the host's. The handshake's own signatures are
-/// checked all the same.
+/// The verifier for `require` and `verify-ca`. It ignores the host name but still checks handshake
+/// signatures.
 #[derive(Debug)]
-struct Lenient {
+struct LenientVerifier {
     provider: Arc<CryptoProvider>,
-    /// Who must have signed the certificate; `None`: anyone.
+    /// Verifies the certificate chain. `None` accepts any issuer.
     authority: Option<Arc<dyn ServerCertVerifier>>,
 }
 
-impl ServerCertVerifier for Lenient {
+impl ServerCertVerifier for LenientVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -71,11 +71,11 @@ impl ServerCertVerifier for Lenient {
     ) -> Result<ServerCertVerified, Error> {
         let Some(authority) = &self.authority else { return Ok(ServerCertVerified::assertion()) };
         match authority.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
-            // The name is looked at last: everything else about the certificate is in order.
+            // The name is checked last, so all other checks have passed.
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => Ok(ServerCertVerified::assertion()),
-            verdict => verdict,
+            result => result,
         }
     }
 

@@ -1,33 +1,31 @@
-//! Transactions in which a handler works and its record is written: business rows and record commit together or not at all (G3).
+//! Transactional mode: a handler's rows and its record commit atomically (protocol rule G3).
 //!
-//! Nothing of the record is written before the handler has ended. What holds the claim until then is an advisory lock of the
-//! transaction, so that neither the batches of two-commit claims nor a sweep ever wait for a handler; at the end one statement
-//! writes the whole record, or finds that another was faster, and then everything is rolled back (decision 0044).
+//! While the handler runs, the claim is only an advisory lock, so batched claims and sweeps never
+//! wait for a handler. One statement writes the whole record at the end. If another writer got
+//! there first, the transaction rolls back.
 //!
-//! `steps` are recovery points, for handlers that aren't in such a transaction.
-//!
-//! `protocol` has the statements, `written` the record's own, `trouble` what their failures mean; `ground` begins a
-//! transaction and `open` ends it, on any `driver`. `pooled` is tokio-postgres, `sqlx` the other; `handle` and
-//! `sqlx_handle` are what handlers get.
+//! `context` begins a transaction and `open` finishes it, using the SQL in `protocol` and `record`.
+//! `pooled` (tokio-postgres) and `sqlx` implement the `driver` traits. Handlers use `handle` or
+//! `sqlx_handle`. `steps` provides recovery points for handlers outside transactional mode.
 
+mod context;
 mod driver;
+mod error;
 mod extract;
-mod ground;
 mod handle;
 mod open;
 mod pooled;
 mod protocol;
+mod record;
 #[cfg(feature = "sqlx")]
 mod sqlx;
 #[cfg(feature = "sqlx")]
 mod sqlx_handle;
 mod steps;
-mod trouble;
-mod written;
 
 use std::time::Duration;
 
-pub use extract::NoTransaction;
+pub use extract::NoTransactionError;
 pub use handle::{PgSavepoint, PgTransaction, PgTransactionError};
 pub use pooled::PgTransactions;
 #[cfg(feature = "sqlx")]
@@ -36,28 +34,28 @@ pub use sqlx::SqlxTransactions;
 pub use sqlx_handle::{SqlxConnection, SqlxTransaction};
 pub use steps::{PgRecoveryPoints, PgSteps, PgStepsError};
 
-/// The isolation level that a transaction begins with. It can't be changed after its beginning, since oncekey reads in it first.
+/// The isolation level of a transaction. Handlers cannot change it, because oncekey runs a query first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
-    /// What the database, the role or the connection has as its default.
+    /// The default of the database, role or connection.
     #[default]
     Default,
     /// `READ COMMITTED`.
     ReadCommitted,
     /// `REPEATABLE READ`.
     RepeatableRead,
-    /// `SERIALIZABLE`. Failures to serialize run the handler again.
+    /// `SERIALIZABLE`. The handler runs again after a serialization failure.
     Serializable,
 }
 
-/// How transactions are begun.
+/// Options for handler transactions.
 #[derive(Clone, Debug)]
 pub struct TransactionOptions {
-    /// Default: the database's own.
+    /// The isolation level. Defaults to that of the database.
     pub isolation: Isolation,
-    /// How long a handler's statement waits for what another transaction holds, before it fails with `55P03`. Default 5s.
+    /// How long a handler's statement waits for a lock before failing with `55P03`. Default 5s.
     pub lock_timeout: Duration,
-    /// How long a request waits for a connection of the pool, before it is refused with nothing applied. Default 5s.
+    /// How long a request waits for a pooled connection before failing with `NotApplied`. Default 5s.
     pub wait: Duration,
 }
 

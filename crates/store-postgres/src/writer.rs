@@ -1,13 +1,11 @@
-//! Writers: one for claims and outcomes, one for accepted work.
+//! Group commit. One writer handles claims and outcomes, and another handles enqueues.
 //!
-//! A writer takes everything that is waiting as one batch and writes it by one statement, which commits by itself. Nothing is
-//! delayed to fill a batch: while one commit waits for the disk, the next batch gathers by itself. Two connections that each
-//! took what is there would cut batches into halves, and pay for two statements and two flushes of the log. But a flood of new
-//! requests, or a row that is held, must not keep those that have ended from being recorded: what is pressing and would wait
-//! too long takes a second connection.
+//! A writer commits everything that is pending as one batch. It never waits to fill a batch,
+//! because the next one accumulates during the commit. It normally uses one connection, since two
+//! would halve the batches and double the WAL flushes. However, a flood of claims or a locked row
+//! must not delay outcomes, so urgent writes overflow to a second connection.
 //!
-//! What a batch writes is in `changes` and `acceptances`; here are the queues, the batches, and the truth for each caller when
-//! something fails.
+//! This module handles queueing, batching and errors. The SQL is in `changes` and `enqueue`.
 
 use std::collections::{HashSet, VecDeque};
 use std::pin::pin;
@@ -21,263 +19,276 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::error::Failure;
+use crate::error::PgError;
 use crate::session::{Server, Session};
 
-/// Most operations of a batch, and most bytes of bodies: what bounds how long the first of them waits for the last.
+/// Limits on the operations and body bytes in a batch, which bound its latency.
 const BATCH_OPERATIONS: usize = 512;
 const BATCH_BYTES: usize = 8 * 1024 * 1024;
 
-/// How often a batch is tried that fell victim to a deadlock or the like.
-const TRIES: u32 = 5;
+/// Attempts for a batch that hits a deadlock or serialization failure.
+const MAX_ATTEMPTS: u32 = 5;
 
-/// How long a batch waits for a row that someone else has: long enough for another node's commit, and short enough that finding
-/// the one that is in the way costs the others little.
-const HELD_UP: Duration = Duration::from_millis(100);
+/// Long enough for another node's commit, and short enough that isolating a blocked operation
+/// barely delays the others.
+const BATCH_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How long what is pressing waits for the batch before it, and how much of it may: past either it takes the second connection.
-const SOON: Duration = Duration::from_millis(5);
-const MANY: usize = 256;
+/// Urgent writes move to the second connection if their delay or number exceeds these limits.
+const MAX_URGENT_DELAY: Duration = Duration::from_millis(5);
+const MAX_URGENT_PENDING: usize = 256;
 
-/// What can be written in batches.
-pub(crate) trait Write: Send + Sync + 'static {
-    /// What its caller gets; `None` where the statement wrote nothing for it.
-    type Written: Send + 'static;
+/// An operation that can be written in batches.
+pub(crate) trait BatchWrite: Send + Sync + 'static {
+    /// The result returned to the caller.
+    type Output: Send + 'static;
 
-    /// What one batch leaves for the next to know.
-    type Memory: Default + Send + 'static;
+    /// State carried from one batch to the next.
+    type State: Default + Send + 'static;
 
-    /// The record it is about. No batch has two that are about the same.
+    /// Returns the record ID. A batch has at most one operation per record.
     fn id(&self) -> RecordId;
 
-    /// The bytes of the body that it writes.
+    /// Returns the body size in bytes.
     fn size(&self) -> usize;
 
-    /// Whether it mustn't wait long for others that aren't.
-    fn is_pressing(&self) -> bool {
+    /// Whether this operation takes priority over others.
+    fn is_urgent(&self) -> bool {
         false
     }
 
-    /// Writes a batch, the pressing first and each kind sorted by id, by statements of which each commits by itself and each
-    /// either writes or finds its work done; the answers come in the batch's order, and one may have failed alone. Rows held by
-    /// others are waited for up to `lock_timeout`.
+    /// Writes a batch that is sorted by urgency and then by ID. Each statement must autocommit and
+    /// be idempotent.
+    ///
+    /// Returns results in batch order, and operations may fail individually. Waits up to
+    /// `lock_timeout` for row locks.
     fn write(
         batch: &[&Self],
         session: &Session,
         lock_timeout: Duration,
-        memory: &mut Self::Memory,
-    ) -> impl Future<Output = Result<Vec<Answer<Self>>, Failure>> + Send;
+        state: &mut Self::State,
+    ) -> impl Future<Output = Result<Vec<ItemResult<Self>>, PgError>> + Send;
 }
 
-/// What became of one operation of a batch; `None` where the statement wrote nothing for it.
-pub(crate) type Answer<W> = Option<Result<<W as Write>::Written, Failure>>;
+/// The result of one operation, or `None` if nothing was written for it.
+pub(crate) type ItemResult<W> = Option<Result<<W as BatchWrite>::Output, PgError>>;
 
-/// An operation whose caller waits.
-struct Job<W: Write> {
-    work: W,
-    reply: oneshot::Sender<Result<Option<W::Written>, StoreError>>,
+struct Job<W: BatchWrite> {
+    item: W,
+    reply: oneshot::Sender<Result<Option<W::Output>, StoreError>>,
 }
 
-/// The way to a writer. Dropping it lets the writer finish what was handed over.
-pub(crate) struct Writer<W: Write> {
-    usual: mpsc::Sender<Job<W>>,
-    pressing: mpsc::Sender<Job<W>>,
+/// A handle to a writer. After it is dropped, the writer finishes the submitted operations.
+pub(crate) struct Writer<W: BatchWrite> {
+    normal: mpsc::Sender<Job<W>>,
+    urgent: mpsc::Sender<Job<W>>,
 }
 
-impl<W: Write> Writer<W> {
+impl<W: BatchWrite> Writer<W> {
     /// Starts a writer. Must be called within a Tokio runtime.
     pub(crate) fn start(server: &Arc<Server>) -> Self {
-        let room = server.options().queue.max(1);
-        let ((usual, all), (pressing, first), (beside, overdue)) =
-            (mpsc::channel(room), mpsc::channel(room), mpsc::channel(room));
-        let doubts = Arc::default();
-        server.tasks().spawn(Lane::new(server, &doubts).run(Queues { usual: all, pressing: first, beside }));
-        server.tasks().spawn(Lane::new(server, &doubts).run_beside(overdue));
-        Self { usual, pressing }
+        let capacity = server.options().queue.max(1);
+        let ((normal, normal_rx), (urgent, urgent_rx), (overflow, overflow_rx)) =
+            (mpsc::channel(capacity), mpsc::channel(capacity), mpsc::channel(capacity));
+        let unconfirmed = Arc::default();
+        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(Queues {
+            normal: normal_rx,
+            urgent: urgent_rx,
+            overflow,
+        }));
+        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
+        Self { normal, urgent }
     }
 
-    /// Has it written and committed. Handed over when this is first polled; dropping the future later changes nothing.
-    pub(crate) async fn run(&self, work: W) -> Result<Option<W::Written>, StoreError> {
-        let queue = if work.is_pressing() { &self.pressing } else { &self.usual };
-        let (reply, answer) = oneshot::channel();
-        queue.try_send(Job { work, reply }).map_err(|error| match error {
-            TrySendError::Full(_) => Failure::QueueFull.not_applied(),
-            TrySendError::Closed(_) => Failure::Closed.not_applied(),
+    /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after
+    /// that does not cancel it.
+    pub(crate) async fn run(&self, item: W) -> Result<Option<W::Output>, StoreError> {
+        let queue = if item.is_urgent() { &self.urgent } else { &self.normal };
+        let (reply, receiver) = oneshot::channel();
+        queue.try_send(Job { item, reply }).map_err(|error| match error {
+            TrySendError::Full(_) => PgError::QueueFull.not_applied(),
+            TrySendError::Closed(_) => PgError::Closed.not_applied(),
         })?;
-        // No answer: the runtime is going down, or the task panicked, and who knows where.
-        answer.await.unwrap_or_else(|_| Err(StoreError::MayHaveBeenApplied(Failure::Closed.into())))
+        // The runtime shut down or the task panicked, possibly after committing.
+        receiver.await.unwrap_or_else(|_| Err(StoreError::MayHaveBeenApplied(PgError::Closed.into())))
     }
 }
 
-/// What waits for a writer.
-struct Queues<W: Write> {
-    usual: mpsc::Receiver<Job<W>>,
-    pressing: mpsc::Receiver<Job<W>>,
-    /// To the second connection.
-    beside: mpsc::Sender<Job<W>>,
+struct Queues<W: BatchWrite> {
+    normal: mpsc::Receiver<Job<W>>,
+    urgent: mpsc::Receiver<Job<W>>,
+    /// Feeds the second connection.
+    overflow: mpsc::Sender<Job<W>>,
 }
 
-impl<W: Write> Queues<W> {
-    /// Takes in what waits, the pressing first; waits for something if nothing does. False once nothing can come any more.
-    async fn fill(&mut self, waiting: &mut VecDeque<Job<W>>) -> bool {
-        if waiting.is_empty() {
+impl<W: BatchWrite> Queues<W> {
+    /// Moves queued jobs to `pending`, urgent ones first, waiting if there are none. Returns
+    /// `false` once the queues are closed and empty.
+    async fn fill(&mut self, pending: &mut VecDeque<Job<W>>) -> bool {
+        if pending.is_empty() {
             let first = tokio::select! {
                 biased;
-                Some(job) = self.pressing.recv() => job,
-                Some(job) = self.usual.recv() => job,
+                Some(job) = self.urgent.recv() => job,
+                Some(job) = self.normal.recv() => job,
                 else => return false,
             };
-            waiting.push_back(first);
+            pending.push_back(first);
         }
-        if self.pressing.len() > MANY && !self.usual.is_empty() {
-            while self.beside.capacity() > 0
-                && let Ok(job) = self.pressing.try_recv()
+        if self.urgent.len() > MAX_URGENT_PENDING && !self.normal.is_empty() {
+            while self.overflow.capacity() > 0
+                && let Ok(job) = self.urgent.try_recv()
             {
-                let _ = self.beside.try_send(job);
+                let _ = self.overflow.try_send(job);
             }
         }
-        for queue in [&mut self.pressing, &mut self.usual] {
-            while waiting.len() < BATCH_OPERATIONS
+        for queue in [&mut self.urgent, &mut self.normal] {
+            while pending.len() < BATCH_OPERATIONS
                 && let Ok(job) = queue.try_recv()
             {
-                waiting.push_back(job);
+                pending.push_back(job);
             }
         }
         true
     }
 
-    /// Waits for a batch to be written. While that takes long, what is pressing goes to the second connection.
-    async fn outlast(&mut self, writing: impl Future<Output = ()>) {
-        let mut writing = pin!(writing);
-        if timeout(SOON, &mut writing).await.is_ok() {
+    /// Waits for a batch. If it is slow, forwards urgent jobs to the second connection meanwhile.
+    async fn wait_for_batch(&mut self, write: impl Future<Output = ()>) {
+        let mut write = pin!(write);
+        if timeout(MAX_URGENT_DELAY, &mut write).await.is_ok() {
             return;
         }
         loop {
             tokio::select! {
                 biased;
-                () = &mut writing => return,
-                Some(job) = self.pressing.recv(), if self.beside.capacity() > 0 => {
-                    let _ = self.beside.try_send(job);
+                () = &mut write => return,
+                Some(job) = self.urgent.recv(), if self.overflow.capacity() > 0 => {
+                    let _ = self.overflow.try_send(job);
                 }
             }
         }
     }
 }
 
-/// A writer's task, with a connection of its own.
-struct Lane<W: Write> {
+/// A task that writes batches on its own connection.
+struct WriterTask<W: BatchWrite> {
     session: Session,
-    /// How often something may have been committed that no standby has, by either lane: what one of them was told so may be
-    /// tried again by the other.
-    doubts: Arc<AtomicU64>,
-    /// How many of those are known to be on the standbys since.
-    settled: u64,
-    memory: W::Memory,
+    /// Counts commits that may not have reached a standby. Both tasks share it, because a write
+    /// that failed on one may be retried on the other.
+    unconfirmed: Arc<AtomicU64>,
+    /// The value of `unconfirmed` when replication was last confirmed.
+    confirmed: u64,
+    state: W::State,
 }
 
-impl<W: Write> Lane<W> {
-    fn new(server: &Arc<Server>, doubts: &Arc<AtomicU64>) -> Self {
-        Self { session: Session::new(server), doubts: Arc::clone(doubts), settled: 0, memory: W::Memory::default() }
+impl<W: BatchWrite> WriterTask<W> {
+    fn new(server: &Arc<Server>, unconfirmed: &Arc<AtomicU64>) -> Self {
+        Self {
+            session: Session::new(server),
+            unconfirmed: Arc::clone(unconfirmed),
+            confirmed: 0,
+            state: W::State::default(),
+        }
     }
 
     async fn run(mut self, mut queues: Queues<W>) {
-        let mut waiting = VecDeque::new();
-        while queues.fill(&mut waiting).await {
-            queues.outlast(self.write_all(gather(&mut waiting))).await;
+        let mut pending = VecDeque::new();
+        while queues.fill(&mut pending).await {
+            queues.wait_for_batch(self.write_all(next_batch(&mut pending))).await;
         }
     }
 
-    async fn run_beside(mut self, mut queue: mpsc::Receiver<Job<W>>) {
-        let (mut come, mut waiting) = (Vec::new(), VecDeque::new());
-        while !waiting.is_empty() || queue.recv_many(&mut come, BATCH_OPERATIONS).await > 0 {
-            waiting.extend(come.drain(..));
-            self.write_all(gather(&mut waiting)).await;
+    async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job<W>>) {
+        let (mut received, mut pending) = (Vec::new(), VecDeque::new());
+        while !pending.is_empty() || queue.recv_many(&mut received, BATCH_OPERATIONS).await > 0 {
+            pending.extend(received.drain(..));
+            self.write_all(next_batch(&mut pending)).await;
         }
     }
 
-    /// Writes a batch and answers every caller. A part of it that is refused is halved until what can't be written stands
-    /// alone, so that none fails for another's fault. Only what stands alone waits long for a row that someone else has.
+    /// Writes a batch and replies to every caller. A rejected batch is bisected so that only the
+    /// offending operation fails. Only a batch of one waits for the full lock timeout.
     async fn write_all(&mut self, batch: Vec<Job<W>>) {
         let mut parts = vec![batch];
         while let Some(mut part) = parts.pop() {
-            let patience = self.session.server().options().lock_timeout;
-            let lock_timeout = if part.len() > 1 { patience.min(HELD_UP) } else { patience };
-            let works: Vec<_> = part.iter().map(|job| &job.work).collect();
-            match self.write(&works, lock_timeout).await {
+            let configured = self.session.server().options().lock_timeout;
+            let lock_timeout = if part.len() > 1 { configured.min(BATCH_LOCK_TIMEOUT) } else { configured };
+            let items: Vec<_> = part.iter().map(|job| &job.item).collect();
+            match self.write(&items, lock_timeout).await {
                 Ok(written) => {
                     for (job, written) in part.into_iter().zip(written) {
-                        // A caller that has gone doesn't want to know.
-                        let _ = job.reply.send(written.transpose().map_err(Failure::of_write));
+                        // The caller may have been cancelled.
+                        let _ = job.reply.send(written.transpose().map_err(PgError::into_write_error));
                     }
                 }
-                Err(failure) if part.len() > 1 && failure.refused_with().is_some() => {
+                Err(failure) if part.len() > 1 && failure.rejection_code().is_some() => {
                     let second = part.split_off(part.len() / 2);
                     parts.extend([second, part]);
                 }
-                Err(failure) => part.into_iter().for_each(|job| _ = job.reply.send(Err(failure.clone().of_write()))),
+                Err(failure) => {
+                    part.into_iter().for_each(|job| _ = job.reply.send(Err(failure.clone().into_write_error())))
+                }
             }
         }
     }
 
-    async fn write(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<Answer<W>>, Failure> {
-        for _ in 1..TRIES {
+    async fn write(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
+        for _ in 1..MAX_ATTEMPTS {
             match self.write_once(batch, lock_timeout).await {
-                // The same tokens again: what got through, if anything did, is found.
+                // The retry uses the same tokens, so earlier writes are recognized.
                 Err(failure) if failure.is_transient() => {}
-                answer => return answer,
+                result => return result,
             }
         }
         self.write_once(batch, lock_timeout).await
     }
 
-    async fn write_once(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<Answer<W>>, Failure> {
+    async fn write_once(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
         self.session.connect().await?;
-        self.settle().await?;
-        let written = W::write(batch, &self.session, lock_timeout, &mut self.memory).await;
-        let is_ambiguous = written.as_ref().is_err_and(|failure| failure.refused_with().is_none());
-        // The only warning that such a statement can cause: someone ended its wait for the standbys.
+        self.confirm_replication().await?;
+        let written = W::write(batch, &self.session, lock_timeout, &mut self.state).await;
+        let is_ambiguous = written.as_ref().is_err_and(|failure| failure.rejection_code().is_none());
+        // These statements warn only if their wait for synchronous replication is cancelled.
         if is_ambiguous || self.session.take_warning().await {
-            self.doubts.fetch_add(1, Ordering::Release);
+            self.unconfirmed.fetch_add(1, Ordering::Release);
         }
         let written = written?;
-        self.settle().await?;
+        self.confirm_replication().await?;
         Ok(written)
     }
 
-    /// While something is in doubt, commits something that changes nothing. Once that is on the standbys that commits wait for,
-    /// everything before it is.
-    async fn settle(&mut self) -> Result<(), Failure> {
-        let doubts = self.doubts.load(Ordering::Acquire);
-        if doubts == self.settled {
+    /// If any commit is unconfirmed, commits a no-op. Once that reaches the synchronous standbys,
+    /// so have all earlier commits.
+    async fn confirm_replication(&mut self) -> Result<(), PgError> {
+        let unconfirmed = self.unconfirmed.load(Ordering::Acquire);
+        if unconfirmed == self.confirmed {
             return Ok(());
         }
-        let settled = self.session.query("UPDATE idempotency_sweeps SET one = one", &[]).await;
-        if self.session.take_warning().await || settled.is_err() {
-            return Err(Failure::NotReplicated);
+        let result = self.session.query("UPDATE idempotency_sweeps SET one = one", &[]).await;
+        if self.session.take_warning().await || result.is_err() {
+            return Err(PgError::NotReplicated);
         }
-        self.settled = doubts;
+        self.confirmed = unconfirmed;
         Ok(())
     }
 }
 
-/// The next batch, the pressing first, then in the order of the ids: two nodes that write the same records in another order
-/// would deadlock. What is about a record that is in it already stays for the next one.
-fn gather<W: Write>(waiting: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
+/// Takes the next batch, sorted by urgency and then by ID so that nodes lock rows in the same
+/// order. A second job for the same record is deferred to a later batch.
+fn next_batch<W: BatchWrite>(pending: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
     let (mut batch, mut ids, mut bytes) = (Vec::new(), HashSet::new(), 0);
-    let mut left = VecDeque::new();
+    let mut deferred = VecDeque::new();
     while batch.len() < BATCH_OPERATIONS
         && bytes < BATCH_BYTES
-        && let Some(job) = waiting.pop_front()
+        && let Some(job) = pending.pop_front()
     {
-        if ids.insert(job.work.id()) {
-            bytes += job.work.size();
+        if ids.insert(job.item.id()) {
+            bytes += job.item.size();
             batch.push(job);
         } else {
-            left.push_back(job);
+            deferred.push_back(job);
         }
     }
-    left.append(waiting);
-    *waiting = left;
-    batch.sort_unstable_by_key(|job| (!job.work.is_pressing(), *job.work.id().as_bytes()));
+    deferred.append(pending);
+    *pending = deferred;
+    batch.sort_unstable_by_key(|job| (!job.item.is_urgent(), *job.item.id().as_bytes()));
     batch
 }

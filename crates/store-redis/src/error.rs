@@ -1,6 +1,6 @@
-//! What goes wrong inside, and what it means to a caller of the store.
+//! Redis errors and their conversion to [`StoreError`].
 //!
-//! Whether a failed write may have been applied is decided here, and nowhere else.
+//! This module alone decides whether a failed write may have been applied.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,122 +9,120 @@ use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 use redis::{ErrorKind, RedisError, ServerError};
 
-/// Why an operation failed.
+/// An error from a Redis operation.
 #[derive(Clone, Debug, thiserror::Error)]
-pub enum Failure {
-    /// There was no connection, or no answer to what changes nothing.
-    #[error("{place}: {cause}")]
-    Unreached {
+pub enum Error {
+    /// Connecting failed, or a read got no reply.
+    #[error("{address}: {cause}")]
+    Unreachable {
         /// The server's address.
-        place: String,
-        /// What kept it from being reached.
+        address: String,
+        /// The underlying error.
         cause: Arc<str>,
     },
-    /// The connection ended, or no answer came in time: what was sent may have been carried out.
-    #[error("{place}: {cause}")]
-    Unanswered {
+    /// The connection closed or timed out. The command may have been applied.
+    #[error("{address}: {cause}")]
+    NoReply {
         /// The server's address.
-        place: String,
-        /// How it ended.
+        address: String,
+        /// The underlying error.
         cause: Arc<str>,
     },
-    /// The server refused it, and did nothing.
-    #[error("Redis refused it: {code} {detail}")]
-    Refused {
-        /// The first word of the error.
+    /// The server rejected the command without applying it.
+    #[error("Redis rejected the command: {code} {detail}")]
+    Rejected {
+        /// The error code, such as `NOPERM`.
         code: String,
-        /// The rest.
+        /// The message after the code.
         detail: String,
     },
     /// Too few replicas have acknowledged a claim.
-    #[error("{acknowledged} of {wanted} replicas acknowledged the claim in time (`wait_replicas`)")]
+    #[error("{acknowledged} of {required} replicas acknowledged the claim in time (`wait_replicas`)")]
     NotReplicated {
-        /// That many did.
+        /// The number of replicas that acknowledged the claim.
         acknowledged: i64,
-        /// That many were to.
-        wanted: u32,
+        /// The value of `wait_replicas`.
+        required: u32,
     },
-    /// No server is known that takes writes.
+    /// No writable server was found.
     #[error("{0}")]
     NoMaster(String),
-    /// A record that can't be read.
-    #[error("record {id}: {what}")]
+    /// A record cannot be decoded.
+    #[error("record {id}: {reason}")]
     Corrupt {
-        /// The record.
+        /// The record's ID.
         id: RecordId,
-        /// What of it.
-        what: &'static str,
+        /// A description of the corruption.
+        reason: &'static str,
     },
-    /// A call that can't be carried out as it is.
+    /// The caller passed an invalid argument.
     #[error("{0}")]
-    Senseless(&'static str),
-    /// What the server answered makes no sense.
-    #[error("Redis answered something else than the script returns")]
-    Nonsense,
-    /// A record kept changing while it was looked at.
-    #[error("the record kept changing")]
-    Restless,
-    /// Another version's layout.
+    InvalidArgument(&'static str),
+    /// The reply does not have the expected format.
+    #[error("unexpected reply from Redis")]
+    UnexpectedReply,
+    /// Concurrent writes prevented an update.
+    #[error("the record was modified concurrently; try again")]
+    Contended,
+    /// The store was written with a different layout version.
     #[error(
-        "the records have layout {found}, and this version knows {known}: use the version that made them, or another `prefix`"
+        "the store has layout {found}, but this version supports layout {supported}; use the oncekey version \
+         that created it, or another `prefix`"
     )]
-    Layout {
-        /// The layout that is there.
+    LayoutMismatch {
+        /// The store's layout version.
         found: i64,
-        /// The layout known here.
-        known: u32,
+        /// The layout version of this build.
+        supported: u32,
     },
-    /// A file of roots that can't be used.
-    #[error("{}: {what}", path.display())]
-    Roots {
-        /// Which.
+    /// The root certificate file cannot be loaded.
+    #[error("{}: {reason}", path.display())]
+    RootCertificates {
+        /// The file's path.
         path: PathBuf,
-        /// Why not.
-        what: String,
+        /// The underlying error.
+        reason: String,
     },
-    /// TLS can't be set up.
+    /// TLS configuration failed.
     #[error("TLS: {0}")]
     Tls(Arc<str>),
 }
 
-impl Failure {
+impl Error {
     pub(crate) fn tls(error: impl std::fmt::Display) -> Self {
         Self::Tls(error.to_string().into())
     }
 
-    pub(crate) fn refused(error: &ServerError) -> Self {
-        Self::Refused { code: error.code().to_owned(), detail: error.details().unwrap_or_default().to_owned() }
+    pub(crate) fn rejected(error: &ServerError) -> Self {
+        Self::Rejected { code: error.code().to_owned(), detail: error.details().unwrap_or_default().to_owned() }
     }
 
-    /// What a connection's own error means. One that the server answered is a refusal.
-    pub(crate) fn of_connection(error: &RedisError, place: &str) -> Self {
+    /// Classifies a client error as a rejection by the server or a lost reply.
+    pub(crate) fn from_connection(error: &RedisError, address: &str) -> Self {
         if error.kind() == ErrorKind::AuthenticationFailed {
-            return Self::Refused {
-                code: "WRONGPASS".to_owned(),
-                detail: "user and password aren't the server's".to_owned(),
-            };
+            return Self::Rejected { code: "WRONGPASS".to_owned(), detail: "invalid user name or password".to_owned() };
         }
         match error.code() {
             Some(code) if !error.is_io_error() => {
-                Self::Refused { code: code.to_owned(), detail: error.detail().unwrap_or_default().to_owned() }
+                Self::Rejected { code: code.to_owned(), detail: error.detail().unwrap_or_default().to_owned() }
             }
-            _ => Self::Unanswered { place: place.to_owned(), cause: error.to_string().into() },
+            _ => Self::NoReply { address: address.to_owned(), cause: error.to_string().into() },
         }
     }
 
-    /// The first word of the server's refusal.
+    /// Returns the error code if the server rejected the command.
     pub fn code(&self) -> Option<&str> {
         match self {
-            Self::Refused { code, .. } => Some(code),
+            Self::Rejected { code, .. } => Some(code),
             _ => None,
         }
     }
 
-    /// Whether the same again may go well in a moment: the server is starting, failing over, moving a slot or busy.
-    pub(crate) fn passes(&self) -> bool {
+    /// Returns `true` if a retry may succeed, as during a restart, failover or slot migration.
+    pub(crate) fn is_transient(&self) -> bool {
         match self {
-            Self::Unreached { .. } | Self::Unanswered { .. } | Self::NotReplicated { .. } | Self::NoMaster(_) => true,
-            Self::Refused { code, .. } => matches!(
+            Self::Unreachable { .. } | Self::NoReply { .. } | Self::NotReplicated { .. } | Self::NoMaster(_) => true,
+            Self::Rejected { code, .. } => matches!(
                 code.as_str(),
                 "LOADING"
                     | "READONLY"
@@ -141,23 +139,25 @@ impl Failure {
     }
 }
 
-impl From<Failure> for StoreError {
-    fn from(failure: Failure) -> Self {
-        match &failure {
-            // The claim is in place; what its replicas have is unknown.
-            Failure::Unanswered { .. } | Failure::NotReplicated { .. } | Failure::Nonsense => {
-                Self::MayHaveBeenApplied(failure.into())
+impl From<Error> for StoreError {
+    fn from(error: Error) -> Self {
+        match &error {
+            // A claim that is not replicated was still written on the master.
+            Error::NoReply { .. } | Error::NotReplicated { .. } | Error::UnexpectedReply => {
+                Self::MayHaveBeenApplied(error.into())
             }
-            Failure::Refused { code, .. } if matches!(code.as_str(), "NOAUTH" | "WRONGPASS" | "NOPERM" | "NOPROTO") => {
-                Self::Misconfigured(failure.into())
+            Error::Rejected { code, .. } if matches!(code.as_str(), "NOAUTH" | "WRONGPASS" | "NOPERM" | "NOPROTO") => {
+                Self::Misconfigured(error.into())
             }
-            Failure::Layout { .. } | Failure::Roots { .. } | Failure::Tls(_) => Self::Misconfigured(failure.into()),
-            Failure::Corrupt { .. } => Self::Corrupt(failure.into()),
-            Failure::Unreached { .. }
-            | Failure::Refused { .. }
-            | Failure::NoMaster(_)
-            | Failure::Senseless(_)
-            | Failure::Restless => Self::NotApplied(failure.into()),
+            Error::LayoutMismatch { .. } | Error::RootCertificates { .. } | Error::Tls(_) => {
+                Self::Misconfigured(error.into())
+            }
+            Error::Corrupt { .. } => Self::Corrupt(error.into()),
+            Error::Unreachable { .. }
+            | Error::Rejected { .. }
+            | Error::NoMaster(_)
+            | Error::InvalidArgument(_)
+            | Error::Contended => Self::NotApplied(error.into()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What is watched all the time. The indexes know the counts; the sizes of a few records stand for all.
+//! Store gauges. Counts come from the indexes, and the total size is estimated from a sample.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -6,90 +6,107 @@ use std::time::Duration;
 use oncekey_core::{OwnerId, State, Timestamp};
 use oncekey_store::{Gauges, Stats};
 
-use crate::error::Failure;
-use crate::keys::MEMBER;
+use crate::error::Error;
+use crate::keys::MEMBER_LEN;
 use crate::scripts::GAUGES;
 use crate::servers::{Call, Servers};
 use crate::value::Value;
 
-/// Running claims of a bucket that are looked at, those closest to their deadline.
-const CLAIMS: &str = "199";
+/// The last rank of running claims to inspect in each bucket, ordered by deadline.
+const CLAIM_SCAN_LIMIT: &str = "199";
 
-/// Records of a bucket whose sizes are taken.
-const WEIGHED: &str = "4";
+/// The number of records to sample in each bucket.
+const SIZE_SAMPLES: &str = "4";
 
 #[derive(Default)]
-struct Sums {
+struct Totals {
     records: BTreeMap<&'static str, u64>,
-    weighed: u64,
+    samples: u64,
     bytes: u64,
     oldest_processing: Option<Duration>,
     oldest_expired: Option<Duration>,
     backlog: u64,
-    oldest_waiting: Option<Duration>,
+    oldest_queued: Option<Duration>,
 }
 
 /// See [`oncekey_store::Store::gauges`].
-pub(crate) async fn gauges(servers: &Servers) -> Result<Gauges, Failure> {
+pub(crate) async fn gauges(servers: &Servers) -> Result<Gauges, Error> {
     let call = |bucket| {
         let keys = servers.keys();
-        let arguments = [&servers.given_time(), CLAIMS.as_bytes(), WEIGHED.as_bytes(), keys.record_prefix(bucket)];
-        Call::script(&GAUGES, bucket, keys.of_whole_bucket(bucket), arguments)
+        let arguments = [
+            &servers.time_override(),
+            CLAIM_SCAN_LIMIT.as_bytes(),
+            SIZE_SAMPLES.as_bytes(),
+            keys.record_prefix(bucket),
+        ];
+        Call::script(&GAUGES, bucket, keys.for_bucket(bucket), arguments)
     };
-    let mut sums = Sums { records: State::ALL.map(|state| (state.name(), 0)).into(), ..Sums::default() };
-    for answer in servers.in_each_bucket(call).await? {
-        sums.add(answer)?;
+    let mut totals = Totals { records: State::ALL.map(|state| (state.name(), 0)).into(), ..Totals::default() };
+    for reply in servers.run_per_bucket(call).await? {
+        totals.add(reply)?;
     }
-    let count: u64 = sums.records.values().sum();
-    // A mean of what was weighed, for all.
-    let bytes = sums.bytes.saturating_mul(count).checked_div(sums.weighed).unwrap_or(0);
+    let count: u64 = totals.records.values().sum();
+    // Extrapolate from the mean sampled size.
+    let bytes = totals.bytes.saturating_mul(count).checked_div(totals.samples).unwrap_or(0);
     Ok(Gauges {
-        stats: Stats { records: sums.records, bytes },
-        oldest_processing: sums.oldest_processing,
-        oldest_expired: sums.oldest_expired,
-        backlog: sums.backlog,
-        oldest_waiting: sums.oldest_waiting,
+        stats: Stats { records: totals.records, bytes },
+        oldest_processing: totals.oldest_processing,
+        oldest_expired: totals.oldest_expired,
+        backlog: totals.backlog,
+        oldest_queued: totals.oldest_queued,
     })
 }
 
-impl Sums {
-    /// Adds a bucket, as `scripts/gauges.lua` tells of it.
-    fn add(&mut self, answer: Value) -> Result<(), Failure> {
-        let [now, running, completed, failed, unknown, overdue, owners, claims, first, weights, backlog, waiting_since] =
-            answer.exactly()?;
+impl Totals {
+    /// Adds one bucket's reply from `scripts/gauges.lua`.
+    fn add(&mut self, reply: Value) -> Result<(), Error> {
+        let [
+            now,
+            running,
+            completed,
+            failed,
+            unknown,
+            overdue,
+            owners,
+            claims,
+            first_expiries,
+            sizes,
+            backlog,
+            queued_since,
+        ] = reply.into_array()?;
         let (now, running) = (now.time()?, running.count()?);
-        let abandoned = self.look_at(claims.many()?, owners, now)?;
-        let lapsed = running.min(overdue.count()? + abandoned);
+        let abandoned = self.scan_claims(claims.into_vec()?, owners, now)?;
+        let expired = running.min(overdue.count()? + abandoned);
         for (state, count) in [
-            (State::Processing, running - lapsed),
+            (State::Processing, running - expired),
             (State::Completed, completed.count()?),
             (State::Failed, failed.count()?),
-            (State::Unknown, unknown.count()? + lapsed),
+            (State::Unknown, unknown.count()? + expired),
         ] {
             *self.records.entry(state.name()).or_default() += count;
         }
-        for first in first.many()? {
-            if !first.is(b"")
-                && let expires = first.score()?
+        for first_expiry in first_expiries.into_vec()? {
+            if !first_expiry.is(b"")
+                && let expires = first_expiry.score()?
                 && expires <= now
             {
                 self.oldest_expired = self.oldest_expired.max(Some(now.since(expires)));
             }
         }
-        for weight in weights.many()? {
-            self.weighed += 1;
-            self.bytes += weight.count()?;
+        for size in sizes.into_vec()? {
+            self.samples += 1;
+            self.bytes += size.count()?;
         }
         self.backlog += backlog.count()?;
-        if !waiting_since.is(b"") {
-            self.oldest_waiting = self.oldest_waiting.max(Some(now.since(waiting_since.time()?)));
+        if !queued_since.is(b"") {
+            self.oldest_queued = self.oldest_queued.max(Some(now.since(queued_since.time()?)));
         }
         Ok(())
     }
 
-    /// Counts the claims before their deadline whose owners are gone, and finds the oldest of the others. The overdue come first
-    /// in the index, and have been counted there.
-    fn look_at(&mut self, claims: Vec<Value>, owners: Value, now: Timestamp) -> Result<u64, Failure> {
+    /// Counts claims whose lease has expired, and tracks the oldest live claim. Skips claims past
+    /// their deadline, which the script has already counted.
+    fn scan_claims(&mut self, claims: Vec<Value>, owners: Value, now: Timestamp) -> Result<u64, Error> {
         let mut valid_until = HashMap::new();
         for (owner, until) in owners.pairs()? {
             valid_until.insert(owner, until.time()?);
@@ -102,9 +119,9 @@ impl Sums {
                 continue;
             }
             let (owner, started) =
-                member.get(MEMBER..).and_then(|rest| rest.split_at_checked(16)).ok_or(Failure::Nonsense)?;
-            // What waits to be executed comes last, and belongs to nobody.
-            if owner == OwnerId::NOBODY.as_bytes() {
+                member.get(MEMBER_LEN..).and_then(|rest| rest.split_at_checked(16)).ok_or(Error::UnexpectedReply)?;
+            // Queued operations have no owner and sort last.
+            if owner == OwnerId::UNASSIGNED.as_bytes() {
                 break;
             }
             if valid_until.get(owner).is_some_and(|until| now < *until) {

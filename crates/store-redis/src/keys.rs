@@ -1,7 +1,7 @@
-//! How records and what belongs to them are named in Redis: keys, buckets, and members of the indexes.
+//! Names of Redis keys and index members.
 //!
-//! A record is one hash. It belongs to one of [`BUCKETS`] buckets by its id, and the keys of a bucket share a hash tag, so that a
-//! script may change a record together with the indexes that it is found by, in a cluster too (decision 67).
+//! Each record is one hash, assigned by its ID to one of [`BUCKETS`] buckets. The keys of a bucket
+//! share a hash tag, so one script can update a record and its indexes even in a cluster.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -10,27 +10,27 @@ use std::sync::Arc;
 use oncekey_core::{Identity, Namespace, OwnerId, RecordId, Scope};
 use sha2::{Digest, Sha256};
 
-/// Buckets that records are spread over. Part of the layout: another number would find no record any more.
+/// The number of buckets. Changing it would make existing records unreachable.
 pub const BUCKETS: u8 = 64;
 
-/// Bytes of a member before an owner: a record's id, and the digest of its namespace and scope.
-pub(crate) const MEMBER: usize = 24;
+/// Length of an index member without the owner suffix: the record ID and the scope digest.
+pub(crate) const MEMBER_LEN: usize = 24;
 
-/// The bucket of a record. The id is a digest, so any part of it spreads well.
+/// Returns a record's bucket. IDs are hashes, so the first byte is evenly distributed.
 pub const fn bucket(id: RecordId) -> u8 {
     id.as_bytes()[0] % BUCKETS
 }
 
-/// The indexes of a bucket that scripts are given, in the order of `scripts/parts.lua`.
+/// The per-bucket indexes passed to scripts, in the order that `scripts/common.lua` expects.
 const INDEXES: [&str; 10] =
     ["claims", "running", "completed", "failed", "unknown", "owners", "scopes", "trail", "waiting", "later"];
 
-/// The names of one store's keys, which all begin alike.
+/// The key names of one store.
 #[derive(Clone)]
 pub struct Keys {
     prefix: String,
     channel: String,
-    /// Put together once, since each request names them twice.
+    /// Precomputed, since every request uses them twice.
     buckets: Arc<[Bucket]>,
 }
 
@@ -39,7 +39,7 @@ struct Bucket {
     indexes: [Vec<u8>; INDEXES.len()],
 }
 
-/// The keys of a script, in the order of `scripts/parts.lua`.
+/// A script's KEYS: the record key followed by [`INDEXES`].
 pub(crate) type ScriptKeys<'a> = [Cow<'a, [u8]>; 1 + INDEXES.len()];
 
 impl fmt::Debug for Keys {
@@ -49,7 +49,7 @@ impl fmt::Debug for Keys {
 }
 
 impl Keys {
-    /// Names that begin with `prefix`. Two stores with other prefixes in one Redis never meet.
+    /// Creates key names with `prefix`. Stores with different prefixes can share a server.
     pub fn new(prefix: &str) -> Self {
         let buckets = (0..BUCKETS).map(|bucket| {
             let tag = tag(prefix, bucket);
@@ -59,7 +59,7 @@ impl Keys {
         Self { prefix: prefix.to_owned(), channel: format!("{prefix}:ended"), buckets: buckets.collect() }
     }
 
-    /// What the key of a record begins with; its id follows, as bytes.
+    /// Returns the part of a record key that precedes the binary record ID.
     pub fn record_prefix(&self, bucket: u8) -> &[u8] {
         &self.buckets[usize::from(bucket)].record_prefix
     }
@@ -69,50 +69,48 @@ impl Keys {
         [self.record_prefix(bucket(id)), &id.as_bytes()[..]].concat()
     }
 
-    /// The key of a copy of another store's record.
-    pub(crate) fn copy(&self, id: RecordId) -> Vec<u8> {
+    pub(crate) fn cache_entry(&self, id: RecordId) -> Vec<u8> {
         [&self.index(bucket(id), "c:")[..], &id.as_bytes()[..]].concat()
     }
 
-    /// The same names in a space of their own.
-    pub(crate) fn within(&self, space: &str) -> Self {
-        Self::new(&format!("{}:{space}", self.prefix))
+    pub(crate) fn with_subprefix(&self, subprefix: &str) -> Self {
+        Self::new(&format!("{}:{subprefix}", self.prefix))
     }
 
-    /// The index of a bucket of this name: see `scripts/parts.lua`.
+    /// Returns the key of a bucket's index. See `scripts/common.lua` for the names.
     pub fn index(&self, bucket: u8, name: &str) -> Vec<u8> {
         format!("{}{name}", tag(&self.prefix, bucket)).into_bytes()
     }
 
-    /// The keys of a script about a record.
-    pub(crate) fn of_record(&self, id: RecordId) -> ScriptKeys<'_> {
-        self.with(bucket(id), self.record(id).into())
+    /// Returns the KEYS for a script that operates on one record.
+    pub(crate) fn for_record(&self, id: RecordId) -> ScriptKeys<'_> {
+        self.script_keys(bucket(id), self.record(id).into())
     }
 
-    /// The keys of a script about a bucket and no record in it.
-    pub(crate) fn of_whole_bucket(&self, bucket: u8) -> ScriptKeys<'_> {
-        self.with(bucket, self.record_prefix(bucket).into())
+    /// Returns the KEYS for a bucket-wide script, with the record prefix as the first key.
+    pub(crate) fn for_bucket(&self, bucket: u8) -> ScriptKeys<'_> {
+        self.script_keys(bucket, self.record_prefix(bucket).into())
     }
 
-    fn with<'a>(&'a self, bucket: u8, record: Cow<'a, [u8]>) -> ScriptKeys<'a> {
+    fn script_keys<'a>(&'a self, bucket: u8, record: Cow<'a, [u8]>) -> ScriptKeys<'a> {
         let indexes = self.buckets[usize::from(bucket)].indexes.iter().map(|index| Cow::from(&index[..]));
         let mut keys = std::iter::once(record).chain(indexes);
-        std::array::from_fn(|_| keys.next().expect("a record and its bucket's indexes"))
+        std::array::from_fn(|_| keys.next().expect("one record key and all index keys"))
     }
 
-    /// The channel on which ends of records are told, in whatever slot.
+    /// Returns the pub/sub channel for completion notifications, shared by all buckets.
     pub fn channel(&self) -> &str {
         &self.channel
     }
 }
 
-/// What every key of a bucket begins with: the hash tag that puts them into one slot.
+/// Returns the hash tag that maps all keys of a bucket to one slot.
 fn tag(prefix: &str, bucket: u8) -> String {
     format!("{{{prefix}:{bucket}}}:")
 }
 
-/// A scope within its namespace, as indexes name it. Eight bytes: that two scopes of one store share them is as unlikely as it is
-/// harmless, for it makes one count of two.
+/// Identifies a namespace and scope in the indexes. Eight bytes suffice, since a collision is
+/// unlikely and only merges two counts.
 pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
     let mut digest = Sha256::new();
     for part in [namespace.as_str(), scope.source(), scope.value()] {
@@ -124,26 +122,25 @@ pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
     short
 }
 
-/// The name of a record in the indexes of its bucket.
-pub(crate) fn member(identity: &Identity) -> [u8; MEMBER] {
-    let mut member = [0; MEMBER];
+/// Returns the member that represents a record in the indexes.
+pub(crate) fn member(identity: &Identity) -> [u8; MEMBER_LEN] {
+    let mut member = [0; MEMBER_LEN];
     let (id, scope) = member.split_at_mut(16);
     id.copy_from_slice(identity.id().as_bytes());
     scope.copy_from_slice(&scope_digest(identity.namespace(), identity.scope()));
     member
 }
 
-/// The record that a member of an index names.
-pub(crate) fn id_of(member: &[u8]) -> Option<RecordId> {
+pub(crate) fn member_id(member: &[u8]) -> Option<RecordId> {
     member.first_chunk().copied().map(RecordId::from_bytes)
 }
 
-/// The owner that a member of the index of running claims names.
-pub(crate) fn owner_of(running: &[u8]) -> Option<OwnerId> {
-    running.get(MEMBER..)?.first_chunk().copied().map(OwnerId::from_bytes)
+/// Extracts the owner from a member of the `running` index.
+pub(crate) fn member_owner(running: &[u8]) -> Option<OwnerId> {
+    running.get(MEMBER_LEN..)?.first_chunk().copied().map(OwnerId::from_bytes)
 }
 
-/// The slot of a cluster that a bucket's keys are in: CRC16 (XMODEM) of the hash tag, modulo 16384.
+/// Returns a bucket's cluster slot: CRC16 (XMODEM) of the hash tag, modulo 16384.
 pub fn slot(keys: &Keys, bucket: u8) -> u16 {
     let tag = tag(&keys.prefix, bucket);
     let tag = tag.trim_start_matches('{').trim_end_matches("}:");
@@ -164,15 +161,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slots_are_those_of_the_cluster_specification() {
+    fn crc16_matches_cluster_specification() {
         assert_eq!(crc16(b"123456789"), 0x31c3);
         assert_eq!(crc16(b"foo") % 16384, 12182);
     }
 
     #[test]
-    fn keys_of_a_bucket_share_its_tag() {
+    fn bucket_keys_share_hash_tag() {
         let (keys, id) = (Keys::new("oncekey"), RecordId::from_bytes([65; 16]));
-        for key in keys.of_record(id) {
+        for key in keys.for_record(id) {
             assert!(key.starts_with(b"{oncekey:1}:"), "{}", String::from_utf8_lossy(&key));
         }
     }

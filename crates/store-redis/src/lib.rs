@@ -1,12 +1,12 @@
-//! The store of oncekey in Redis and Valkey: single, behind sentinels, or as a cluster.
+//! The oncekey store for Redis and Valkey: standalone, Sentinel or Cluster.
 //!
-//! A record is one hash; many nodes share them. Which states an outcome may be written over comes from `oncekey_core`, and what a
-//! write that wasn't made has met is judged by `oncekey_store::change`, as in every store.
+//! Each record is one hash, shared by all oncekey nodes. As in every store, `oncekey_core` defines
+//! the valid state transitions and `oncekey_store::change` classifies rejected writes.
 //!
-//! The one decision: a record's id puts it into one of 64 buckets, whose keys share a hash tag. A script changes a record
-//! together with the indexes of its bucket, so listings, counts, sweeps and the trail are never off, and a cluster serves
-//! it as a single server does. The price is that what concerns all records asks 64 times, and that while a cluster moves a
-//! bucket's slot, claims in it wait.
+//! A record's ID assigns it to one of 64 buckets. The keys of a bucket share a hash tag, so one
+//! script updates a record and its indexes atomically, even in a cluster. This keeps listings,
+//! counts, sweeps and the audit log consistent. In exchange, store-wide queries take 64 calls, and
+//! claims wait while their bucket's slot is migrating.
 //!
 //! ```no_run
 //! use oncekey_store_redis::{RedisOptions, RedisStore, migrate};
@@ -19,38 +19,42 @@
 //! # }
 //! ```
 //!
-//! What is beneath is there for stores that are built on it: [`Servers`] runs scripts on whatever server has a bucket,
-//! [`Read`] makes a record of a hash's fields, and [`Endings`] listens to ends of records.
+//! Lower-level types are public for stores built on this one: [`Servers`] routes scripts to the
+//! server that owns a bucket, [`RawRecord`] decodes a hash into a record, and
+//! [`CompletionListener`] receives completion notifications.
 //!
-//! Caveats:
+//! # Limitations
 //!
-//! - Redis promises less than a database: `at_most_once_until_failover` at most, and `best_effort` as most are set up;
-//!   [`promise`](oncekey_store::Store::promise) says why (G1, G4).
-//! - A record that the server drops (FLUSHALL, an eviction, a restart without AOF) is absent, and its key free.
-//! - An order on many records is one step a record, each with its line of the trail, and not one for all.
-//! - Sizes are estimates from a few records; of claims whose owner is gone a few hundred a bucket are counted before a sweep.
+//! - The guarantee level is at most `at_most_once_until_failover`, and `best_effort` with typical
+//!   server settings. [`guarantee`](oncekey_store::Store::guarantee) reports the reasons.
+//! - If the server loses a record (FLUSHALL, eviction, restart without AOF), its idempotency key
+//!   can be claimed again.
+//! - A bulk admin command is atomic for each record and its audit entry, but not as a whole.
+//! - Sizes are estimated from a sample. Until the next sweep, statistics check only a few hundred
+//!   claims per bucket for expired leases.
 
-mod accepted;
-mod acknowledged;
-mod audit;
+mod admin;
+mod audit_log;
+mod cache;
 mod claims;
 mod config;
-mod copies;
-mod endings;
 mod error;
 mod gauges;
+mod guarantee;
+mod index_scan;
 pub mod keys;
+mod leases;
 mod listing;
 mod lookup;
-mod merged;
 mod node;
-mod operating;
+mod notifications;
 mod outcomes;
-mod owners;
-mod promise;
+mod preflight;
+mod queue;
 mod record;
+mod reencrypt;
 mod replays;
-mod resealing;
+mod replication;
 mod schema;
 mod scopes;
 mod scripts;
@@ -58,19 +62,18 @@ mod servers;
 mod shadow;
 mod store;
 mod stream;
-mod survey;
 mod sweep;
 mod value;
 
-pub use config::{Address, Encryption, InvalidUrl, Place, RedisOptions};
-pub use copies::{Copies, Copy, Kind, Looked};
-pub use endings::Endings;
-pub use error::Failure;
-pub use promise::{Declared, Undeclarable};
-pub use record::Read;
-pub use schema::{Migrated, migrate};
+pub use cache::{CacheEntry, CacheEntryKind, CacheLookup, RecordCache};
+pub use config::{Address, Encryption, RedisOptions, Topology, UrlError};
+pub use error::Error;
+pub use guarantee::{DeclarationError, DeclaredSettings};
+pub use notifications::CompletionListener;
+pub use preflight::{PreflightReport, preflight};
+pub use record::RawRecord;
+pub use schema::{MigrationReport, migrate};
 pub use scripts::Script;
 pub use servers::{Call, Servers};
 pub use store::RedisStore;
-pub use survey::{Survey, survey};
 pub use value::{Fields, Value};

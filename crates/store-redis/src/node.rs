@@ -1,4 +1,4 @@
-//! One server: its connections, made when they are needed and anew when they have ended.
+//! Connections to one server, opened lazily and reopened after a failure.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -11,27 +11,25 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::acknowledged::Acknowledged;
 use crate::config::{Address, Credentials, RedisOptions};
-use crate::error::Failure;
+use crate::error::Error;
+use crate::replication::ReplicatedWriter;
 use crate::scripts::Script;
 use crate::stream::{Connector, Stream};
 use crate::value::Value;
 
-/// How long a connection may take to be made.
-const CONNECTING: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a server is asked to do.
 #[derive(Clone, Debug)]
-pub(crate) enum Task {
-    /// To run a script that it has: EVALSHA with the script's digest, keys and arguments.
+pub(crate) enum Command {
+    /// An EVALSHA command and the script that it runs.
     Script(&'static Script, Cmd),
-    /// Something else, which changes nothing, or the same however often it is done.
+    /// A read-only or idempotent command.
     Plain(Cmd),
 }
 
-impl Task {
-    /// Whether a lost answer leaves open if anything was changed.
+impl Command {
+    /// Returns `true` if a lost reply makes the command's effect unknown.
     pub(crate) fn writes(&self) -> bool {
         match self {
             Self::Script(script, ..) => script.writes,
@@ -39,65 +37,63 @@ impl Task {
         }
     }
 
-    fn command(&self) -> &Cmd {
+    fn cmd(&self) -> &Cmd {
         match self {
-            Self::Script(_, command) | Self::Plain(command) => command,
+            Self::Script(_, cmd) | Self::Plain(cmd) => cmd,
         }
     }
 
-    /// The same for a server that doesn't have the script: with its text, which it keeps from then on.
-    fn with_text(&self) -> Cmd {
-        let Self::Script(script, by_digest) = self else { return self.command().clone() };
-        let mut command = redis::cmd("EVAL");
-        command.arg(script.text);
+    /// Converts EVALSHA to EVAL, which also makes the server cache the script.
+    fn with_source(&self) -> Cmd {
+        let Self::Script(script, by_digest) = self else { return self.cmd().clone() };
+        let mut cmd = redis::cmd("EVAL");
+        cmd.arg(script.text);
         for argument in by_digest.args_iter().skip(2) {
             if let Arg::Simple(argument) = argument {
-                command.arg(argument);
+                cmd.arg(argument);
             }
         }
-        command
+        cmd
     }
 }
 
-/// How connections to any server are made.
 #[derive(Clone)]
-pub(crate) struct Way {
+pub(crate) struct ConnectOptions {
     connector: Connector,
     credentials: Credentials,
     database: i64,
-    /// How long an answer may take; the connection is given up then.
-    patience: Duration,
+    /// The response timeout, after which the connection is dropped.
+    timeout: Duration,
     connections: usize,
-    /// Whether servers that take no writes are refused.
+    /// Whether to reject connections to replicas.
     masters_only: bool,
     pub(crate) wait_replicas: u32,
 }
 
-impl Way {
-    pub(crate) fn to_servers(options: &RedisOptions) -> Result<Self, Failure> {
+impl ConnectOptions {
+    pub(crate) fn for_masters(options: &RedisOptions) -> Result<Self, Error> {
         Ok(Self {
             connector: Connector::new(&options.encryption)?,
             credentials: options.credentials.clone(),
             database: options.database,
-            patience: options.patience,
+            timeout: options.timeout,
             connections: usize::try_from(options.connections.max(1)).unwrap_or(1),
             masters_only: true,
             wait_replicas: options.wait_replicas,
         })
     }
 
-    pub(crate) fn to_sentinels(options: &RedisOptions) -> Result<Self, Failure> {
+    pub(crate) fn for_sentinels(options: &RedisOptions) -> Result<Self, Error> {
         let credentials = options.sentinel_credentials.clone();
-        Ok(Self { credentials, database: 0, connections: 1, masters_only: false, ..Self::to_servers(options)? })
+        Ok(Self { credentials, database: 0, connections: 1, masters_only: false, ..Self::for_masters(options)? })
     }
 
-    /// The same to servers that may be replicas.
-    pub(crate) fn to_any(&self) -> Self {
+    pub(crate) fn allow_replicas(&self) -> Self {
         Self { masters_only: false, connections: 1, ..self.clone() }
     }
 
-    pub(crate) fn patience(&self) -> Duration {
-        self.patience
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout
     }
 
     fn info(&self) -> RedisConnectionInfo {
@@ -112,177 +108,179 @@ impl Way {
     }
 }
 
-/// A server, by its address.
 pub(crate) struct Node {
     pub(crate) address: Address,
-    way: Way,
-    places: Vec<Mutex<Option<MultiplexedConnection>>>,
-    /// One at a time makes a connection in a place; the others wait for it.
-    making: Vec<tokio::sync::Mutex<()>>,
+    options: ConnectOptions,
+    connections: Vec<Mutex<Option<MultiplexedConnection>>>,
+    /// One lock per entry of `connections`, so that concurrent callers connect only once.
+    connect_locks: Vec<tokio::sync::Mutex<()>>,
     next: AtomicUsize,
-    /// What drives the connections; ended with the node.
+    /// The connections' I/O tasks, aborted when the node is dropped.
     drivers: Mutex<JoinSet<()>>,
-    acknowledged: Acknowledged,
+    replicated_writer: ReplicatedWriter,
 }
 
 impl Node {
-    pub(crate) fn new(address: Address, way: Way) -> Arc<Self> {
-        let count = way.connections;
+    pub(crate) fn new(address: Address, options: ConnectOptions) -> Arc<Self> {
+        let count = options.connections;
         Arc::new(Self {
             address,
-            places: (0..count).map(|_| Mutex::new(None)).collect(),
-            making: (0..count).map(|_| tokio::sync::Mutex::new(())).collect(),
+            connections: (0..count).map(|_| Mutex::new(None)).collect(),
+            connect_locks: (0..count).map(|_| tokio::sync::Mutex::new(())).collect(),
             next: AtomicUsize::new(0),
             drivers: Mutex::default(),
-            acknowledged: Acknowledged::default(),
-            way,
+            replicated_writer: ReplicatedWriter::default(),
+            options,
         })
     }
 
-    fn place(&self) -> String {
+    fn display_address(&self) -> String {
         self.address.to_string()
     }
 
-    fn unreached(&self, cause: impl std::fmt::Display) -> Failure {
-        Failure::Unreached { place: self.place(), cause: cause.to_string().into() }
+    fn unreachable(&self, cause: impl std::fmt::Display) -> Error {
+        Error::Unreachable { address: self.display_address(), cause: cause.to_string().into() }
     }
 
-    /// Carries out one task. After `asking`, the server does it for a slot that it is taking over.
-    pub(crate) async fn run(&self, task: &Task, asking: bool) -> Result<Value, Failure> {
-        let answer = self.send(task.command(), asking).await;
-        match answer {
-            Err(failure) if failure.code() == Some("NOSCRIPT") => self.send(&task.with_text(), asking).await,
-            answer => answer,
+    /// Runs a command. Set `asking` to follow an ASK redirect during a slot migration.
+    pub(crate) async fn run(&self, command: &Command, asking: bool) -> Result<Value, Error> {
+        let reply = self.send(command.cmd(), asking).await;
+        match reply {
+            Err(error) if error.code() == Some("NOSCRIPT") => self.send(&command.with_source(), asking).await,
+            reply => reply,
         }
     }
 
-    /// Carries out a script and has its writes acknowledged by replicas before it answers.
-    pub(crate) async fn run_acknowledged(self: &Arc<Self>, task: &Task, asking: bool) -> Result<Value, Failure> {
-        let answer = self.acknowledged.run(self, task.command().clone(), asking).await;
-        match answer {
-            Err(failure) if failure.code() == Some("NOSCRIPT") => {
-                self.acknowledged.run(self, task.with_text(), asking).await
+    /// Runs a script and waits for replicas to acknowledge its writes.
+    pub(crate) async fn run_replicated(self: &Arc<Self>, command: &Command, asking: bool) -> Result<Value, Error> {
+        let reply = self.replicated_writer.run(self, command.cmd().clone(), asking).await;
+        match reply {
+            Err(error) if error.code() == Some("NOSCRIPT") => {
+                self.replicated_writer.run(self, command.with_source(), asking).await
             }
-            answer => answer,
+            reply => reply,
         }
     }
 
-    pub(crate) async fn send(&self, command: &Cmd, asking: bool) -> Result<Value, Failure> {
-        let turn = self.next.fetch_add(1, Ordering::Relaxed) % self.places.len();
-        let mut connection = self.connection(turn).await?;
+    pub(crate) async fn send(&self, cmd: &Cmd, asking: bool) -> Result<Value, Error> {
+        let index = self.next.fetch_add(1, Ordering::Relaxed) % self.connections.len();
+        let mut connection = self.connection(index).await?;
         let sent = if asking {
             let mut pipeline = Pipeline::new();
-            pipeline.cmd("ASKING").add_command(command.clone());
-            let answers = connection.send_packed_commands(&pipeline, 0, 2).await;
-            answers.map(|mut answers| answers.pop().unwrap_or(Raw::Nil))
+            pipeline.cmd("ASKING").add_command(cmd.clone());
+            let replies = connection.send_packed_commands(&pipeline, 0, 2).await;
+            replies.map(|mut replies| replies.pop().unwrap_or(Raw::Nil))
         } else {
-            connection.send_packed_command(command).await
+            connection.send_packed_command(cmd).await
         };
         match sent {
-            Ok(raw) => value(raw),
-            Err(error) => Err(self.failed(turn, Failure::of_connection(&error, &self.place()))),
+            Ok(raw) => decode_reply(raw),
+            Err(error) => Err(self.handle_error(index, Error::from_connection(&error, &self.display_address()))),
         }
     }
 
-    /// Gives a connection up that didn't answer.
-    fn failed(&self, turn: usize, failure: Failure) -> Failure {
-        if failure.code().is_none() {
-            *self.places[turn].lock() = None;
+    /// Drops the connection unless the error is a reply from the server.
+    fn handle_error(&self, index: usize, error: Error) -> Error {
+        if error.code().is_none() {
+            *self.connections[index].lock() = None;
         }
-        failure
+        error
     }
 
-    async fn connection(&self, turn: usize) -> Result<MultiplexedConnection, Failure> {
-        if let Some(connection) = &*self.places[turn].lock() {
+    async fn connection(&self, index: usize) -> Result<MultiplexedConnection, Error> {
+        if let Some(connection) = &*self.connections[index].lock() {
             return Ok(connection.clone());
         }
-        let _making = self.making[turn].lock().await;
-        if let Some(connection) = &*self.places[turn].lock() {
+        let _guard = self.connect_locks[index].lock().await;
+        if let Some(connection) = &*self.connections[index].lock() {
             return Ok(connection.clone());
         }
-        // Boxed, so that a call on the connection that is there doesn't carry the room for it.
+        // Boxed to keep this future small in the common, already connected case.
         let connection = Box::pin(self.connect()).await?;
-        *self.places[turn].lock() = Some(connection.clone());
+        *self.connections[index].lock() = Some(connection.clone());
         Ok(connection)
     }
 
-    /// A new connection, to a server that takes writes where that matters: claims never read a replica (G4).
-    pub(crate) async fn connect(&self) -> Result<MultiplexedConnection, Failure> {
-        let patience = CONNECTING.min(self.way.patience);
-        let late = || self.unreached("no connection in time");
-        let stream = timeout(patience, self.way.connector.connect(&self.address)).await.map_err(|_| late())?;
-        let stream = stream.map_err(|error| self.unreached(error))?;
-        let (sender, made) = oneshot::channel();
+    /// Opens a connection. With `masters_only` it checks the role, since claims must never read
+    /// from a replica.
+    pub(crate) async fn connect(&self) -> Result<MultiplexedConnection, Error> {
+        let connect_timeout = CONNECT_TIMEOUT.min(self.options.timeout);
+        let timed_out = || self.unreachable("connection timed out");
+        let stream =
+            timeout(connect_timeout, self.options.connector.connect(&self.address)).await.map_err(|_| timed_out())?;
+        let stream = stream.map_err(|error| self.unreachable(error))?;
+        let (sender, connected) = oneshot::channel();
         {
             let mut drivers = self.drivers.lock();
             while drivers.try_join_next().is_some() {}
-            drivers.spawn(drive(self.way.info(), stream, self.way.patience, sender));
+            drivers.spawn(drive(self.options.info(), stream, self.options.timeout, sender));
         }
-        let made = timeout(patience, made).await.map_err(|_| late())?.map_err(|_| late())?;
-        // Nothing was sent yet but a greeting.
-        let mut connection = made.map_err(|error| match Failure::of_connection(&error, &self.place()) {
-            Failure::Unanswered { cause, .. } => self.unreached(cause),
-            refused => refused,
-        })?;
-        if self.way.masters_only {
-            self.refuse_replica(&mut connection).await?;
+        let connected = timeout(connect_timeout, connected).await.map_err(|_| timed_out())?.map_err(|_| timed_out())?;
+        // Only the handshake was sent, so no write can have been applied.
+        let mut connection =
+            connected.map_err(|error| match Error::from_connection(&error, &self.display_address()) {
+                Error::NoReply { cause, .. } => self.unreachable(cause),
+                rejected => rejected,
+            })?;
+        if self.options.masters_only {
+            self.reject_replica(&mut connection).await?;
         }
         Ok(connection)
     }
 
-    async fn refuse_replica(&self, connection: &mut MultiplexedConnection) -> Result<(), Failure> {
+    async fn reject_replica(&self, connection: &mut MultiplexedConnection) -> Result<(), Error> {
         let role = connection.send_packed_command(&redis::cmd("ROLE")).await;
-        let role = role.map_err(|error| self.unreached(error)).and_then(value);
+        let role = role.map_err(|error| self.unreachable(error)).and_then(decode_reply);
         match role {
-            Ok(Value::Many(parts)) if !parts.first().is_some_and(|role| role.is(b"master")) => {
-                Err(Failure::NoMaster(format!("{} is a replica, and claims never read one", self.address)))
+            Ok(Value::Array(parts)) if !parts.first().is_some_and(|role| role.is(b"master")) => {
+                Err(Error::NoMaster(format!("{} is a replica; the store requires a master", self.address)))
             }
-            // Who may not ask learns it from the first write.
-            Err(Failure::Refused { code, .. }) if code == "NOPERM" || code == "ERR" => Ok(()),
+            // If ROLE is not permitted, the first write detects a replica.
+            Err(Error::Rejected { code, .. }) if code == "NOPERM" || code == "ERR" => Ok(()),
             Ok(_) => Ok(()),
-            Err(failure) => Err(failure),
+            Err(error) => Err(error),
         }
     }
 
-    /// A connection that is for messages only.
-    pub(crate) async fn listen(&self) -> Result<PubSub, Failure> {
+    pub(crate) async fn connect_pubsub(&self) -> Result<PubSub, Error> {
         let connecting = async {
-            let stream = self.way.connector.connect(&self.address).await.map_err(|error| self.unreached(error))?;
-            let info = self.way.info();
-            PubSub::new(&info, stream).await.map_err(|error| self.unreached(error))
+            let stream =
+                self.options.connector.connect(&self.address).await.map_err(|error| self.unreachable(error))?;
+            let info = self.options.info();
+            PubSub::new(&info, stream).await.map_err(|error| self.unreachable(error))
         };
-        timeout(CONNECTING, connecting).await.map_err(|_| self.unreached("no connection in time"))?
+        timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| self.unreachable("connection timed out"))?
     }
 
-    pub(crate) fn way(&self) -> &Way {
-        &self.way
+    pub(crate) fn options(&self) -> &ConnectOptions {
+        &self.options
     }
 }
 
-/// Makes a connection on a stream and drives it to its end. Ended with the node, or when nobody waits for the connection
-/// any more.
+/// Performs the handshake and drives the connection until it closes. Stops early if the node is
+/// dropped or the caller stops waiting.
 async fn drive(
     info: RedisConnectionInfo,
     stream: Box<dyn Stream>,
-    patience: Duration,
-    made: oneshot::Sender<RedisResult<MultiplexedConnection>>,
+    response_timeout: Duration,
+    connected: oneshot::Sender<RedisResult<MultiplexedConnection>>,
 ) {
-    let config = AsyncConnectionConfig::new().set_response_timeout(Some(patience));
-    match timeout(patience, MultiplexedConnection::new_with_config(&info, stream, config)).await {
+    let config = AsyncConnectionConfig::new().set_response_timeout(Some(response_timeout));
+    match timeout(response_timeout, MultiplexedConnection::new_with_config(&info, stream, config)).await {
         Ok(Ok((connection, driver))) => {
-            if made.send(Ok(connection)).is_ok() {
+            if connected.send(Ok(connection)).is_ok() {
                 driver.await;
             }
         }
-        Ok(Err(error)) => drop(made.send(Err(error))),
+        Ok(Err(error)) => drop(connected.send(Err(error))),
         Err(_) => {}
     }
 }
 
-/// An answer, or the refusal that it is.
-pub(crate) fn value(raw: Raw) -> Result<Value, Failure> {
+/// Converts a raw reply, mapping a server error to [`Error::Rejected`].
+pub(crate) fn decode_reply(raw: Raw) -> Result<Value, Error> {
     match raw {
-        Raw::ServerError(error) => Err(Failure::refused(&error)),
-        raw => Value::of(raw),
+        Raw::ServerError(error) => Err(Error::rejected(&error)),
+        raw => Value::from_raw(raw),
     }
 }

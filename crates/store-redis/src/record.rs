@@ -1,4 +1,4 @@
-//! A record as the fields of a hash: read into a [`Record`], and the texts that scripts write.
+//! Converts between a [`Record`] and the fields of a Redis hash.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -9,17 +9,17 @@ use oncekey_core::record::{Lifetimes, Origin, Times};
 use oncekey_core::{
     Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, Timestamp, Token,
 };
-use oncekey_store::{Found, kept};
+use oncekey_store::{RecordSnapshot, stored};
 use serde::{Deserialize, Serialize};
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::value::{Fields, Value};
 
-/// The version of the layout, in each record and beside them.
-pub(crate) const LAYOUT: u32 = 2;
+/// Stored in each record and in the `layout` key.
+pub(crate) const LAYOUT_VERSION: u32 = 2;
 
-/// All fields of a record but its response's.
-pub(crate) const FIELDS: [&str; 15] = [
+/// All record fields except the response head and body.
+pub(crate) const METADATA_FIELDS: [&str; 15] = [
     "v",
     "state",
     "token",
@@ -37,10 +37,10 @@ pub(crate) const FIELDS: [&str; 15] = [
     "replays",
 ];
 
-/// The field `about`, as JSON: whose record it is and where it came from. In one field, since each costs the server as much as all
-/// that is in this.
+/// A record's identity and origin, stored as JSON in the `about` field. One combined field is much
+/// cheaper for the server than seven.
 #[derive(Default, Deserialize, Serialize)]
-pub(crate) struct About<'a> {
+pub(crate) struct Descriptor<'a> {
     pub(crate) namespace: Cow<'a, str>,
     pub(crate) scope_source: Cow<'a, str>,
     pub(crate) scope: Cow<'a, str>,
@@ -50,9 +50,8 @@ pub(crate) struct About<'a> {
     pub(crate) path: Cow<'a, str>,
 }
 
-/// The field `about` of a record.
-pub(crate) fn about(identity: &Identity, origin: &Origin) -> Vec<u8> {
-    let about = About {
+pub(crate) fn encode_descriptor(identity: &Identity, origin: &Origin) -> Vec<u8> {
+    let descriptor = Descriptor {
         namespace: identity.namespace().as_str().into(),
         scope_source: identity.scope().source().into(),
         scope: identity.scope().value().into(),
@@ -61,150 +60,157 @@ pub(crate) fn about(identity: &Identity, origin: &Origin) -> Vec<u8> {
         method: (&*origin.method).into(),
         path: (&*origin.path).into(),
     };
-    serde_json::to_vec(&about).expect("texts are JSON")
+    serde_json::to_vec(&descriptor).expect("strings serialize to JSON")
 }
 
-/// The field `lives`: how long a claim runs; how long the record is kept once it has ended, and as unknown; and the same of its key.
-pub(crate) fn lives(lifetimes: &Lifetimes) -> String {
+/// Encodes the `lives` field: `run`, `ttl` and `unknown_ttl` in microseconds, then the key TTLs for
+/// the last two in milliseconds.
+pub(crate) fn encode_lifetimes(lifetimes: &Lifetimes) -> String {
     let Lifetimes { run, ttl, unknown_ttl } = *lifetimes;
-    format!("{} {} {} {} {}", micros(run), micros(ttl), micros(unknown_ttl), kept_for(ttl), kept_for(unknown_ttl))
+    format!(
+        "{} {} {} {} {}",
+        micros(run),
+        micros(ttl),
+        micros(unknown_ttl),
+        key_ttl_millis(ttl),
+        key_ttl_millis(unknown_ttl)
+    )
 }
 
-/// The field `fingerprint`: the digest, and the recipe that it was made by.
+/// Encodes the `fingerprint` field: the digest followed by the recipe.
 pub(crate) fn fingerprint(fingerprint: &Fingerprint) -> Vec<u8> {
     [&fingerprint.digest()[..], fingerprint.recipe().to_string().as_bytes()].concat()
 }
 
-/// How long a key outlives its record (decision 68): sweeping deletes a record when it expires; this is for records that
-/// nobody sweeps, and for a server's clock that jumps ahead.
-const SPARE: Duration = Duration::from_hours(1);
+/// How long a key outlives its record. Sweeps delete expired records, so the key TTL is only a
+/// fallback. The margin tolerates a server clock that jumps ahead.
+const KEY_TTL_MARGIN: Duration = Duration::from_hours(1);
 
-/// The longest duration that is kept; a longer one is as good as endless.
-const LONGEST: Duration = Duration::from_hours(250 * 365 * 24);
+/// Longer durations are clamped to this value.
+const MAX_DURATION: Duration = Duration::from_hours(250 * 365 * 24);
 
-/// A duration as a field keeps it, in microseconds.
+/// Converts a duration to microseconds, clamped to [`MAX_DURATION`].
 pub(crate) fn micros(duration: Duration) -> u64 {
-    let duration = duration.min(LONGEST);
+    let duration = duration.min(MAX_DURATION);
     duration.as_secs() * 1_000_000 + u64::from(duration.subsec_micros())
 }
 
-/// How long the server keeps the key of a record that lives so long, in milliseconds.
-pub(crate) fn kept_for(life: Duration) -> u64 {
-    let life = life.min(LONGEST) + SPARE;
-    life.as_secs() * 1000 + u64::from(life.subsec_millis())
+/// Returns the Redis key TTL for a record with the given `ttl`.
+pub(crate) fn key_ttl_millis(ttl: Duration) -> u64 {
+    let ttl = ttl.min(MAX_DURATION) + KEY_TTL_MARGIN;
+    ttl.as_secs() * 1000 + u64::from(ttl.subsec_millis())
 }
 
-/// A point in time as a field keeps it.
-pub(crate) fn time(at: Timestamp) -> String {
+pub(crate) fn encode_time(at: Timestamp) -> String {
     at.as_micros().to_string()
 }
 
-/// A record as it was read: its fields, and what the script said beside them.
-pub struct Read {
-    /// Its fields.
+/// An undecoded record returned by a script.
+pub struct RawRecord {
+    /// The hash fields.
     pub fields: Fields,
-    /// Whether its owner's heartbeat was valid.
+    /// Whether the owner's lease was valid.
     pub owner_alive: bool,
-    /// The server's time of the reading.
+    /// The server time of the read.
     pub now: Timestamp,
 }
 
-impl Read {
-    /// What a script answers about a record that is there: `{time, alive, fields}`.
-    pub fn of(now: &Value, alive: &Value, fields: Fields) -> Result<Self, Failure> {
+impl RawRecord {
+    /// Creates a raw record from a script's `{time, alive, fields}` reply.
+    pub fn new(now: &Value, alive: &Value, fields: Fields) -> Result<Self, Error> {
         Ok(Self { fields, owner_alive: alive.is(b"1"), now: now.time()? })
     }
 
-    /// The record under `id`, with its response if that was read.
-    pub fn found(self, id: RecordId) -> Result<Found, Failure> {
-        let mut reader = Reader { id, fields: self.fields };
-        let record = reader.record()?;
-        let response = reader.response(record.response_status)?;
-        Ok(Found { record, response, owner_alive: self.owner_alive, now: self.now })
+    /// Decodes the record, including its response if the whole hash was read.
+    pub fn decode(self, id: RecordId) -> Result<RecordSnapshot, Error> {
+        let mut decoder = Decoder { id, fields: self.fields };
+        let record = decoder.record()?;
+        let response = decoder.response(record.response_status)?;
+        Ok(RecordSnapshot { record, response, owner_alive: self.owner_alive, now: self.now })
     }
 }
 
-struct Reader {
+struct Decoder {
     id: RecordId,
     fields: Fields,
 }
 
-impl Reader {
-    fn corrupt(&self, what: &'static str) -> Failure {
-        Failure::Corrupt { id: self.id, what }
+impl Decoder {
+    fn corrupt(&self, reason: &'static str) -> Error {
+        Error::Corrupt { id: self.id, reason }
     }
 
-    fn bytes(&self, name: &str) -> Result<&[u8], Failure> {
+    fn bytes(&self, name: &str) -> Result<&[u8], Error> {
         self.fields.get(name).ok_or_else(|| self.corrupt("a field is missing"))
     }
 
-    fn text(&self, name: &str) -> Result<&str, Failure> {
-        std::str::from_utf8(self.bytes(name)?).map_err(|_| self.corrupt("a field holds no text"))
+    fn text(&self, name: &str) -> Result<&str, Error> {
+        std::str::from_utf8(self.bytes(name)?).map_err(|_| self.corrupt("a field is not valid UTF-8"))
     }
 
-    fn exact<const N: usize>(&self, name: &str) -> Result<[u8; N], Failure> {
+    fn array<const N: usize>(&self, name: &str) -> Result<[u8; N], Error> {
         self.bytes(name)?.try_into().map_err(|_| self.corrupt("a field has the wrong length"))
     }
 
-    fn number<T: std::str::FromStr>(&self, name: &str) -> Result<T, Failure> {
-        self.text(name)?.parse().map_err(|_| self.corrupt("a field holds no number"))
+    fn number<T: std::str::FromStr>(&self, name: &str) -> Result<T, Error> {
+        self.text(name)?.parse().map_err(|_| self.corrupt("a field is not a valid number"))
     }
 
-    fn time(&self, name: &str) -> Result<Timestamp, Failure> {
+    fn time(&self, name: &str) -> Result<Timestamp, Error> {
         self.number(name).map(Timestamp::from_micros)
     }
 
-    fn optional<T>(
-        &self,
-        name: &str,
-        read: impl FnOnce(&Self, &str) -> Result<T, Failure>,
-    ) -> Result<Option<T>, Failure> {
+    fn optional<T>(&self, name: &str, read: impl FnOnce(&Self, &str) -> Result<T, Error>) -> Result<Option<T>, Error> {
         self.fields.get(name).map(|_| read(self, name)).transpose()
     }
 
-    /// What must yield the id that the record was found by (S3).
-    fn identity(&self, about: &About<'_>) -> Result<Identity, Failure> {
-        let unreadable = "its namespace, scope or key is none";
+    /// Decodes the identity and checks that it hashes to the record's ID.
+    fn identity(&self, descriptor: &Descriptor<'_>) -> Result<Identity, Error> {
+        let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::kept(&about.namespace).map_err(|_| self.corrupt(unreadable))?,
-            Scope::new(&about.scope_source, &about.scope).map_err(|_| self.corrupt(unreadable))?,
-            Key::from_decoded(&about.key).map_err(|_| self.corrupt(unreadable))?,
+            Namespace::from_stored(&descriptor.namespace).map_err(|_| self.corrupt(unreadable))?,
+            Scope::new(&descriptor.scope_source, &descriptor.scope).map_err(|_| self.corrupt(unreadable))?,
+            Key::from_decoded(&descriptor.key).map_err(|_| self.corrupt(unreadable))?,
         );
         if identity.id() == self.id {
             Ok(identity)
         } else {
-            Err(self.corrupt("its namespace, scope and key are another operation's"))
+            Err(self.corrupt("namespace, scope and key do not match the record ID"))
         }
     }
 
-    fn fingerprint(&self) -> Result<Fingerprint, Failure> {
+    fn fingerprint(&self) -> Result<Fingerprint, Error> {
         let (digest, recipe) = self
             .bytes("fingerprint")?
             .split_first_chunk()
             .ok_or_else(|| self.corrupt("a field has the wrong length"))?;
         let recipe = std::str::from_utf8(recipe).ok().and_then(|recipe| recipe.parse().ok());
-        Ok(Fingerprint::from_parts(*digest, recipe.ok_or_else(|| self.corrupt("its fingerprint's recipe is unknown"))?))
+        Ok(Fingerprint::from_parts(*digest, recipe.ok_or_else(|| self.corrupt("unknown fingerprint recipe"))?))
     }
 
-    fn lifetimes(&self) -> Result<Lifetimes, Failure> {
-        let mut lives = self.text("lives")?.split(' ').map(|life| life.parse().map(Duration::from_micros));
-        let mut next = || lives.next().and_then(Result::ok).ok_or_else(|| self.corrupt("its lifetimes are none"));
+    fn lifetimes(&self) -> Result<Lifetimes, Error> {
+        let mut durations = self.text("lives")?.split(' ').map(|ttl| ttl.parse().map(Duration::from_micros));
+        let mut next = || durations.next().and_then(Result::ok).ok_or_else(|| self.corrupt("invalid lifetimes"));
         Ok(Lifetimes { run: next()?, ttl: next()?, unknown_ttl: next()? })
     }
 
-    fn record(&self) -> Result<Record, Failure> {
-        if self.number::<u32>("v")? != LAYOUT {
-            return Err(self.corrupt("it has another version's layout"));
+    fn record(&self) -> Result<Record, Error> {
+        if self.number::<u32>("v")? != LAYOUT_VERSION {
+            return Err(self.corrupt("unsupported layout version"));
         }
-        let about: About<'_> = serde_json::from_slice(self.bytes("about")?)
-            .map_err(|_| self.corrupt("it doesn't say what it is about"))?;
+        let descriptor: Descriptor<'_> =
+            serde_json::from_slice(self.bytes("about")?).map_err(|_| self.corrupt("invalid `about` field"))?;
         Ok(Record {
-            identity: self.identity(&about)?,
-            state: self.text("state")?.parse().map_err(|()| self.corrupt("it has no known state"))?,
-            token: Token::from_bytes(self.exact("token")?),
-            owner: OwnerId::from_bytes(self.exact("owner")?),
+            identity: self.identity(&descriptor)?,
+            state: self.text("state")?.parse().map_err(|()| self.corrupt("invalid state"))?,
+            token: Token::from_bytes(self.array("token")?),
+            owner: OwnerId::from_bytes(self.array("owner")?),
             fingerprint: self.fingerprint()?,
-            origin: Origin { route: about.route.into(), method: about.method.into(), path: about.path.into() },
+            origin: Origin {
+                route: descriptor.route.into(),
+                method: descriptor.method.into(),
+                path: descriptor.path.into(),
+            },
             lifetimes: self.lifetimes()?,
             times: Times {
                 created: self.time("created")?,
@@ -219,23 +225,25 @@ impl Reader {
         })
     }
 
-    fn response(&mut self, status: Option<u16>) -> Result<Option<Arc<RecordedResponse>>, Failure> {
-        if !self.fields.is_whole() {
+    fn response(&mut self, status: Option<u16>) -> Result<Option<Arc<RecordedResponse>>, Error> {
+        if !self.fields.is_complete() {
             return Ok(None);
         }
         let body = self.fields.take("body").map(Bytes::from);
-        let response = kept::response(status, self.fields.get("head"), body).map_err(|what| self.corrupt(what))?;
+        let response =
+            stored::decode_response(status, self.fields.get("head"), body).map_err(|reason| self.corrupt(reason))?;
         Ok(response.map(Arc::new))
     }
 }
 
-/// A response as arguments of a script: status, head, whether there is a body, and the body; all empty without one.
+/// Encodes a response as script arguments: status, head, has-body flag and body. An empty status
+/// means that there is no response.
 pub(crate) fn response_arguments(response: Option<&RecordedResponse>) -> [Cow<'_, [u8]>; 4] {
-    let (has_none, nothing) = (Cow::from(&b"0"[..]), Cow::from(&[][..]));
-    let Some(response) = response else { return [nothing.clone(), nothing.clone(), has_none, nothing] };
-    let (has_body, body) = match response.body.kept() {
+    let (no_body, empty) = (Cow::from(&b"0"[..]), Cow::from(&[][..]));
+    let Some(response) = response else { return [empty.clone(), empty.clone(), no_body, empty] };
+    let (has_body, body) = match response.body.stored_bytes() {
         Some(body) => (b"1".into(), Cow::from(&body[..])),
-        None => (has_none, nothing),
+        None => (no_body, empty),
     };
     [response.status.as_str().as_bytes().into(), response.encode_head().into(), has_body, body]
 }

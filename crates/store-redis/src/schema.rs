@@ -1,49 +1,50 @@
-//! The layout's version, noted beside the records. There is nothing else to make: keys come with the records.
+//! The layout version marker. Redis needs no other schema.
 
 use oncekey_store::StoreError;
 
 use crate::RedisOptions;
-use crate::error::Failure;
-use crate::record::LAYOUT;
+use crate::error::Error;
+use crate::record::LAYOUT_VERSION;
 use crate::servers::{Call, Servers};
 use crate::value::Value;
 
-/// What [`migrate`] did.
+/// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Migrated {
-    /// The layout that was there; 0 for none.
+pub struct MigrationReport {
+    /// The previous layout version, or 0 for a new store.
     pub from: u32,
-    /// The layout that is there now.
+    /// The current layout version.
     pub to: u32,
 }
 
-/// Notes the layout where there is none yet. Safe to repeat, and to do on several nodes at once. Another version's layout is
-/// `Misconfigured`.
-pub async fn migrate(options: RedisOptions) -> Result<Migrated, StoreError> {
+/// Writes the layout version if it is missing. Safe to repeat and to run concurrently.
+///
+/// Returns `Misconfigured` if the store has a different layout version.
+pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreError> {
     let servers = Servers::new(options)?;
-    let was_there = check(&servers).await?;
-    if !was_there {
+    let existed = check(&servers).await?;
+    if !existed {
         let mut command = redis::cmd("SET");
-        command.arg(servers.keys().index(BUCKET, NAME)).arg(LAYOUT).arg("NX");
+        command.arg(servers.keys().index(BUCKET, NAME)).arg(LAYOUT_VERSION).arg("NX");
         servers.run(Call::plain(BUCKET, command)).await?;
         check(&servers).await?;
     }
-    Ok(Migrated { from: if was_there { LAYOUT } else { 0 }, to: LAYOUT })
+    Ok(MigrationReport { from: if existed { LAYOUT_VERSION } else { 0 }, to: LAYOUT_VERSION })
 }
 
-/// Where it is noted: one of a bucket's keys, so that it has a slot.
+/// The marker belongs to a bucket so that it is routed like any other key.
 const BUCKET: u8 = 0;
 const NAME: &str = "layout";
 
-/// Whether a layout is noted; fails if it is another than this version's. A flushed server has none.
-pub(crate) async fn check(servers: &Servers) -> Result<bool, Failure> {
+/// Returns whether the marker exists (a flushed server has none). Fails on a different version.
+pub(crate) async fn check(servers: &Servers) -> Result<bool, Error> {
     let mut command = redis::cmd("GET");
     command.arg(servers.keys().index(BUCKET, NAME));
     match servers.run(Call::plain(BUCKET, command)).await? {
-        Value::Nothing => Ok(false),
+        Value::Nil => Ok(false),
         found => match found.number()? {
-            found if found == i64::from(LAYOUT) => Ok(true),
-            found => Err(Failure::Layout { found, known: LAYOUT }),
+            found if found == i64::from(LAYOUT_VERSION) => Ok(true),
+            found => Err(Error::LayoutMismatch { found, supported: LAYOUT_VERSION }),
         },
     }
 }

@@ -1,14 +1,19 @@
-//! Counting the records of a scope, for quotas: each bucket keeps a count for each scope that has records in it.
+//! Per-scope record counts for quotas. Each bucket maintains its own counters.
 
 use oncekey_core::{Namespace, Scope};
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::keys;
 use crate::servers::{Call, Servers};
 use crate::value::Value;
 
 /// See [`oncekey_store::Store::count_scope`].
-pub(crate) async fn count(servers: &Servers, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, Failure> {
+pub(crate) async fn count_scope(
+    servers: &Servers,
+    namespace: &Namespace,
+    scope: &Scope,
+    limit: u64,
+) -> Result<u64, Error> {
     let scope = keys::scope_digest(namespace, scope);
     let call = |bucket| {
         let mut command = redis::cmd("HGET");
@@ -16,8 +21,8 @@ pub(crate) async fn count(servers: &Servers, namespace: &Namespace, scope: &Scop
         Call::plain(bucket, command)
     };
     let mut sum = 0_u64;
-    for counted in servers.in_each_bucket(call).await? {
-        sum += if counted == Value::Nothing { 0 } else { counted.count()? };
+    for reply in servers.run_per_bucket(call).await? {
+        sum += if reply == Value::Nil { 0 } else { reply.count()? };
     }
     Ok(sum.min(limit))
 }

@@ -1,4 +1,4 @@
-//! The servers behind a store: which of them has which bucket, and trying again where that has changed.
+//! Routes calls to the server that owns a bucket, and retries when the topology changes.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,54 +9,52 @@ use parking_lot::{Mutex, RwLock};
 use redis::Cmd;
 use tokio::time::{Instant, sleep};
 
-use crate::config::{Address, Place, RedisOptions};
-use crate::error::Failure;
+use crate::config::{Address, RedisOptions, Topology};
+use crate::error::Error;
 use crate::keys::{self, BUCKETS, Keys};
-use crate::node::{Node, Task, Way};
+use crate::node::{Command, ConnectOptions, Node};
 use crate::scripts::Script;
 use crate::value::Value;
 
-/// Between two tries of the same call, at first and at most.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+/// The initial and maximum delay between retries.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
 
-/// Parts and bytes of most calls of scripts; larger ones take more room as they need it.
-const USUAL: (usize, usize) = (32, 1024);
+/// Initial capacity of a script command, in arguments and bytes.
+const COMMAND_CAPACITY: (usize, usize) = (32, 1024);
 
-/// One server, the master that sentinels name, or the masters of a cluster, behind one type. Shared by all of a store's tasks.
+/// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
 pub struct Servers {
     options: RedisOptions,
-    way: Way,
+    connect_options: ConnectOptions,
     sentinels: Vec<Arc<Node>>,
     nodes: Mutex<HashMap<Address, Arc<Node>>>,
-    /// The server of each bucket; empty before the first look.
+    /// The master of each bucket. Empty until the first refresh.
     map: RwLock<Arc<[Arc<Node>]>>,
-    /// Held by who looks; when the last look ended.
-    looking: tokio::sync::Mutex<Option<Instant>>,
+    /// Locked for the duration of a refresh.
+    last_refresh: tokio::sync::Mutex<Option<Instant>>,
 }
 
-/// A map that is younger isn't looked for again.
-const FRESH: Duration = Duration::from_millis(50);
+const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A task, and whose bucket it is about.
+/// A command and the bucket to route it to.
 #[derive(Clone, Debug)]
 pub struct Call {
     pub(crate) bucket: u8,
-    pub(crate) task: Task,
-    /// Whether the answer waits for replicas.
-    pub(crate) acknowledged: bool,
-    /// Whether a lost answer is left at that: the same again would have its effect twice.
-    pub(crate) once: bool,
+    pub(crate) command: Command,
+    pub(crate) wait_for_replicas: bool,
+    /// Disables retries after a lost reply, for commands that are not idempotent.
+    pub(crate) at_most_once: bool,
 }
 
 impl Call {
-    /// A call of a script: `keys` and `arguments` as it has them. All keys are in the bucket's slot.
+    /// Creates a script call. All `keys` must be in the bucket's slot.
     pub fn script<const KEYS: usize>(
         script: &'static Script,
         bucket: u8,
         keys: [impl AsRef<[u8]>; KEYS],
         arguments: impl IntoIterator<Item: AsRef<[u8]>>,
     ) -> Self {
-        let mut command = Cmd::with_capacity(USUAL.0, USUAL.1);
+        let mut command = Cmd::with_capacity(COMMAND_CAPACITY.0, COMMAND_CAPACITY.1);
         command.arg("EVALSHA").arg(script.digest.as_str()).arg(KEYS);
         for key in keys {
             command.arg(key.as_ref());
@@ -64,125 +62,134 @@ impl Call {
         for argument in arguments {
             command.arg(argument.as_ref());
         }
-        Self { bucket, task: Task::Script(script, command), acknowledged: false, once: false }
+        Self { bucket, command: Command::Script(script, command), wait_for_replicas: false, at_most_once: false }
     }
 
-    /// Any other command on the bucket's keys, which changes nothing, or the same however often it is done.
+    /// Creates a call for a read-only or idempotent command on the bucket's keys.
     pub fn plain(bucket: u8, command: Cmd) -> Self {
-        Self { bucket, task: Task::Plain(command), acknowledged: false, once: false }
+        Self { bucket, command: Command::Plain(command), wait_for_replicas: false, at_most_once: false }
     }
 }
 
 impl Servers {
-    /// Opens nothing yet.
-    pub fn new(options: RedisOptions) -> Result<Self, Failure> {
-        let way = Way::to_servers(&options)?;
-        let sentinels = match &options.place {
-            Place::Sentinel(addresses, _) => {
-                let way = Way::to_sentinels(&options)?;
-                addresses.iter().map(|address| Node::new(address.clone(), way.clone())).collect()
+    /// Creates a client without connecting.
+    pub fn new(options: RedisOptions) -> Result<Self, Error> {
+        let connect_options = ConnectOptions::for_masters(&options)?;
+        let sentinels = match &options.topology {
+            Topology::Sentinel(addresses, _) => {
+                let connect_options = ConnectOptions::for_sentinels(&options)?;
+                addresses.iter().map(|address| Node::new(address.clone(), connect_options.clone())).collect()
             }
-            Place::Single(_) | Place::Cluster(_) => Vec::new(),
+            Topology::Single(_) | Topology::Cluster(_) => Vec::new(),
         };
-        let looking = tokio::sync::Mutex::new(None);
-        Ok(Self { options, way, sentinels, nodes: Mutex::default(), map: RwLock::new(Arc::new([])), looking })
+        let last_refresh = tokio::sync::Mutex::new(None);
+        Ok(Self {
+            options,
+            connect_options,
+            sentinels,
+            nodes: Mutex::default(),
+            map: RwLock::new(Arc::new([])),
+            last_refresh,
+        })
     }
 
-    /// What it was made with.
+    /// Returns the client's options.
     pub fn options(&self) -> &RedisOptions {
         &self.options
     }
 
-    /// The names of its keys.
+    /// Returns the store's key names.
     pub fn keys(&self) -> &Keys {
         &self.options.keys
     }
 
-    /// The time that tests give, as scripts take it; empty: the server's own.
-    pub fn given_time(&self) -> Vec<u8> {
-        let given = self.options.clock.as_ref().map(|clock| crate::record::time(clock.now()));
-        given.unwrap_or_default().into_bytes()
+    /// Returns the test clock's time as a script argument. An empty value selects the server's clock.
+    pub fn time_override(&self) -> Vec<u8> {
+        let time = self.options.clock.as_ref().map(|clock| crate::record::encode_time(clock.now()));
+        time.unwrap_or_default().into_bytes()
     }
 
-    /// Carries out a call, over failovers and slots that move, for as long as patience lasts. A write whose answer was lost is
-    /// made again: each finds its own earlier self.
-    pub async fn run(&self, call: Call) -> Result<Value, Failure> {
-        let deadline = Instant::now() + self.options.patience;
-        let mut pause = PAUSE.0;
-        // Once one try was ambiguous, a later failure proves nothing about it.
+    /// Runs a call, retrying transient errors until [`RedisOptions::timeout`]. Writes are also
+    /// retried after a lost reply, since the scripts recognize their own earlier attempt.
+    pub async fn run(&self, call: Call) -> Result<Value, Error> {
+        let deadline = Instant::now() + self.options.timeout;
+        let mut backoff = BACKOFF.0;
+        // After one ambiguous attempt, a later error does not prove that the write was not applied.
         let mut ambiguous = None;
         loop {
-            let failure = match self.try_once(&call).await {
+            let error = match self.try_once(&call).await {
                 Ok(value) => return Ok(value),
-                Err(failure) => failure,
+                Err(error) => error,
             };
-            if matches!(failure, Failure::Unanswered { .. } | Failure::NotReplicated { .. }) && call.task.writes() {
-                ambiguous = Some(failure.clone());
+            if matches!(error, Error::NoReply { .. } | Error::NotReplicated { .. }) && call.command.writes() {
+                ambiguous = Some(error.clone());
             }
-            let is_lost = call.once && ambiguous.is_some();
-            if !failure.passes() || is_lost || Instant::now() + pause >= deadline {
-                return Err(match ambiguous.unwrap_or(failure) {
-                    // What changes nothing may go unanswered.
-                    Failure::Unanswered { place, cause } if !call.task.writes() => Failure::Unreached { place, cause },
-                    failure => failure,
+            let is_lost = call.at_most_once && ambiguous.is_some();
+            if !error.is_transient() || is_lost || Instant::now() + backoff >= deadline {
+                return Err(match ambiguous.unwrap_or(error) {
+                    // A lost reply to a read is not ambiguous.
+                    Error::NoReply { address, cause } if !call.command.writes() => {
+                        Error::Unreachable { address, cause }
+                    }
+                    error => error,
                 });
             }
-            let moved = matches!(failure.code(), Some("MOVED"));
+            let moved = matches!(error.code(), Some("MOVED"));
             if !moved {
-                sleep(pause).await;
-                pause = (pause * 2).min(PAUSE.1);
+                sleep(backoff).await;
+                backoff = (backoff * 2).min(BACKOFF.1);
             }
-            if !matches!(failure.code(), Some("LOADING" | "TRYAGAIN" | "BUSY" | "NOREPLICAS"))
-                && !matches!(failure, Failure::NotReplicated { .. })
+            if !matches!(error.code(), Some("LOADING" | "TRYAGAIN" | "BUSY" | "NOREPLICAS"))
+                && !matches!(error, Error::NotReplicated { .. })
             {
-                // What goes wrong with it shows at the next try.
-                let _ = self.look(Some(call.bucket)).await;
+                // If the refresh fails, the next attempt reports the problem.
+                let _ = self.refresh(Some(call.bucket)).await;
             }
         }
     }
 
-    async fn try_once(&self, call: &Call) -> Result<Value, Failure> {
+    async fn try_once(&self, call: &Call) -> Result<Value, Error> {
         let node = self.node(call.bucket).await?;
-        let answer = Self::run_at(&node, call, false).await;
-        match &answer {
-            // The slot is on its way, and this key has arrived.
-            Err(Failure::Refused { code, detail }) if code == "ASK" => match redirected(detail, &node.address) {
-                Some(address) => Self::run_at(&self.at(address), call, true).await,
-                None => answer,
+        let reply = Self::run_on(&node, call, false).await;
+        match &reply {
+            // The slot is migrating and this key is already on the target.
+            Err(Error::Rejected { code, detail }) if code == "ASK" => match parse_redirect(detail, &node.address) {
+                Some(address) => Self::run_on(&self.node_at(address), call, true).await,
+                None => reply,
             },
-            // This one is told at once where to go; the whole map is looked at next to it.
-            Err(Failure::Refused { code, detail }) if code == "MOVED" => match redirected(detail, &node.address) {
+            // Follow the redirect first, then refresh the whole map.
+            Err(Error::Rejected { code, detail }) if code == "MOVED" => match parse_redirect(detail, &node.address) {
                 Some(address) => {
-                    let moved = Self::run_at(&self.at(address), call, false).await;
-                    let _ = self.look(Some(call.bucket)).await;
+                    let moved = Self::run_on(&self.node_at(address), call, false).await;
+                    let _ = self.refresh(Some(call.bucket)).await;
                     moved
                 }
-                None => answer,
+                None => reply,
             },
-            _ => answer,
+            _ => reply,
         }
     }
 
-    async fn run_at(node: &Arc<Node>, call: &Call, asking: bool) -> Result<Value, Failure> {
-        if call.acknowledged && node.way().wait_replicas > 0 {
-            node.run_acknowledged(&call.task, asking).await
+    async fn run_on(node: &Arc<Node>, call: &Call, asking: bool) -> Result<Value, Error> {
+        if call.wait_for_replicas && node.options().wait_replicas > 0 {
+            node.run_replicated(&call.command, asking).await
         } else {
-            node.run(&call.task, asking).await
+            node.run(&call.command, asking).await
         }
     }
 
-    /// Carries out several calls side by side.
-    pub async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Failure>> {
+    /// Runs calls concurrently and returns their results in order.
+    pub async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Error>> {
         join_all(calls.into_iter().map(|call| self.run(call))).await
     }
 
-    /// A call for each bucket, all of which must be answered.
-    pub async fn in_each_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Failure> {
+    /// Runs one call per bucket. Fails if any call fails.
+    pub async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
         self.run_all((0..BUCKETS).map(call)).await.into_iter().collect()
     }
 
-    /// The servers that have buckets, each once.
-    pub(crate) async fn masters(&self) -> Result<Vec<Arc<Node>>, Failure> {
+    /// Returns the distinct servers that own buckets.
+    pub(crate) async fn masters(&self) -> Result<Vec<Arc<Node>>, Error> {
         self.node(0).await?;
         let mut masters: Vec<Arc<Node>> = Vec::new();
         for node in self.map.read().iter() {
@@ -193,95 +200,106 @@ impl Servers {
         Ok(masters)
     }
 
-    async fn node(&self, bucket: u8) -> Result<Arc<Node>, Failure> {
+    async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
         if let Some(node) = self.map.read().get(usize::from(bucket)) {
             return Ok(Arc::clone(node));
         }
-        self.look(None).await?;
+        self.refresh(None).await?;
         let map = self.map.read();
-        map.get(usize::from(bucket)).cloned().ok_or_else(|| Failure::NoMaster("no server has the bucket".to_owned()))
+        map.get(usize::from(bucket)).cloned().ok_or_else(|| Error::NoMaster("no server owns the bucket".to_owned()))
     }
 
-    fn at(&self, address: Address) -> Arc<Node> {
+    fn node_at(&self, address: Address) -> Arc<Node> {
         let mut nodes = self.nodes.lock();
-        let node = nodes.entry(address.clone()).or_insert_with(|| Node::new(address, self.way.clone()));
+        let node = nodes.entry(address.clone()).or_insert_with(|| Node::new(address, self.connect_options.clone()));
         Arc::clone(node)
     }
 
-    /// Looks anew where buckets are. Of those who want to at the same time one does.
-    async fn look(&self, bucket: Option<u8>) -> Result<(), Failure> {
-        let of = |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket.unwrap_or(0))).map(|node| node.address.clone());
-        let before = of(&self.map.read());
-        let mut looked = self.looking.lock().await;
-        let is_fresh = looked.is_some_and(|at: Instant| at.elapsed() < FRESH) && before.is_some();
-        if is_fresh || of(&self.map.read()) != before {
+    /// Refreshes the bucket map. Concurrent callers share one refresh.
+    async fn refresh(&self, bucket: Option<u8>) -> Result<(), Error> {
+        let address_in =
+            |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket.unwrap_or(0))).map(|node| node.address.clone());
+        let before = address_in(&self.map.read());
+        let mut last_refresh = self.last_refresh.lock().await;
+        let is_fresh = last_refresh.is_some_and(|at: Instant| at.elapsed() < MIN_REFRESH_INTERVAL) && before.is_some();
+        if is_fresh || address_in(&self.map.read()) != before {
             return Ok(());
         }
-        let map: Vec<Arc<Node>> = match &self.options.place {
-            Place::Single(address) => vec![self.at(address.clone()); usize::from(BUCKETS)],
-            Place::Sentinel(_, master) => vec![self.at(self.ask_sentinels(master).await?); usize::from(BUCKETS)],
-            Place::Cluster(seeds) => self.ask_cluster(seeds).await?,
+        let map: Vec<Arc<Node>> = match &self.options.topology {
+            Topology::Single(address) => vec![self.node_at(address.clone()); usize::from(BUCKETS)],
+            Topology::Sentinel(_, master) => {
+                vec![self.node_at(self.query_sentinels(master).await?); usize::from(BUCKETS)]
+            }
+            Topology::Cluster(seeds) => self.query_cluster(seeds).await?,
         };
-        // Those that have left are let go, with their connections.
-        if matches!(self.options.place, Place::Sentinel(..) | Place::Cluster(_)) {
+        // Close connections to servers that no longer own a bucket.
+        if matches!(self.options.topology, Topology::Sentinel(..) | Topology::Cluster(_)) {
             self.nodes.lock().retain(|address, _| map.iter().any(|node| node.address == *address));
         }
         *self.map.write() = map.into();
-        *looked = Some(Instant::now());
+        *last_refresh = Some(Instant::now());
         Ok(())
     }
 
-    async fn ask_sentinels(&self, master: &str) -> Result<Address, Failure> {
-        let mut last = Failure::NoMaster("no sentinel is named".to_owned());
+    async fn query_sentinels(&self, master: &str) -> Result<Address, Error> {
+        let mut last_error = Error::NoMaster("no sentinels are configured".to_owned());
         for sentinel in &self.sentinels {
             let mut command = redis::cmd("SENTINEL");
             command.arg("get-master-addr-by-name").arg(master);
             match sentinel.send(&command, false).await {
-                Ok(Value::Many(parts)) if parts.len() == 2 => {
-                    let port = u16::try_from(parts[1].number()?).map_err(|_| Failure::Nonsense)?;
+                Ok(Value::Array(parts)) if parts.len() == 2 => {
+                    let port = u16::try_from(parts[1].number()?).map_err(|_| Error::UnexpectedReply)?;
                     return Ok(Address { host: parts[0].text()?.to_owned(), port });
                 }
-                Ok(_) => last = Failure::NoMaster(format!("{} knows no master {master}", sentinel.address)),
-                Err(failure) => last = failure,
+                Ok(_) => {
+                    last_error = Error::NoMaster(format!(
+                        "sentinel {} does not monitor a master named {master}",
+                        sentinel.address
+                    ))
+                }
+                Err(error) => last_error = error,
             }
         }
-        Err(match last {
-            // Nothing was sent to where records are.
-            Failure::Unanswered { place, cause } => Failure::Unreached { place, cause },
-            last => last,
+        Err(match last_error {
+            // Nothing was sent to the master, so no write can have been applied.
+            Error::NoReply { address, cause } => Error::Unreachable { address, cause },
+            error => error,
         })
     }
 
-    async fn ask_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Node>>, Failure> {
+    async fn query_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Node>>, Error> {
         let known: Vec<Address> = self.nodes.lock().keys().cloned().collect();
-        let mut last = Failure::NoMaster("no node of the cluster is named".to_owned());
+        let mut last_error = Error::NoMaster("no cluster nodes are configured".to_owned());
         for address in known.iter().chain(seeds) {
-            // Any node tells, a replica too.
-            let node = Node::new(address.clone(), self.way.to_any());
+            // Replicas also know the slot map.
+            let node = Node::new(address.clone(), self.connect_options.allow_replicas());
             match node.send(redis::cmd("CLUSTER").arg("SLOTS"), false).await {
-                Ok(slots) => match self.masters_of(slots, address)? {
+                Ok(slots) => match self.parse_slots(slots, address)? {
                     Some(map) => return Ok(map),
-                    None => last = Failure::NoMaster("the cluster has slots without a master".to_owned()),
+                    None => last_error = Error::NoMaster("the cluster has slots without a master".to_owned()),
                 },
-                Err(Failure::Unanswered { place, cause }) => last = Failure::Unreached { place, cause },
-                Err(failure) => last = failure,
+                Err(Error::NoReply { address: endpoint, cause }) => {
+                    last_error = Error::Unreachable { address: endpoint, cause }
+                }
+                Err(error) => last_error = error,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
-    /// The master of each bucket, by what CLUSTER SLOTS says: `[first, last, [host, port, …], …]` for each range.
-    fn masters_of(&self, slots: Value, asked: &Address) -> Result<Option<Vec<Arc<Node>>>, Failure> {
+    /// Maps buckets to masters from a CLUSTER SLOTS reply, in which each range is
+    /// `[first, last, [host, port, …], …]`.
+    fn parse_slots(&self, slots: Value, queried: &Address) -> Result<Option<Vec<Arc<Node>>>, Error> {
         let mut ranges = Vec::new();
-        for range in slots.many()? {
-            let mut parts = range.many()?.into_iter();
-            let mut next = || parts.next().ok_or(Failure::Nonsense);
-            let (first, last, master) = (next()?.number()?, next()?.number()?, next()?.many()?);
-            let [host, port, ..] = &master[..] else { return Err(Failure::Nonsense) };
-            // One that doesn't know its own name is where it was asked.
-            let host = host.text().ok().filter(|host| !host.is_empty()).unwrap_or(&asked.host).to_owned();
-            let port = u16::try_from(port.number()?).map_err(|_| Failure::Nonsense)?;
-            ranges.push((first..=last, self.at(Address { host, port })));
+        for range in slots.into_vec()? {
+            let mut parts = range.into_vec()?.into_iter();
+            let mut next = || parts.next().ok_or(Error::UnexpectedReply);
+            let (first, last, master) = (next()?.number()?, next()?.number()?, next()?.into_vec()?);
+            let [host, port, ..] = &master[..] else { return Err(Error::UnexpectedReply) };
+            // An empty host means the host that was queried.
+            let host = host.text().ok().filter(|host| !host.is_empty()).unwrap_or(&queried.host).to_owned();
+            let port = u16::try_from(port.number()?).map_err(|_| Error::UnexpectedReply)?;
+            ranges.push((first..=last, self.node_at(Address { host, port })));
         }
         let master = |bucket| {
             let slot = i64::from(keys::slot(self.keys(), bucket));
@@ -291,9 +309,9 @@ impl Servers {
     }
 }
 
-/// Where MOVED and ASK point: `SLOT HOST:PORT`.
-fn redirected(detail: &str, asked: &Address) -> Option<Address> {
+/// Parses the `SLOT HOST:PORT` detail of a MOVED or ASK error.
+fn parse_redirect(detail: &str, queried: &Address) -> Option<Address> {
     let (host, port) = detail.split_whitespace().nth(1)?.rsplit_once(':')?;
-    let host = if host.is_empty() { asked.host.clone() } else { host.to_owned() };
+    let host = if host.is_empty() { queried.host.clone() } else { host.to_owned() };
     Some(Address { host, port: port.parse().ok()? })
 }

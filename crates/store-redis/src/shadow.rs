@@ -1,79 +1,79 @@
-//! The counts of shadow mode: a hash for each namespace and day, and an index of them (decision 90).
+//! Shadow mode counters: one hash per namespace and day, and an index of those hashes.
 //!
-//! All of it lies in one bucket, so that one script writes a day and takes the old ones away, in a cluster too. It is
-//! little: each process writes once a second, and who reads is a person.
+//! All keys are in one bucket, so one script can write a day and delete old days even in a cluster.
+//! The load is low: each process writes once per second and only operators read.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
-use oncekey_store::shadow::{SHADOW_DAYS, kept_since};
+use oncekey_store::shadow::{SHADOW_RETENTION_DAYS, first_retained_day};
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::scripts::SHADOW;
 use crate::servers::{Call, Servers};
 
-/// Where they are.
 const BUCKET: u8 = 0;
 
-/// How long the server keeps a day that nobody adds to: for those who have no route in shadow any more.
-const KEPT_FOR: Duration = Duration::from_hours((SHADOW_DAYS as u64 + 2) * 24);
+/// Expires the counters once shadow mode is turned off and no write deletes old days.
+const KEY_TTL: Duration = Duration::from_hours((SHADOW_RETENTION_DAYS as u64 + 2) * 24);
 
-/// Counts that are read in one step.
-const STEP: usize = 1000;
+const SCAN_COUNT: usize = 1000;
 
 fn index(servers: &Servers) -> Vec<u8> {
     servers.keys().index(BUCKET, "shadow")
 }
 
-/// The key of the counts of a day of this name in the index.
-fn counts_of(servers: &Servers, day: &str) -> Vec<u8> {
+fn day_key(servers: &Servers, day: &str) -> Vec<u8> {
     servers.keys().index(BUCKET, &format!("shadow:{day}"))
 }
 
-/// The name of a count: whose it is, and what it counts.
-fn field(owner: OwnerId, count: &ShadowCount) -> Vec<u8> {
+fn encode_field(owner: OwnerId, count: &ShadowCount) -> Vec<u8> {
     let route = u32::try_from(count.route.len()).unwrap_or(u32::MAX).to_be_bytes();
     [&owner.as_bytes()[..], &route, count.route.as_bytes(), count.kind.as_bytes()].concat()
 }
 
-/// The route and the kind that [`field`] names.
-fn counted(field: &[u8]) -> Option<(&str, &str)> {
+/// Returns the route and kind from [`encode_field`].
+fn decode_field(field: &[u8]) -> Option<(&str, &str)> {
     let (length, rest) = field.get(16..)?.split_first_chunk()?;
     let (route, kind) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)?;
     Some((std::str::from_utf8(route).ok()?, std::str::from_utf8(kind).ok()?))
 }
 
-/// See [`oncekey_store::Store::count_shadow`].
-pub(crate) async fn count(servers: &Servers, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), Failure> {
-    let Some(first) = kept_since(counts) else { return Ok(()) };
+/// See [`oncekey_store::Store::save_shadow_counts`].
+pub(crate) async fn save_shadow_counts(servers: &Servers, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), Error> {
+    let Some(first_day) = first_retained_day(counts) else { return Ok(()) };
     let mut days: BTreeMap<(u32, &str), Vec<Vec<u8>>> = BTreeMap::new();
     for count in counts {
         let total = count.count.min(i64::MAX.unsigned_abs()).to_string();
-        let of_day = days.entry((count.day, count.namespace.as_str())).or_default();
-        of_day.extend([field(owner, count), total.into_bytes()]);
+        let arguments = days.entry((count.day, count.namespace.as_str())).or_default();
+        arguments.extend([encode_field(owner, count), total.into_bytes()]);
     }
     let calls = days.into_iter().map(|((day, namespace), counts)| {
         let name = format!("{day}:{namespace}");
-        let keys = [index(servers), counts_of(servers, &name)];
-        let head = [String::new(), name, day.to_string(), first.to_string(), KEPT_FOR.as_millis().to_string()];
+        let keys = [index(servers), day_key(servers, &name)];
+        let head = [String::new(), name, day.to_string(), first_day.to_string(), KEY_TTL.as_millis().to_string()];
         Call::script(&SHADOW, BUCKET, keys, head.into_iter().map(String::into_bytes).chain(counts))
     });
-    servers.run_all(calls).await.into_iter().try_for_each(|kept| kept.map(drop))
+    servers.run_all(calls).await.into_iter().try_for_each(|result| result.map(drop))
 }
 
-/// See [`oncekey_store::Store::shadow_counts`].
-pub(crate) async fn sums(servers: &Servers, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, Failure> {
+/// See [`oncekey_store::Store::load_shadow_counts`].
+pub(crate) async fn load_shadow_counts(
+    servers: &Servers,
+    namespace: &Namespace,
+    since: u32,
+) -> Result<Vec<ShadowCount>, Error> {
     let mut command = redis::cmd("ZRANGEBYSCORE");
     command.arg(index(servers)).arg(since).arg("+inf");
     let mut sums: BTreeMap<(u32, String, String), u64> = BTreeMap::new();
-    for name in servers.run(Call::plain(BUCKET, command)).await?.many()? {
+    for name in servers.run(Call::plain(BUCKET, command)).await?.into_vec()? {
         let name = name.text()?;
         let Some(day) = name.strip_suffix(namespace.as_str()).and_then(|day| day.strip_suffix(':')) else { continue };
-        let day = day.parse().map_err(|_| Failure::Nonsense)?;
-        for (field, count) in of_day(servers, name).await? {
-            let (route, kind) = counted(&field).ok_or(Failure::Nonsense)?;
+        let day = day.parse().map_err(|_| Error::UnexpectedReply)?;
+        for (field, count) in scan_day(servers, name).await? {
+            let (route, kind) = decode_field(&field).ok_or(Error::UnexpectedReply)?;
             let sum = sums.entry((day, route.to_owned(), kind.to_owned())).or_default();
             *sum = sum.saturating_add(count);
         }
@@ -82,13 +82,13 @@ pub(crate) async fn sums(servers: &Servers, namespace: &Namespace, since: u32) -
     Ok(sums.into_iter().map(count).collect())
 }
 
-/// The counts of a day by their names, in steps: what is met twice is one.
-async fn of_day(servers: &Servers, name: &str) -> Result<HashMap<Vec<u8>, u64>, Failure> {
+/// Reads one day's counters into a map, because HSCAN can return a field twice.
+async fn scan_day(servers: &Servers, name: &str) -> Result<HashMap<Vec<u8>, u64>, Error> {
     let (mut all, mut cursor) = (HashMap::new(), "0".to_owned());
     loop {
         let mut command = redis::cmd("HSCAN");
-        command.arg(counts_of(servers, name)).arg(&cursor).arg("COUNT").arg(STEP);
-        let [next, counts] = servers.run(Call::plain(BUCKET, command)).await?.exactly()?;
+        command.arg(day_key(servers, name)).arg(&cursor).arg("COUNT").arg(SCAN_COUNT);
+        let [next, counts] = servers.run(Call::plain(BUCKET, command)).await?.into_array()?;
         for (field, count) in counts.pairs()? {
             all.insert(field, count.count()?);
         }

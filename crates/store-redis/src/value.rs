@@ -1,151 +1,151 @@
-//! Taking apart what a server answers.
+//! Parses Redis replies.
 
 use oncekey_core::Timestamp;
 use redis::Value as Raw;
 
-use crate::error::Failure;
+use crate::error::Error;
 
-/// What a server answered, without the differences that don't matter.
+/// A simplified Redis reply. Accessors return [`Error::UnexpectedReply`] on a type mismatch.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
     /// Nil.
-    Nothing,
-    /// A string, exactly.
+    Nil,
+    /// A binary string.
     Bytes(Vec<u8>),
     /// An integer.
     Number(i64),
     /// An array.
-    Many(Vec<Self>),
+    Array(Vec<Self>),
 }
 
 impl Value {
-    /// A part that is an error makes no sense here; one that is the whole answer was taken out before.
-    pub(crate) fn of(raw: Raw) -> Result<Self, Failure> {
+    /// The caller handles top-level error replies. Nested errors are unexpected.
+    pub(crate) fn from_raw(raw: Raw) -> Result<Self, Error> {
         Ok(match raw {
-            Raw::Nil => Self::Nothing,
+            Raw::Nil => Self::Nil,
             Raw::Int(number) => Self::Number(number),
             Raw::BulkString(bytes) => Self::Bytes(bytes),
             Raw::SimpleString(text) => Self::Bytes(text.into_bytes()),
             Raw::Okay => Self::Bytes(b"OK".to_vec()),
-            Raw::Array(values) => Self::Many(values.into_iter().map(Self::of).collect::<Result<_, _>>()?),
-            _ => return Err(Failure::Nonsense),
+            Raw::Array(values) => Self::Array(values.into_iter().map(Self::from_raw).collect::<Result<_, _>>()?),
+            _ => return Err(Error::UnexpectedReply),
         })
     }
 
-    /// Whether it is this string.
+    /// Returns `true` if the value is a string equal to `bytes`.
     pub fn is(&self, bytes: &[u8]) -> bool {
-        matches!(self, Self::Bytes(own) if own == bytes)
+        matches!(self, Self::Bytes(actual) if actual == bytes)
     }
 
-    /// The string.
-    pub fn bytes(self) -> Result<Vec<u8>, Failure> {
+    /// Returns the bytes of a string.
+    pub fn bytes(self) -> Result<Vec<u8>, Error> {
         match self {
             Self::Bytes(bytes) => Ok(bytes),
-            _ => Err(Failure::Nonsense),
+            _ => Err(Error::UnexpectedReply),
         }
     }
 
-    /// The string, if it is text.
-    pub fn text(&self) -> Result<&str, Failure> {
+    /// Returns a string as UTF-8.
+    pub fn text(&self) -> Result<&str, Error> {
         match self {
-            Self::Bytes(bytes) => std::str::from_utf8(bytes).map_err(|_| Failure::Nonsense),
-            _ => Err(Failure::Nonsense),
+            Self::Bytes(bytes) => std::str::from_utf8(bytes).map_err(|_| Error::UnexpectedReply),
+            _ => Err(Error::UnexpectedReply),
         }
     }
 
-    /// A number, or a text that holds one.
-    pub fn number(&self) -> Result<i64, Failure> {
+    /// Returns an integer, parsing it from a string if necessary.
+    pub fn number(&self) -> Result<i64, Error> {
         match self {
             Self::Number(number) => Ok(*number),
-            _ => self.text()?.parse().map_err(|_| Failure::Nonsense),
+            _ => self.text()?.parse().map_err(|_| Error::UnexpectedReply),
         }
     }
 
-    /// Two numbers in one text. `None` if this is something else than a text.
-    pub(crate) fn two_numbers(&self) -> Result<Option<(i64, i64)>, Failure> {
+    /// Parses two space-separated integers. Returns `None` if the value is not a string.
+    pub(crate) fn number_pair(&self) -> Result<Option<(i64, i64)>, Error> {
         let Self::Bytes(_) = self else { return Ok(None) };
-        let (first, second) = self.text()?.split_once(' ').ok_or(Failure::Nonsense)?;
-        let number = |text: &str| text.parse().map_err(|_| Failure::Nonsense);
+        let (first, second) = self.text()?.split_once(' ').ok_or(Error::UnexpectedReply)?;
+        let number = |text: &str| text.parse().map_err(|_| Error::UnexpectedReply);
         Ok(Some((number(first)?, number(second)?)))
     }
 
-    /// A count; what is negative is none.
-    pub fn count(&self) -> Result<u64, Failure> {
+    /// Returns an integer, clamping negative values to zero.
+    pub fn count(&self) -> Result<u64, Error> {
         Ok(u64::try_from(self.number()?).unwrap_or(0))
     }
 
-    /// A point in time, as a field keeps it.
-    pub fn time(&self) -> Result<Timestamp, Failure> {
+    /// Parses a timestamp in microseconds.
+    pub fn time(&self) -> Result<Timestamp, Error> {
         self.number().map(Timestamp::from_micros)
     }
 
-    /// A point in time that a sorted set keeps as a score; exact up to the year 2255.
-    pub fn score(&self) -> Result<Timestamp, Failure> {
-        let score: f64 = self.text()?.parse().map_err(|_| Failure::Nonsense)?;
-        #[expect(clippy::cast_possible_truncation, reason = "a time in microseconds, whole, and saturating")]
+    /// Parses a timestamp from a sorted set score. Scores are exact until the year 2255.
+    pub fn score(&self) -> Result<Timestamp, Error> {
+        let score: f64 = self.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
+        #[expect(clippy::cast_possible_truncation, reason = "scores are whole microseconds and the cast saturates")]
         Ok(Timestamp::from_micros(score as i64))
     }
 
-    /// The array.
-    pub fn many(self) -> Result<Vec<Self>, Failure> {
+    /// Returns the elements of an array.
+    pub fn into_vec(self) -> Result<Vec<Self>, Error> {
         match self {
-            Self::Many(values) => Ok(values),
-            _ => Err(Failure::Nonsense),
+            Self::Array(values) => Ok(values),
+            _ => Err(Error::UnexpectedReply),
         }
     }
 
-    /// Exactly so many values.
-    pub fn exactly<const N: usize>(self) -> Result<[Self; N], Failure> {
-        self.many()?.try_into().map_err(|_| Failure::Nonsense)
+    /// Returns the elements of an array of length `N`.
+    pub fn into_array<const N: usize>(self) -> Result<[Self; N], Error> {
+        self.into_vec()?.try_into().map_err(|_| Error::UnexpectedReply)
     }
 
-    /// Values two by two: fields and values, members and scores.
-    pub fn pairs(self) -> Result<Vec<(Vec<u8>, Self)>, Failure> {
+    /// Splits an array into field-value or member-score pairs.
+    pub fn pairs(self) -> Result<Vec<(Vec<u8>, Self)>, Error> {
         let mut pairs = Vec::new();
-        let mut values = self.many()?.into_iter();
+        let mut values = self.into_vec()?.into_iter();
         while let Some(first) = values.next() {
-            pairs.push((first.bytes()?, values.next().ok_or(Failure::Nonsense)?));
+            pairs.push((first.bytes()?, values.next().ok_or(Error::UnexpectedReply)?));
         }
         Ok(pairs)
     }
 }
 
-/// Fields of a hash: so few that looking through them is fastest.
+/// The fields of a hash. There are so few that a linear search is fastest.
 #[derive(Debug, Default)]
 pub struct Fields {
     values: Vec<(Vec<u8>, Vec<u8>)>,
-    is_whole: bool,
+    is_complete: bool,
 }
 
 impl Fields {
-    /// All of a hash, as HGETALL gives it.
-    pub fn whole(value: Value) -> Result<Self, Failure> {
+    /// Parses an HGETALL reply.
+    pub fn from_hgetall(value: Value) -> Result<Self, Error> {
         let pairs = value.pairs()?.into_iter().map(|(name, value)| Ok((name, value.bytes()?)));
-        Ok(Self { values: pairs.collect::<Result<_, Failure>>()?, is_whole: true })
+        Ok(Self { values: pairs.collect::<Result<_, Error>>()?, is_complete: true })
     }
 
-    /// The values of these fields, as HMGET gives them.
-    pub fn some(names: &[&str], value: Value) -> Result<Self, Failure> {
-        let pairs = names.iter().zip(value.many()?).filter_map(|(name, value)| match value {
+    /// Parses an HMGET reply for the fields `names`.
+    pub fn from_hmget(names: &[&str], value: Value) -> Result<Self, Error> {
+        let pairs = names.iter().zip(value.into_vec()?).filter_map(|(name, value)| match value {
             Value::Bytes(bytes) => Some((name.as_bytes().to_vec(), bytes)),
             _ => None,
         });
-        Ok(Self { values: pairs.collect(), is_whole: false })
+        Ok(Self { values: pairs.collect(), is_complete: false })
     }
 
-    /// The value of a field, if it has one.
+    /// Returns the value of a field.
     pub fn get(&self, name: &str) -> Option<&[u8]> {
-        self.values.iter().find(|(own, _)| own == name.as_bytes()).map(|(_, value)| value.as_slice())
+        self.values.iter().find(|(actual, _)| actual == name.as_bytes()).map(|(_, value)| value.as_slice())
     }
 
-    /// The same, without copying it.
+    /// Removes a field and returns its value.
     pub fn take(&mut self, name: &str) -> Option<Vec<u8>> {
-        let at = self.values.iter().position(|(own, _)| own == name.as_bytes())?;
-        Some(self.values.swap_remove(at).1)
+        let index = self.values.iter().position(|(actual, _)| actual == name.as_bytes())?;
+        Some(self.values.swap_remove(index).1)
     }
 
-    /// Whether the response was read too, if there is one.
-    pub fn is_whole(&self) -> bool {
-        self.is_whole
+    /// Returns `true` if the whole hash was read, including any response.
+    pub fn is_complete(&self) -> bool {
+        self.is_complete
     }
 }

@@ -1,8 +1,8 @@
-//! Sealed bytes: `1`, the key's id, 32 random bytes, then what AES-256-GCM-SIV makes of the plain bytes, its tag at the end.
+//! The envelope format: version byte `1`, key ID, 32-byte random salt, AES-256-GCM-SIV ciphertext and tag.
 //!
-//! Each sealing has a key of its own, which HKDF derives from the ring's key, the random bytes and what it is bound to. A
-//! key is used once, so the nonce is zero; should random bytes ever come twice (a copied virtual machine), SIV gives away
-//! that two texts are equal and nothing else. There is no count of messages to keep an eye on.
+//! HKDF derives a key for each message from the configured key, the salt and the associated data.
+//! Each derived key is used once, so the nonce is zero and there is no message limit. If a salt
+//! repeats, as in a cloned virtual machine, SIV reveals only whether two plaintexts are equal.
 
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::rand;
@@ -11,99 +11,100 @@ use oncekey_core::RecordId;
 use crate::keys::{Key, KeyId, Keys};
 
 const VERSION: u8 = 1;
-const SALT: usize = 32;
-const HEAD: usize = 1 + KeyId::LEN + SALT;
+const SALT_LEN: usize = 32;
+const HEADER_LEN: usize = 1 + KeyId::LEN + SALT_LEN;
 const LABEL: &[u8] = b"oncekey/seal/v1";
 
-/// What sealed bytes belong to: they open for exactly this and nothing else.
+/// The context that a ciphertext is bound to. Decryption requires exactly the same values.
 #[derive(Clone, Copy, Debug)]
-pub struct Bound<'a> {
-    /// What kind of bytes they are, so that no kind passes for another.
+pub struct AssociatedData<'a> {
+    /// The kind of value, so that one kind cannot be substituted for another.
     pub purpose: &'static str,
-    /// Whose they are. It stands for namespace, scope and key, which it is derived from.
+    /// The record ID, which covers namespace, scope and key.
     pub id: RecordId,
-    /// What else has to be as it was.
+    /// Additional values to authenticate.
     pub context: &'a [&'a [u8]],
 }
 
-/// Why something wasn't sealed.
+/// Encryption failed because no random bytes were available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the system gives no random bytes")]
-pub struct SealError;
+#[error("cannot encrypt: the system random number generator failed")]
+pub struct EncryptError;
 
-/// Why something can't be opened.
+/// An error decrypting a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum OpenError {
-    /// Cut off, or written by a later version.
-    #[error("it isn't in a form that this version knows")]
-    Form,
-    /// The key that sealed it isn't there.
-    #[error("it was sealed by the key {0}, which isn't configured")]
-    Key(KeyId),
-    /// Edited, or another record's, or this one's in another state.
-    #[error("it isn't what was sealed for this record in this state")]
-    Damaged,
-    /// Plain where sealed bytes belong.
-    #[error("it isn't sealed, and should be")]
-    Clear,
+pub enum DecryptError {
+    /// The value is truncated or was written by a newer version.
+    #[error("the encrypted data is malformed or has an unsupported version")]
+    Malformed,
+    /// The required key is not configured.
+    #[error("encryption key {0} is not configured")]
+    UnknownKey(KeyId),
+    /// The value was modified, or belongs to another record or state.
+    #[error("the encrypted data was modified or belongs to another record or state")]
+    AuthenticationFailed,
+    /// The value should be encrypted but is not.
+    #[error("expected encrypted data, found plaintext")]
+    Plaintext,
 }
 
-impl Bound<'_> {
-    /// All of it in one text, which no other has: each part behind its length.
+impl AssociatedData<'_> {
+    /// Encodes all parts unambiguously, each with a length prefix.
     fn encode(&self, key: KeyId) -> Vec<u8> {
         let fixed: [&[u8]; 4] = [LABEL, key.as_bytes(), self.purpose.as_bytes(), self.id.as_bytes()];
-        let mut text = Vec::with_capacity(128);
+        let mut encoded = Vec::with_capacity(128);
         for part in fixed.iter().chain(self.context) {
-            text.extend((part.len() as u64).to_be_bytes());
-            text.extend(*part);
+            encoded.extend((part.len() as u64).to_be_bytes());
+            encoded.extend(*part);
         }
-        text
+        encoded
     }
 }
 
 impl Keys {
-    /// Seals bytes by the first key, anew each time.
-    pub fn seal_bytes(&self, bound: &Bound<'_>, plain: &[u8]) -> Result<Vec<u8>, SealError> {
-        let mut salt = [0; SALT];
-        rand::fill(&mut salt).map_err(|_| SealError)?;
-        Ok(seal_with(self.first(), &salt, bound, plain))
+    /// Encrypts with the primary key and a new random salt.
+    pub fn encrypt(&self, aad: &AssociatedData<'_>, plaintext: &[u8]) -> Result<Vec<u8>, EncryptError> {
+        let mut salt = [0; SALT_LEN];
+        rand::fill(&mut salt).map_err(|_| EncryptError)?;
+        Ok(encrypt_with(self.primary(), &salt, aad, plaintext))
     }
 
-    /// Opens what was sealed for the same.
-    pub fn open_bytes(&self, bound: &Bound<'_>, sealed: &[u8]) -> Result<Vec<u8>, OpenError> {
-        let id = key_id(sealed).ok_or(OpenError::Form)?;
-        let (head, rest) = sealed.split_at_checked(HEAD).ok_or(OpenError::Form)?;
-        let key = self.find(id).ok_or(OpenError::Key(id))?;
-        let (salt, bound) = (&head[1 + KeyId::LEN..], bound.encode(id));
-        let mut plain = rest.to_vec();
-        let opened = cipher(key, salt, &bound).open_in_place(nonce(), Aad::from(&bound), &mut plain);
-        let length = opened.map_err(|_| OpenError::Damaged)?.len();
-        plain.truncate(length);
-        Ok(plain)
+    /// Decrypts a value that was encrypted with the same associated data.
+    pub fn decrypt(&self, aad: &AssociatedData<'_>, encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
+        let id = key_id(encrypted).ok_or(DecryptError::Malformed)?;
+        let (header, rest) = encrypted.split_at_checked(HEADER_LEN).ok_or(DecryptError::Malformed)?;
+        let key = self.find(id).ok_or(DecryptError::UnknownKey(id))?;
+        let (salt, aad) = (&header[1 + KeyId::LEN..], aad.encode(id));
+        let mut plaintext = rest.to_vec();
+        let result = cipher(key, salt, &aad).open_in_place(nonce(), Aad::from(&aad), &mut plaintext);
+        let length = result.map_err(|_| DecryptError::AuthenticationFailed)?.len();
+        plaintext.truncate(length);
+        Ok(plaintext)
     }
 }
 
-/// Which key sealed these bytes; `None`: they aren't in this form.
-pub(crate) fn key_id(sealed: &[u8]) -> Option<KeyId> {
-    let (version, rest) = sealed.split_first()?;
+/// Returns the key ID of an envelope, or `None` if it is malformed.
+pub(crate) fn key_id(encrypted: &[u8]) -> Option<KeyId> {
+    let (version, rest) = encrypted.split_first()?;
     let id = rest.first_chunk::<{ KeyId::LEN }>()?;
     (*version == VERSION).then(|| KeyId::from_bytes(*id))
 }
 
-fn seal_with(key: &Key, salt: &[u8; SALT], bound: &Bound<'_>, plain: &[u8]) -> Vec<u8> {
-    let bound = bound.encode(key.id);
-    let mut sealed = Vec::with_capacity(HEAD + plain.len() + AES_256_GCM_SIV.tag_len());
-    sealed.push(VERSION);
-    sealed.extend(key.id.as_bytes());
-    sealed.extend(salt);
-    sealed.extend(plain);
-    let tag = cipher(key, salt, &bound).seal_in_place_separate_tag(nonce(), Aad::from(&bound), &mut sealed[HEAD..]);
-    sealed.extend(tag.expect("a response is far below the cipher's 64 GiB").as_ref());
-    sealed
+fn encrypt_with(key: &Key, salt: &[u8; SALT_LEN], aad: &AssociatedData<'_>, plaintext: &[u8]) -> Vec<u8> {
+    let aad = aad.encode(key.id);
+    let mut encrypted = Vec::with_capacity(HEADER_LEN + plaintext.len() + AES_256_GCM_SIV.tag_len());
+    encrypted.push(VERSION);
+    encrypted.extend(key.id.as_bytes());
+    encrypted.extend(salt);
+    encrypted.extend(plaintext);
+    let tag =
+        cipher(key, salt, &aad).seal_in_place_separate_tag(nonce(), Aad::from(&aad), &mut encrypted[HEADER_LEN..]);
+    encrypted.extend(tag.expect("a response is far below the cipher's 64 GiB").as_ref());
+    encrypted
 }
 
-fn cipher(key: &Key, salt: &[u8], bound: &[u8]) -> LessSafeKey {
-    let derived = key.derive::<32>(salt, &[bound]);
+fn cipher(key: &Key, salt: &[u8], aad: &[u8]) -> LessSafeKey {
+    let derived = key.derive::<32>(salt, &[aad]);
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM_SIV, &*derived).expect("the key has the cipher's length"))
 }
 
@@ -118,10 +119,11 @@ mod tests {
     const KEYS: [&str; 2] =
         ["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA="];
     const ID: RecordId = RecordId::from_bytes([3; 16]);
-    const BOUND: Bound<'static> = Bound { purpose: "response", id: ID, context: &[b"token", b"completed"] };
+    const AAD: AssociatedData<'static> =
+        AssociatedData { purpose: "response", id: ID, context: &[b"token", b"completed"] };
 
-    /// Made by another implementation of HKDF and AES-256-GCM-SIV, from what stands in [`envelope`](super).
-    const KNOWN: &str = "01e5299fea6bf8c1270505050505050505050505050505050505050505050505050505050505050505\
+    /// Computed with an independent implementation of HKDF and AES-256-GCM-SIV.
+    const TEST_VECTOR: &str = "01e5299fea6bf8c1270505050505050505050505050505050505050505050505050505050505050505\
         955d48b9e7a9dfaf45b799826dd93f5919443feed6";
 
     fn keys(texts: &[&str]) -> Keys {
@@ -133,75 +135,75 @@ mod tests {
     }
 
     #[test]
-    fn the_form_never_changes() {
+    fn format_matches_test_vector() {
         let keys = keys(&KEYS);
-        let sealed = seal_with(keys.first(), &[5; SALT], &BOUND, b"hello");
-        assert_eq!(hex(&sealed), KNOWN);
-        assert_eq!(keys.open_bytes(&BOUND, &sealed).expect("opened"), b"hello");
+        let encrypted = encrypt_with(keys.primary(), &[5; SALT_LEN], &AAD, b"hello");
+        assert_eq!(hex(&encrypted), TEST_VECTOR);
+        assert_eq!(keys.decrypt(&AAD, &encrypted).expect("decrypted"), b"hello");
     }
 
     #[test]
-    fn no_two_sealings_are_alike() {
+    fn encryption_is_randomized() {
         let keys = keys(&KEYS);
-        let seal = || keys.seal_bytes(&BOUND, b"hello").expect("sealed");
-        assert_ne!(seal(), seal());
-        assert_eq!(keys.open_bytes(&BOUND, &keys.seal_bytes(&BOUND, b"").expect("sealed")).expect("opened"), b"");
+        let encrypt = || keys.encrypt(&AAD, b"hello").expect("encrypted");
+        assert_ne!(encrypt(), encrypt());
+        assert_eq!(keys.decrypt(&AAD, &keys.encrypt(&AAD, b"").expect("encrypted")).expect("decrypted"), b"");
     }
 
     #[test]
-    fn every_bit_counts_and_so_does_the_length() {
+    fn detects_bit_flips_and_length_changes() {
         let keys = keys(&KEYS);
-        let sealed = keys.seal_bytes(&BOUND, b"hello").expect("sealed");
-        for bit in 0..sealed.len() * 8 {
-            let mut edited = sealed.clone();
+        let encrypted = keys.encrypt(&AAD, b"hello").expect("encrypted");
+        for bit in 0..encrypted.len() * 8 {
+            let mut edited = encrypted.clone();
             edited[bit / 8] ^= 1 << (bit % 8);
-            assert!(keys.open_bytes(&BOUND, &edited).is_err(), "bit {bit}");
+            assert!(keys.decrypt(&AAD, &edited).is_err(), "bit {bit}");
         }
-        for length in 0..sealed.len() {
-            assert!(keys.open_bytes(&BOUND, &sealed[..length]).is_err(), "{length} bytes");
+        for length in 0..encrypted.len() {
+            assert!(keys.decrypt(&AAD, &encrypted[..length]).is_err(), "{length} bytes");
         }
-        assert!(keys.open_bytes(&BOUND, &[&sealed[..], b"\0"].concat()).is_err(), "longer");
+        assert!(keys.decrypt(&AAD, &[&encrypted[..], b"\0"].concat()).is_err(), "longer");
     }
 
     #[test]
-    fn it_opens_for_what_it_was_sealed_for_alone() {
+    fn rejects_different_associated_data() {
         let keys = keys(&KEYS);
-        let sealed = keys.seal_bytes(&BOUND, b"hello").expect("sealed");
+        let encrypted = keys.encrypt(&AAD, b"hello").expect("encrypted");
         let others = [
-            Bound { purpose: "request", ..BOUND },
-            Bound { id: RecordId::from_bytes([4; 16]), ..BOUND },
-            Bound { context: &[b"token", b"failed"], ..BOUND },
-            Bound { context: &[b"tokenc", b"ompleted"], ..BOUND },
-            Bound { context: &[b"token", b"completed", b""], ..BOUND },
+            AssociatedData { purpose: "request", ..AAD },
+            AssociatedData { id: RecordId::from_bytes([4; 16]), ..AAD },
+            AssociatedData { context: &[b"token", b"failed"], ..AAD },
+            AssociatedData { context: &[b"tokenc", b"ompleted"], ..AAD },
+            AssociatedData { context: &[b"token", b"completed", b""], ..AAD },
         ];
         for other in others {
-            assert_eq!(keys.open_bytes(&other, &sealed), Err(OpenError::Damaged), "{other:?}");
+            assert_eq!(keys.decrypt(&other, &encrypted), Err(DecryptError::AuthenticationFailed), "{other:?}");
         }
     }
 
     #[test]
-    fn all_keys_open_what_any_of_them_sealed_and_no_other_does() {
+    fn decrypts_with_any_configured_key() {
         let [one, two] = KEYS;
-        let sealed = keys(&[one]).seal_bytes(&BOUND, b"hello").expect("sealed");
-        assert_eq!(keys(&[two, one]).open_bytes(&BOUND, &sealed).expect("opened"), b"hello");
-        assert_eq!(keys(&[two]).open_bytes(&BOUND, &sealed), Err(OpenError::Key(keys(&[one]).sealing())));
+        let encrypted = keys(&[one]).encrypt(&AAD, b"hello").expect("encrypted");
+        assert_eq!(keys(&[two, one]).decrypt(&AAD, &encrypted).expect("decrypted"), b"hello");
+        assert_eq!(keys(&[two]).decrypt(&AAD, &encrypted), Err(DecryptError::UnknownKey(keys(&[one]).primary_id())));
     }
 
     #[test]
-    fn keys_are_refused_by_their_place_and_never_shown() {
-        use crate::KeysError::{Form, None, Repeated};
+    fn key_errors_give_index_and_omit_secrets() {
+        use crate::KeysError::{Duplicate, Empty, Invalid};
         let [one, two] = KEYS;
         let cases: [(&[&str], _); 5] = [
-            (&[], None),
-            (&["c2hvcnQ="], Form(0)),
-            (&[one, "%"], Form(1)),
-            (&[one, two, one], Repeated(2)),
-            (&[""], Form(0)),
+            (&[], Empty),
+            (&["c2hvcnQ="], Invalid(0)),
+            (&[one, "%"], Invalid(1)),
+            (&[one, two, one], Duplicate(2)),
+            (&[""], Invalid(0)),
         ];
         for (texts, error) in cases {
             assert_eq!(Keys::parse(texts.iter().copied()).map(|_| ()), Err(error), "{texts:?}");
         }
-        let shown = format!("{:?} {}", keys(&[one]), keys(&[one]).sealing());
-        assert!(!shown.contains("0123456789abcdef") && !shown.contains(one), "{shown}");
+        let output = format!("{:?} {}", keys(&[one]), keys(&[one]).primary_id());
+        assert!(!output.contains("0123456789abcdef") && !output.contains(one), "{output}");
     }
 }

@@ -1,4 +1,4 @@
-//! The ring of keys: the first one seals, all of them open. Nothing here is ever shown but a key's id.
+//! The key ring. The first (primary) key encrypts and all keys decrypt. Only key IDs are ever displayed.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use zeroize::Zeroizing;
 
-/// Says which key sealed something. Derived from the key, and tells nothing about it.
+/// Identifies an encryption key. It is derived from the key but reveals nothing about it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct KeyId([u8; 8]);
 
@@ -35,76 +35,75 @@ impl fmt::Debug for KeyId {
     }
 }
 
-/// The keys of one deployment; at least one. Wiped from memory when dropped.
+/// A non-empty list of encryption keys, zeroed on drop.
 pub struct Keys {
-    first: Key,
+    primary: Key,
     others: Vec<Key>,
 }
 
-/// What is wrong with keys, with its place in the list, from 0. Never says what stands there.
+/// An invalid key list. Variants hold the zero-based index of the key, never the key itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeysError {
-    /// No key at all.
-    #[error("there is no key")]
-    None,
-    /// Not base64, or not of 32 bytes.
-    #[error("it isn't base64 of 32 bytes; `openssl rand -base64 32` makes one")]
-    Form(usize),
-    /// A key that stands there already.
-    #[error("it is the same key as one before it")]
-    Repeated(usize),
+    /// The list is empty.
+    #[error("at least one key is required")]
+    Empty,
+    /// The key is not 32 bytes in base64.
+    #[error("the key must be 32 bytes in base64; generate one with `openssl rand -base64 32`")]
+    Invalid(usize),
+    /// The key appears earlier in the list.
+    #[error("duplicate key")]
+    Duplicate(usize),
 }
 
 impl KeysError {
-    /// The place in the list of the key that is wrong, from 0.
-    pub const fn place(&self) -> Option<usize> {
+    /// Returns the zero-based index of the invalid key.
+    pub const fn index(&self) -> Option<usize> {
         match self {
-            Self::None => None,
-            Self::Form(place) | Self::Repeated(place) => Some(*place),
+            Self::Empty => None,
+            Self::Invalid(index) | Self::Duplicate(index) => Some(*index),
         }
     }
 }
 
 impl Keys {
-    /// Reads keys, each in base64 of 32 bytes; white space around one doesn't count. The first one seals.
+    /// Parses base64-encoded 32-byte keys, ignoring surrounding whitespace. The first key encrypts.
     pub fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Self, KeysError> {
         let mut keys: Vec<Key> = Vec::new();
-        for (place, text) in texts.into_iter().enumerate() {
-            let bytes = Zeroizing::new(STANDARD.decode(text.trim()).map_err(|_| KeysError::Form(place))?);
-            let key = Key::new(bytes.as_slice().try_into().map_err(|_| KeysError::Form(place))?);
+        for (index, text) in texts.into_iter().enumerate() {
+            let bytes = Zeroizing::new(STANDARD.decode(text.trim()).map_err(|_| KeysError::Invalid(index))?);
+            let key = Key::new(bytes.as_slice().try_into().map_err(|_| KeysError::Invalid(index))?);
             if keys.iter().any(|other| other.id == key.id) {
-                return Err(KeysError::Repeated(place));
+                return Err(KeysError::Duplicate(index));
             }
             keys.push(key);
         }
         if keys.is_empty() {
-            return Err(KeysError::None);
+            return Err(KeysError::Empty);
         }
-        Ok(Self { first: keys.remove(0), others: keys })
+        Ok(Self { primary: keys.remove(0), others: keys })
     }
 
-    /// Which key seals.
-    pub const fn sealing(&self) -> KeyId {
-        self.first.id
+    /// Returns the ID of the key used for encryption.
+    pub const fn primary_id(&self) -> KeyId {
+        self.primary.id
     }
 
-    pub(crate) const fn first(&self) -> &Key {
-        &self.first
+    pub(crate) const fn primary(&self) -> &Key {
+        &self.primary
     }
 
     pub(crate) fn find(&self, id: KeyId) -> Option<&Key> {
-        std::iter::once(&self.first).chain(&self.others).find(|key| key.id == id)
+        std::iter::once(&self.primary).chain(&self.others).find(|key| key.id == id)
     }
 }
 
 impl fmt::Debug for Keys {
-    /// The ids only.
+    /// Prints only the key IDs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(std::iter::once(&self.first).chain(&self.others).map(|key| key.id)).finish()
+        f.debug_list().entries(std::iter::once(&self.primary).chain(&self.others).map(|key| key.id)).finish()
     }
 }
 
-/// One key.
 pub(crate) struct Key {
     pub(crate) id: KeyId,
     secret: Zeroizing<[u8; 32]>,
@@ -118,12 +117,12 @@ impl Key {
         key
     }
 
-    /// Bytes that only who has the key can know: HKDF-SHA256.
+    /// Derives `N` bytes with HKDF-SHA256.
     pub(crate) fn derive<const N: usize>(&self, salt: &[u8], info: &[&[u8]]) -> Zeroizing<[u8; N]> {
         let mut derived = Zeroizing::new([0; N]);
         let extracted = Salt::new(HKDF_SHA256, salt).extract(&*self.secret);
         let filled = extracted.expand(info, Length(N)).and_then(|expanded| expanded.fill(&mut *derived));
-        filled.expect("HKDF gives up to 255 times 32 bytes, and no more than 32 are asked for");
+        filled.expect("output length is within the HKDF limit");
         derived
     }
 }

@@ -1,45 +1,49 @@
-//! Encryption at rest, in front of any store: what a record keeps of its request and its response is sealed on the way in and
-//! opened on the way out, so that neither the stores nor what lies above them knows of it.
+//! Encryption at rest for any oncekey store.
+//!
+//! [`EncryptedStore`] encrypts on write and decrypts on read, transparently to the wrapped store
+//! and to callers.
 //!
 //! ```
 //! # use std::sync::Arc;
 //! # use oncekey_store::{MemoryStore, Store};
-//! use oncekey_store_sealed::{Clear, Keys, Sealed};
+//! use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
 //!
 //! # fn main() -> Result<(), oncekey_store_sealed::KeysError> {
-//! // The first key seals, all of them open: base64 of 32 random bytes each.
+//! // Each key is 32 random bytes in base64. The first key encrypts and all keys decrypt.
 //! let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="])?;
 //! let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
-//! let store = Sealed::new(store, Arc::new(keys), Clear::Read);
+//! let store = EncryptedStore::new(store, Arc::new(keys), PlaintextPolicy::Allow);
 //! # let _ = store;
 //! # Ok(())
 //! # }
 //! ```
 //!
-//! # What is sealed, and what it is bound to
+//! # Encrypted data
 //!
-//! The recorded response (headers, body, trailers) and the fingerprint with its recipe. Each sealing has a key of its own,
-//! derived from a key of the ring, 32 random bytes and the record's id; the id is derived from namespace, scope and key. A
-//! response is bound to the claim's token, the record's state and its status besides. What was moved to another record,
-//! edited or cut off, and what no key opens, is reported as the record's, still sealed
-//! ([`Found::is_sealed`](oncekey_store::Found::is_sealed)): the record is there, is never executed anew, and is answered
-//! with `record-unreadable`.
+//! Responses (headers, body and trailers), fingerprints with their recipes, and queued requests are
+//! encrypted. Each value has its own key, derived from a configured key, 32 random bytes and the
+//! record ID. A response is also bound to its status, the claim token and the record state.
 //!
-//! # What is not
+//! A value that was modified, truncated or moved to another record, or whose key is missing, stays
+//! encrypted ([`RecordSnapshot::is_encrypted`](oncekey_store::RecordSnapshot::is_encrypted)). The
+//! record still exists, so the operation does not run again and retries get `record-unreadable`.
 //!
-//! Namespace, scope, key, route, method, path, times, counts, status and size stay readable: stores find and age records by
-//! them. Who may write to the store may delete a record, or put an older state of it back; no seal shows that. The trail of
-//! operators holds no responses, and isn't sealed.
+//! # Limitations
+//!
+//! Namespace, scope, key, route, method, path, times, counts, status and size remain readable,
+//! because stores use them to find and expire records. An attacker with write access can delete a
+//! record or restore an older version without detection. The audit log contains no responses and is
+//! not encrypted.
 
+mod codec;
 mod envelope;
-mod form;
 mod keys;
 mod rekey;
 mod store;
 mod transactions;
 
-pub use envelope::{Bound, OpenError, SealError};
+pub use envelope::{AssociatedData, DecryptError, EncryptError};
 pub use keys::{KeyId, Keys, KeysError};
-pub use rekey::Rekeyed;
-pub use store::{Clear, Sealed};
-pub use transactions::SealedTransactions;
+pub use rekey::RekeyStats;
+pub use store::{EncryptedStore, PlaintextPolicy};
+pub use transactions::EncryptedTransactions;

@@ -1,109 +1,111 @@
-//! Sealing anew what is there: what older keys sealed, and what nothing has sealed yet.
+//! Key rotation: reencrypts records that are unencrypted or use an older key.
 //!
-//! Record by record, each by a compare-and-set on the token and state that it was read with: a claim, an outcome or a
-//! verdict that comes in between wins, and the record is met again. Broken off, it is begun again; what is done already is
-//! passed over.
+//! Each record is updated by compare-and-set on its token and state. A concurrent write wins, and
+//! the next pass picks the record up. An interrupted run can be restarted and skips finished
+//! records.
 
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{RecordId, RecordedResponse};
-use oncekey_store::{Cursor, Filter, Found, Reseal, Store as _, StoreError};
+use oncekey_store::{Cursor, Filter, RecordSnapshot, Reencryption, Store as _, StoreError};
 
 use crate::envelope::key_id;
-use crate::store::Sealed;
+use crate::store::EncryptedStore;
 
-/// What was found and done.
+/// Record counts from [`EncryptedStore::rekey`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Rekeyed {
-    /// Records that were looked at.
-    pub seen: u64,
-    /// Those that weren't sealed by the first key, and now are; in a dry run, would be.
-    pub resealed: u64,
-    /// Those that changed meanwhile: another pass meets them.
+pub struct RekeyStats {
+    /// Records examined.
+    pub scanned: u64,
+    /// Records reencrypted with the primary key, or that would be in a dry run.
+    pub reencrypted: u64,
+    /// Records that changed concurrently and need another pass.
     pub changed: u64,
-    /// Those that can't be read, and are as they were.
+    /// Records that could not be read and were left unchanged.
     pub unreadable: u64,
 }
 
-impl std::ops::AddAssign for Rekeyed {
+impl std::ops::AddAssign for RekeyStats {
     fn add_assign(&mut self, other: Self) {
-        self.seen += other.seen;
-        self.resealed += other.resealed;
+        self.scanned += other.scanned;
+        self.reencrypted += other.reencrypted;
         self.changed += other.changed;
         self.unreadable += other.unreadable;
     }
 }
 
-enum One {
+enum RekeyResult {
     Current,
-    Resealed,
+    Reencrypted,
     Changed,
     Unreadable,
 }
 
-impl Sealed {
-    /// One bounded step over all records of all namespaces: up to `limit` of them from `cursor` on; gives where the next
-    /// one begins. A pass goes from the newest claim to the oldest. A retry takes its record to the front with the
-    /// fingerprint it had, so everything is sealed by the first key once a whole pass has found nothing to do.
+impl EncryptedStore {
+    /// Reencrypts up to `limit` records from all namespaces, starting at `cursor`, and returns the
+    /// next cursor. With `dry_run`, nothing is written.
     ///
-    /// With `dry_run` nothing is written.
+    /// A pass runs from the newest claim to the oldest. A retry moves its record to the front with
+    /// its old fingerprint, so repeat until a whole pass finds nothing to do.
     pub async fn rekey(
         &self,
         cursor: Option<Cursor>,
         limit: u32,
         dry_run: bool,
-    ) -> Result<(Rekeyed, Option<Cursor>), StoreError> {
+    ) -> Result<(RekeyStats, Option<Cursor>), StoreError> {
         let page = self.inner.list(&Filter::default(), cursor, limit).await?;
-        let mut done = Rekeyed::default();
+        let mut stats = RekeyStats::default();
         for listed in page.records {
-            done.seen += 1;
-            if listed.record.response_status.is_none() && self.is_current(listed.record.fingerprint.as_sealed()) {
+            stats.scanned += 1;
+            if listed.record.response_status.is_none() && self.is_current(listed.record.fingerprint.ciphertext()) {
                 continue;
             }
             match self.rekey_one(listed.record.identity.id(), dry_run).await? {
-                One::Current => {}
-                One::Resealed => done.resealed += 1,
-                One::Changed => done.changed += 1,
-                One::Unreadable => done.unreadable += 1,
+                RekeyResult::Current => {}
+                RekeyResult::Reencrypted => stats.reencrypted += 1,
+                RekeyResult::Changed => stats.changed += 1,
+                RekeyResult::Unreadable => stats.unreadable += 1,
             }
         }
-        Ok((done, page.next))
+        Ok((stats, page.next))
     }
 
-    async fn rekey_one(&self, id: RecordId, dry_run: bool) -> Result<One, StoreError> {
-        let mut found = match self.inner.read(id).await {
+    async fn rekey_one(&self, id: RecordId, dry_run: bool) -> Result<RekeyResult, StoreError> {
+        let mut found = match self.inner.get(id).await {
             Ok(Some(found)) => found,
-            Ok(None) => return Ok(One::Current),
+            Ok(None) => return Ok(RekeyResult::Current),
             Err(StoreError::Corrupt(error)) => {
-                tracing::error!(operation = %id, %error, "a record can't be read");
-                return Ok(One::Unreadable);
+                tracing::error!(operation = %id, %error, "cannot read record");
+                return Ok(RekeyResult::Unreadable);
             }
             Err(error) => return Err(error),
         };
-        let is_current = self.is_all_current(&found);
-        if let Err(error) = self.sealer.open(&mut found) {
-            tracing::error!(operation = %id, %error, "a record can't be read");
-            return Ok(One::Unreadable);
+        let is_current = self.is_record_current(&found);
+        if let Err(error) = self.cipher.decrypt(&mut found) {
+            tracing::error!(operation = %id, %error, "cannot read record: decryption failed");
+            return Ok(RekeyResult::Unreadable);
         }
         if is_current {
-            return Ok(One::Current);
+            return Ok(RekeyResult::Current);
         }
         if dry_run {
-            return Ok(One::Resealed);
+            return Ok(RekeyResult::Reencrypted);
         }
-        let Found { record, response, .. } = found;
-        let reseal = Reseal { token: record.token, state: record.state, fingerprint: record.fingerprint, response };
-        Ok(if self.reseal(id, reseal).await? { One::Resealed } else { One::Changed })
+        let RecordSnapshot { record, response, .. } = found;
+        let update =
+            Reencryption { token: record.token, state: record.state, fingerprint: record.fingerprint, response };
+        Ok(if self.reencrypt(id, update).await? { RekeyResult::Reencrypted } else { RekeyResult::Changed })
     }
 
-    fn is_all_current(&self, found: &Found) -> bool {
-        let sealed = |response: &RecordedResponse| match &response.body {
-            RecordedBody::Sealed(bytes) => self.is_current(Some(bytes)),
+    fn is_record_current(&self, found: &RecordSnapshot) -> bool {
+        let response_is_current = |response: &RecordedResponse| match &response.body {
+            RecordedBody::Encrypted(bytes) => self.is_current(Some(bytes)),
             RecordedBody::Stored(_) | RecordedBody::NotStored => false,
         };
-        self.is_current(found.record.fingerprint.as_sealed()) && found.response.as_deref().is_none_or(sealed)
+        self.is_current(found.record.fingerprint.ciphertext())
+            && found.response.as_deref().is_none_or(response_is_current)
     }
 
-    fn is_current(&self, sealed: Option<&[u8]>) -> bool {
-        sealed.and_then(key_id) == Some(self.sealing())
+    fn is_current(&self, encrypted: Option<&[u8]>) -> bool {
+        encrypted.and_then(key_id) == Some(self.primary_key_id())
     }
 }

@@ -1,4 +1,4 @@
-//! The store in front of another: seals what goes in, opens what comes out.
+//! The encrypting store wrapper.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,228 +8,233 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::{Event, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
 use oncekey_store::{
-    Acted, Again, AuditFilter, AuditPage, Claim, Claimed, Cursor, Deed, Due, Filter, Found, Gauges, KeptRequest,
-    Operator, Order, Outcome, Page, Promise, Recorded, Reseal, Resolution, ShadowCount, Stats, Store, StoreError,
-    Swept, TOGETHER,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
+    Guarantee, MAX_ADMIN_BATCH, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption,
+    ReservedOperation, Resolution, RetrySchedule, ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
 };
 
-use crate::envelope::{OpenError, SealError};
-use crate::form::{Place, open_fingerprint, open_request, seal_fingerprint, seal_request};
+use crate::codec::{EncryptionContext, decrypt_fingerprint, decrypt_request, encrypt_fingerprint, encrypt_request};
+use crate::envelope::{DecryptError, EncryptError};
 use crate::keys::{KeyId, Keys};
 
-/// What is done with responses from before encryption was switched on.
+/// How to treat responses stored before encryption was enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Clear {
-    /// They are read as they are. Who may write to the store can pass a record of their own off for one.
+pub enum PlaintextPolicy {
+    /// Read them. An attacker with write access to the store can then forge an unencrypted record.
     #[default]
-    Read,
-    /// They are unreadable.
-    Refuse,
+    Allow,
+    /// Treat them as unreadable.
+    Reject,
 }
 
-/// Any store, sealed.
-pub struct Sealed {
+/// Wraps a store and encrypts its data at rest.
+pub struct EncryptedStore {
     pub(crate) inner: Arc<dyn Store>,
-    pub(crate) sealer: Sealer,
+    pub(crate) cipher: RecordCipher,
 }
 
-impl Sealed {
-    /// Seals and opens by `keys` what `inner` keeps. An `inner` that is sealed itself is a mistake.
-    pub fn new(inner: Arc<dyn Store>, keys: Arc<Keys>, clear: Clear) -> Self {
-        Self { inner, sealer: Sealer { keys, clear } }
+impl EncryptedStore {
+    /// Wraps `inner`, which must not itself be an encrypted store.
+    pub fn new(inner: Arc<dyn Store>, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
+        Self { inner, cipher: RecordCipher { keys, plaintext } }
     }
 
-    /// Which key seals.
-    pub fn sealing(&self) -> KeyId {
-        self.sealer.keys.sealing()
+    /// Returns the ID of the key used for encryption.
+    pub fn primary_key_id(&self) -> KeyId {
+        self.cipher.keys.primary_id()
     }
 }
 
-impl std::fmt::Debug for Sealed {
+impl std::fmt::Debug for EncryptedStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Sealed").field("keys", &self.sealer.keys).finish_non_exhaustive()
+        f.debug_struct("EncryptedStore").field("keys", &self.cipher.keys).finish_non_exhaustive()
     }
 }
 
-/// Turns what a store is given, and what it reports, into the other form.
+/// Encrypts the arguments and decrypts the results of store calls.
 #[derive(Clone)]
-pub(crate) struct Sealer {
+pub(crate) struct RecordCipher {
     pub(crate) keys: Arc<Keys>,
-    pub(crate) clear: Clear,
+    pub(crate) plaintext: PlaintextPolicy,
 }
 
-impl Sealer {
-    pub(crate) fn claim(&self, claim: Claim) -> Result<Claim, SealError> {
-        let fingerprint = seal_fingerprint(&self.keys, claim.identity.id(), &claim.fingerprint)?;
+impl RecordCipher {
+    pub(crate) fn encrypt_claim(&self, claim: Claim) -> Result<Claim, EncryptError> {
+        let fingerprint = encrypt_fingerprint(&self.keys, claim.identity.id(), &claim.fingerprint)?;
         Ok(Claim { fingerprint, ..claim })
     }
 
-    pub(crate) fn outcome(&self, id: RecordId, token: Token, outcome: &Outcome) -> Result<Outcome, SealError> {
+    pub(crate) fn encrypt_outcome(
+        &self,
+        id: RecordId,
+        token: Token,
+        outcome: &Outcome,
+    ) -> Result<Outcome, EncryptError> {
         let state = match outcome.event {
             Event::Complete => State::Completed,
             Event::Fail => State::Failed,
-            // The others end no claim, or end it without an answer; were there one, it would open for no record.
+            // Other events have no response. If one did, this state would make it undecryptable.
             _ => State::Processing,
         };
-        let response = self.response(Place { id, token, state }, outcome.response.as_deref())?;
+        let response = self.encrypt_response(EncryptionContext { id, token, state }, outcome.response.as_deref())?;
         Ok(Outcome { event: outcome.event, response })
     }
 
-    pub(crate) fn response(
+    pub(crate) fn encrypt_response(
         &self,
-        place: Place,
+        context: EncryptionContext,
         response: Option<&RecordedResponse>,
-    ) -> Result<Option<Arc<RecordedResponse>>, SealError> {
-        response.map(|response| place.seal(&self.keys, response).map(Arc::new)).transpose()
+    ) -> Result<Option<Arc<RecordedResponse>>, EncryptError> {
+        response.map(|response| context.encrypt(&self.keys, response).map(Arc::new)).transpose()
     }
 
-    /// A record as it was before it was sealed. What can't be opened stays sealed, which is what says so; the error is why.
-    pub(crate) fn open(&self, found: &mut Found) -> Result<(), OpenError> {
-        let opened = self.open_all(found);
-        if opened.is_err()
+    /// Decrypts a record in place. On error it stays marked as encrypted, which callers treat as unreadable.
+    pub(crate) fn decrypt(&self, found: &mut RecordSnapshot) -> Result<(), DecryptError> {
+        let decrypted = self.decrypt_fields(found);
+        if decrypted.is_err()
             && let Some(response) = &mut found.response
         {
-            *response = Arc::new(RecordedResponse::sealed(response.status, Bytes::new()));
+            *response = Arc::new(RecordedResponse::encrypted(response.status, Bytes::new()));
         }
-        opened
+        decrypted
     }
 
-    fn open_all(&self, found: &mut Found) -> Result<(), OpenError> {
+    fn decrypt_fields(&self, found: &mut RecordSnapshot) -> Result<(), DecryptError> {
         let record = &mut found.record;
         let id = record.identity.id();
-        let opened = record.fingerprint.as_sealed().map(|sealed| open_fingerprint(&self.keys, id, sealed));
-        let was_sealed = opened.is_some();
-        if let Some(opened) = opened {
-            record.fingerprint = opened?;
+        let decrypted = record.fingerprint.ciphertext().map(|encrypted| decrypt_fingerprint(&self.keys, id, encrypted));
+        let was_encrypted = decrypted.is_some();
+        if let Some(decrypted) = decrypted {
+            record.fingerprint = decrypted?;
         }
         let Some(response) = &mut found.response else { return Ok(()) };
-        let place = Place { id, token: record.token, state: record.state };
-        match place.open(&self.keys, response) {
-            // From before encryption; since then, a record gets its fingerprint sealed.
-            Err(OpenError::Clear) if !was_sealed && self.clear == Clear::Read => {}
-            opened => *response = Arc::new(opened?),
+        let context = EncryptionContext { id, token: record.token, state: record.state };
+        match context.decrypt(&self.keys, response) {
+            // A plaintext fingerprint shows that the record predates encryption.
+            Err(DecryptError::Plaintext) if !was_encrypted && self.plaintext == PlaintextPolicy::Allow => {}
+            decrypted => *response = Arc::new(decrypted?),
         }
         Ok(())
     }
 
-    fn due(&self, mut due: Due) -> Option<Due> {
-        let id = due.found.record.identity.id();
-        let opened = open_request(&self.keys, id, due.accepted, &due.request);
-        match self.open(&mut due.found).and(opened) {
-            Ok(request) => Some(Due { request, ..due }),
+    fn decrypt_reserved(&self, mut reserved: ReservedOperation) -> Option<ReservedOperation> {
+        let id = reserved.snapshot.record.identity.id();
+        let decrypted = decrypt_request(&self.keys, id, reserved.queue_token, &reserved.request);
+        match self.decrypt(&mut reserved.snapshot).and(decrypted) {
+            Ok(request) => Some(ReservedOperation { request, ..reserved }),
             Err(error) => {
-                tracing::error!(operation = %id, %error, "an accepted request can't be read, and waits");
+                tracing::error!(operation = %id, %error, "cannot decrypt a queued request; leaving it in the queue");
                 None
             }
         }
     }
 
-    /// The same, with a line in the log about what can't be opened.
-    pub(crate) fn opened(&self, mut found: Box<Found>) -> Box<Found> {
-        if let Err(error) = self.open(&mut found) {
+    pub(crate) fn decrypt_or_log(&self, mut found: Box<RecordSnapshot>) -> Box<RecordSnapshot> {
+        if let Err(error) = self.decrypt(&mut found) {
             let id = found.record.identity.id();
-            tracing::error!(operation = %id, %error, "a record can't be read");
+            tracing::error!(operation = %id, %error, "cannot read record: decryption failed");
         }
         found
     }
 }
 
-/// Nothing was handed to the store.
-pub(crate) fn unsealed(error: SealError) -> StoreError {
+/// Encryption failed before the inner store was called.
+pub(crate) fn not_applied(error: EncryptError) -> StoreError {
     StoreError::NotApplied(Box::new(error))
 }
 
 #[async_trait]
-impl Store for Sealed {
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError> {
-        Ok(match self.inner.claim(self.sealer.claim(claim).map_err(unsealed)?).await? {
-            granted @ Claimed::Granted { .. } => granted,
-            Claimed::Held(found) => Claimed::Held(self.sealer.opened(found)),
+impl Store for EncryptedStore {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        Ok(match self.inner.claim(self.cipher.encrypt_claim(claim).map_err(not_applied)?).await? {
+            granted @ ClaimResult::Granted { .. } => granted,
+            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
         })
     }
 
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
-        let outcome = self.sealer.outcome(id, token, &outcome).map_err(unsealed)?;
-        Ok(match self.inner.record(id, token, outcome).await? {
-            written @ Recorded::Written { .. } => written,
-            Recorded::Fenced(found) => Recorded::Fenced(found.map(|found| self.sealer.opened(found))),
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        let outcome = self.cipher.encrypt_outcome(id, token, &outcome).map_err(not_applied)?;
+        Ok(match self.inner.record_outcome(id, token, outcome).await? {
+            written @ WriteResult::Written { .. } => written,
+            WriteResult::Fenced(found) => WriteResult::Fenced(found.map(|found| self.cipher.decrypt_or_log(found))),
         })
     }
 
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
-        let found = self.inner.read(id).await?;
-        Ok(found.map(|found| *self.sealer.opened(Box::new(found))))
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        let found = self.inner.get(id).await?;
+        Ok(found.map(|found| *self.cipher.decrypt_or_log(Box::new(found))))
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
-        let mut all = self.inner.peek(ids).await?;
-        // Asked again and again; whoever reads the record afterwards logs it.
-        for found in &mut all {
-            let _ = self.sealer.open(found);
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let mut snapshots = self.inner.get_metadata(ids).await?;
+        // This method is polled, so errors are logged only when the full record is read.
+        for found in &mut snapshots {
+            let _ = self.cipher.decrypt(found);
         }
-        Ok(all)
+        Ok(snapshots)
     }
 
-    fn ending_of(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        self.inner.ending_of(ids)
+    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+        self.inner.watch_completion(ids)
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         self.inner.heartbeat(owner, lease).await
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.inner.retire(owner).await
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        self.inner.release_lease(owner).await
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         self.inner.sweep(now, limit).await
     }
 
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
-        let request = seal_request(&self.sealer.keys, claim.identity.id(), claim.token, &request).map_err(unsealed)?;
-        Ok(match self.inner.accept(self.sealer.claim(claim).map_err(unsealed)?, request).await? {
-            granted @ Claimed::Granted { .. } => granted,
-            Claimed::Held(found) => Claimed::Held(self.sealer.opened(found)),
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let request =
+            encrypt_request(&self.cipher.keys, claim.identity.id(), claim.token, &request).map_err(not_applied)?;
+        Ok(match self.inner.enqueue(self.cipher.encrypt_claim(claim).map_err(not_applied)?, request).await? {
+            granted @ ClaimResult::Granted { .. } => granted,
+            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
         })
     }
 
-    /// What can't be opened isn't handed out; it stays where it is, and the log says so, until a key for it is there.
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
-        let sealed = self.inner.due(limit, reserve).await?;
-        Ok(sealed.into_iter().filter_map(|due| self.sealer.due(due)).collect())
+    /// Operations that cannot be decrypted are logged and stay queued until their key is configured.
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        let encrypted = self.inner.reserve_due(limit, reserve_for).await?;
+        Ok(encrypted.into_iter().filter_map(|reserved| self.cipher.decrypt_reserved(reserved)).collect())
     }
 
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
-        self.inner.postpone(id, token, again).await
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.inner.reschedule(id, token, schedule).await
     }
 
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
-        self.inner.let_go(id, accepted).await
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.inner.discard(id, queue_token).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.inner.count_scope(namespace, scope, limit).await
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.inner.count_replays(replays).await
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        self.inner.add_replays(replays).await
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.inner.count_shadow(owner, counts).await
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.inner.save_shadow_counts(owner, counts).await
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.inner.shadow_counts(namespace, since).await
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.inner.load_shadow_counts(namespace, since).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let mut page = self.inner.list(filter, cursor, limit).await?;
         for listed in &mut page.records {
             let record = &mut listed.record;
-            if let Some(sealed) = record.fingerprint.as_sealed()
-                && let Ok(fingerprint) = open_fingerprint(&self.sealer.keys, record.identity.id(), sealed)
+            if let Some(encrypted) = record.fingerprint.ciphertext()
+                && let Ok(fingerprint) = decrypt_fingerprint(&self.cipher.keys, record.identity.id(), encrypted)
             {
                 record.fingerprint = fingerprint;
             }
@@ -237,39 +242,46 @@ impl Store for Sealed {
         Ok(page)
     }
 
-    /// A response is sealed for one record, so an order that gives one is carried out record by record: each with its line in one
-    /// transaction, but not all of them in the same. Repeated after an error, it goes on where it stopped.
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        let Deed::Resolve(Resolution::Completed { response, token }) = &order.deed else {
-            return self.inner.operate(ids, order).await;
+    /// A response is encrypted for one record, so resolving as completed uses one transaction per
+    /// record, each with its audit entry. After an error, repeating the command resumes it.
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        let AdminAction::Resolve(Resolution::Completed { response, token }) = &command.action else {
+            return self.inner.apply(ids, command).await;
         };
-        if ids.len() > TOGETHER {
-            return Err(StoreError::NotApplied("too many records for one order".into()));
+        if ids.len() > MAX_ADMIN_BATCH {
+            return Err(StoreError::NotApplied("too many records in one admin command".into()));
         }
-        let mut acted = Vec::with_capacity(ids.len());
+        let mut results = Vec::with_capacity(ids.len());
         for &id in ids {
-            let place = Place { id, token: *token, state: State::Completed };
-            let response = Arc::new(place.seal(&self.sealer.keys, response).map_err(unsealed)?);
-            let deed = Deed::Resolve(Resolution::Completed { response, token: *token });
-            acted.extend(self.inner.operate(&[id], &Order { deed, ..order.clone() }).await?);
+            let context = EncryptionContext { id, token: *token, state: State::Completed };
+            let response = Arc::new(context.encrypt(&self.cipher.keys, response).map_err(not_applied)?);
+            let action = AdminAction::Resolve(Resolution::Completed { response, token: *token });
+            results.extend(self.inner.apply(&[id], &AdminCommand { action, ..command.clone() }).await?);
         }
-        Ok(acted)
+        Ok(results)
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
-        self.inner.note_sweep(swept, operator).await
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.inner.log_sweep(stats, operator).await
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        self.inner.audit(filter, cursor, limit).await
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.inner.audit_log(filter, cursor, limit).await
     }
 
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        let (token, state) = (reseal.token, reseal.state);
-        let response =
-            self.sealer.response(Place { id, token, state }, reseal.response.as_deref()).map_err(unsealed)?;
-        let fingerprint = seal_fingerprint(&self.sealer.keys, id, &reseal.fingerprint).map_err(unsealed)?;
-        self.inner.reseal(id, Reseal { fingerprint, response, ..reseal }).await
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        let (token, state) = (update.token, update.state);
+        let response = self
+            .cipher
+            .encrypt_response(EncryptionContext { id, token, state }, update.response.as_deref())
+            .map_err(not_applied)?;
+        let fingerprint = encrypt_fingerprint(&self.cipher.keys, id, &update.fingerprint).map_err(not_applied)?;
+        self.inner.reencrypt(id, Reencryption { fingerprint, response, ..update }).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -280,8 +292,8 @@ impl Store for Sealed {
         self.inner.gauges().await
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        self.inner.promise().await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.inner.guarantee().await
     }
 
     fn describe(&self) -> String {

@@ -1,77 +1,90 @@
-//! Transactional mode, sealed: what is recorded in the transaction of the handler's own rows.
+//! Encryption for transactional mode.
 
 use std::any::Any;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncekey_core::{RecordId, Token};
-use oncekey_store::{Begun, Claim, Closed, Ending, Outcome, StoreError, Transaction, Transactions};
+use oncekey_store::{
+    BeginResult, Claim, Outcome, StoreError, Transaction, TransactionAction, TransactionResult, TransactionalStore,
+};
 
 use crate::keys::Keys;
-use crate::store::{Clear, Sealer, unsealed};
+use crate::store::{PlaintextPolicy, RecordCipher, not_applied};
 
-/// Any transactions, sealed. They belong beside a [`Sealed`](crate::Sealed) store with the same keys.
-pub struct SealedTransactions {
-    inner: Arc<dyn Transactions>,
-    sealer: Sealer,
+/// Encrypts records written in transactions. Use it with an
+/// [`EncryptedStore`](crate::EncryptedStore) that has the same keys.
+pub struct EncryptedTransactions {
+    inner: Arc<dyn TransactionalStore>,
+    cipher: RecordCipher,
 }
 
-impl SealedTransactions {
-    /// Seals and opens by `keys` what is recorded in `inner`.
-    pub fn new(inner: Arc<dyn Transactions>, keys: Arc<Keys>, clear: Clear) -> Self {
-        Self { inner, sealer: Sealer { keys, clear } }
+impl EncryptedTransactions {
+    /// Wraps `inner`, encrypting its records with `keys`.
+    pub fn new(inner: Arc<dyn TransactionalStore>, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
+        Self { inner, cipher: RecordCipher { keys, plaintext } }
     }
 }
 
 #[async_trait]
-impl Transactions for SealedTransactions {
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError> {
+impl TransactionalStore for EncryptedTransactions {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
         let (id, token) = (claim.identity.id(), claim.token);
-        Ok(match self.inner.begin(self.sealer.claim(claim).map_err(unsealed)?).await? {
-            Begun::Open { attempt, transaction } => {
-                let sealer = self.sealer.clone();
-                Begun::Open {
+        Ok(match self.inner.begin(self.cipher.encrypt_claim(claim).map_err(not_applied)?).await? {
+            BeginResult::Open { attempt, transaction } => {
+                let cipher = self.cipher.clone();
+                BeginResult::Open {
                     attempt,
-                    transaction: Box::new(SealedTransaction { inner: transaction, sealer, id, token }),
+                    transaction: Box::new(EncryptedTransaction { inner: transaction, cipher, id, token }),
                 }
             }
-            Begun::Held(found) => Begun::Held(self.sealer.opened(found)),
-            Begun::Busy => Begun::Busy,
+            BeginResult::Exists(found) => BeginResult::Exists(self.cipher.decrypt_or_log(found)),
+            BeginResult::Busy => BeginResult::Busy,
         })
     }
 }
 
-struct SealedTransaction {
+struct EncryptedTransaction {
     inner: Box<dyn Transaction>,
-    sealer: Sealer,
+    cipher: RecordCipher,
     id: RecordId,
     token: Token,
 }
 
 #[async_trait]
-impl Transaction for SealedTransaction {
+impl Transaction for EncryptedTransaction {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
         self.inner.handle()
     }
 
-    async fn end(self: Box<Self>, ending: Ending) -> Result<Closed, StoreError> {
-        let Self { inner, sealer, id, token } = *self;
-        let opener = sealer.clone();
-        let seal = move |outcome: Outcome| sealer.outcome(id, token, &outcome);
-        let ending = match ending {
-            Ending::Commit(outcome) => Ending::Commit(seal(outcome).map_err(unsealed)?),
-            Ending::CommitRecord(outcome) => Ending::CommitRecord(seal(outcome).map_err(unsealed)?),
-            Ending::RollBack => Ending::RollBack,
-            Ending::Last(last) => Ending::Last(Box::new(move |connection| match last(connection) {
-                // What can't be sealed isn't committed.
-                Ending::Commit(outcome) => seal(outcome).map_or(Ending::RollBack, Ending::Commit),
-                Ending::CommitRecord(outcome) => seal(outcome).map_or(Ending::RollBack, Ending::CommitRecord),
-                ending @ (Ending::RollBack | Ending::Last(_)) => ending,
-            })),
+    async fn finish(self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        let Self { inner, cipher, id, token } = *self;
+        let decryptor = cipher.clone();
+        let encrypt = move |outcome: Outcome| cipher.encrypt_outcome(id, token, &outcome);
+        let action = match action {
+            TransactionAction::Commit(outcome) => TransactionAction::Commit(encrypt(outcome).map_err(not_applied)?),
+            TransactionAction::CommitRecord(outcome) => {
+                TransactionAction::CommitRecord(encrypt(outcome).map_err(not_applied)?)
+            }
+            TransactionAction::RollBack => TransactionAction::RollBack,
+            TransactionAction::BeforeCommit(before_commit) => {
+                TransactionAction::BeforeCommit(Box::new(move |connection| match before_commit(connection) {
+                    // Roll back if encryption fails.
+                    TransactionAction::Commit(outcome) => {
+                        encrypt(outcome).map_or(TransactionAction::RollBack, TransactionAction::Commit)
+                    }
+                    TransactionAction::CommitRecord(outcome) => {
+                        encrypt(outcome).map_or(TransactionAction::RollBack, TransactionAction::CommitRecord)
+                    }
+                    action @ (TransactionAction::RollBack | TransactionAction::BeforeCommit(_)) => action,
+                }))
+            }
         };
-        Ok(match inner.end(ending).await? {
-            Closed::Met(found) => Closed::Met(opener.opened(found)),
-            closed @ (Closed::Recorded { .. } | Closed::RolledBack | Closed::Again) => closed,
+        Ok(match inner.finish(action).await? {
+            TransactionResult::RecordExists(found) => TransactionResult::RecordExists(decryptor.decrypt_or_log(found)),
+            result @ (TransactionResult::Recorded { .. }
+            | TransactionResult::RolledBack
+            | TransactionResult::RetryableConflict) => result,
         })
     }
 }

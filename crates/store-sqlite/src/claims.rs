@@ -1,38 +1,38 @@
-//! Claiming: insert, or find what is in the way. Accepting is claiming for later, with a request that is kept.
+//! Inserts a claim or returns the existing record. Enqueueing is a claim with a stored request.
 
 use std::sync::Arc;
 
 use oncekey_core::{Record, RecordId, Timestamp};
-use oncekey_store::change::{self, OnClaim};
-use oncekey_store::{Claim, Claimed, Found, KeptRequest};
+use oncekey_store::change::{self, ClaimChange};
+use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot};
 use rusqlite::{Connection, params};
 
-use crate::accepted;
-use crate::error::Failure;
-use crate::row::{Stored, micros};
+use crate::error::Error;
+use crate::queue;
+use crate::row::{StoredRecord, micros};
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::claim`] and [`accept`](oncekey_store::Store::accept). A record that is in the way comes back
-/// with its response only if that is small: the writer, for whom everybody waits, reads no large bodies.
-pub(crate) struct MakeClaim {
+/// See [`oncekey_store::Store::claim`] and [`enqueue`](oncekey_store::Store::enqueue). An existing
+/// record includes its response only if that is small, so that large reads do not block the writer.
+pub(crate) struct InsertClaim {
     id: RecordId,
     claim: Claim,
-    /// What is to be executed later.
-    request: Option<KeptRequest>,
+    /// The request to enqueue, if any.
+    request: Option<QueuedRequest>,
 }
 
-impl MakeClaim {
-    pub(crate) fn new(claim: Claim, request: Option<KeptRequest>) -> Self {
+impl InsertClaim {
+    pub(crate) fn new(claim: Claim, request: Option<QueuedRequest>) -> Self {
         Self { id: claim.identity.id(), claim, request }
     }
 
-    fn put(&self, connection: &Connection, replaced: Option<&Stored>, record: &Record) -> Result<(), Failure> {
-        // An expired record goes with its request; another attempt may be at what was accepted.
-        if let Some(expired) = replaced.filter(|_| self.claim.replaces.is_some_and(|seen| seen.expired)) {
-            accepted::let_go_with(connection, expired.seq)?;
+    fn put(&self, connection: &Connection, replaced: Option<&StoredRecord>, record: &Record) -> Result<(), Error> {
+        // Replacing an expired record discards its request. Another attempt may still need it.
+        if let Some(expired) = replaced.filter(|_| self.claim.replaces.is_some_and(|expected| expected.expired)) {
+            queue::discard_for_row(connection, expired.seq)?;
         }
         put(connection, self.id, replaced, record)?;
-        self.request.as_ref().map_or(Ok(()), |request| accepted::keep(connection, self.id, record, request))
+        self.request.as_ref().map_or(Ok(()), |request| queue::enqueue(connection, self.id, record, request))
     }
 
     #[cfg(test)]
@@ -46,10 +46,10 @@ impl MakeClaim {
     }
 }
 
-impl Operation for MakeClaim {
-    type Answer = Claimed;
+impl Operation for InsertClaim {
+    type Output = ClaimResult;
 
-    fn about(&self) -> Option<RecordId> {
+    fn record_id(&self) -> Option<RecordId> {
         Some(self.id)
     }
 
@@ -57,52 +57,52 @@ impl Operation for MakeClaim {
         self.request.as_ref().map_or(0, |request| request.0.len())
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Claimed, Failure> {
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<ClaimResult, Error> {
         let now = transaction.now();
-        match judge(transaction, self.id, &self.claim, now)? {
-            (OnClaim::Put(record), stored) => {
+        match decide(transaction, self.id, &self.claim, now)? {
+            (ClaimChange::Put(record), stored) => {
                 transaction.write(Some(self.id), |connection| self.put(connection, stored.as_ref(), &record))?;
-                Ok(Claimed::Granted { attempt: record.attempts, now })
+                Ok(ClaimResult::Granted { attempt: record.attempts, now })
             }
-            (OnClaim::Own { attempt }, _) => Ok(Claimed::Granted { attempt, now }),
-            (OnClaim::Held, stored) => held(transaction, stored, now).map(Claimed::Held),
+            (ClaimChange::AlreadyGranted { attempt }, _) => Ok(ClaimResult::Granted { attempt, now }),
+            (ClaimChange::Exists, stored) => existing(transaction, stored, now).map(ClaimResult::Exists),
         }
     }
 }
 
-/// What a claim comes to, and the record that is there.
-pub(crate) fn judge(
+/// Returns the decision for a claim, and the existing record.
+pub(crate) fn decide(
     transaction: &Transaction<'_>,
     id: RecordId,
     claim: &Claim,
     now: Timestamp,
-) -> Result<(OnClaim, Option<Stored>), Failure> {
+) -> Result<(ClaimChange, Option<StoredRecord>), Error> {
     let stored = transaction.find(id)?;
     let found = stored.as_ref().map(|stored| (&stored.record, stored.owner_alive(now)));
     if found.is_some_and(|(record, _)| record.identity != claim.identity) {
-        return Err(Failure::Corrupt { id, what: "two operations share the id" });
+        return Err(Error::Corrupt { id, reason: "two operations have the same ID" });
     }
     Ok((change::on_claim(found, claim, now), stored))
 }
 
-/// The record that is in a claim's way, with its response if that is small.
-pub(crate) fn held(
+/// Returns the record that blocks a claim, including its response if that is small.
+pub(crate) fn existing(
     transaction: &Transaction<'_>,
-    stored: Option<Stored>,
+    stored: Option<StoredRecord>,
     now: Timestamp,
-) -> Result<Box<Found>, Failure> {
-    let stored = stored.ok_or(Failure::Refused("no record, and the claim was refused"))?;
+) -> Result<Box<RecordSnapshot>, Error> {
+    let stored = stored.ok_or(Error::Rejected("the claim was rejected although no record exists"))?;
     let response = transaction.small_response(&stored)?.map(Arc::new);
-    Ok(Box::new(Found { response, ..stored.found(now) }))
+    Ok(Box::new(RecordSnapshot { response, ..stored.into_snapshot(now) }))
 }
 
-/// Inserts the record of a claim, after what it replaces is gone, with its response.
+/// Inserts a claimed record after deleting the record and response that it replaces.
 pub(crate) fn put(
     connection: &Connection,
     id: RecordId,
-    replaced: Option<&Stored>,
+    replaced: Option<&StoredRecord>,
     record: &Record,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     if let Some(replaced) = replaced {
         connection.prepare_cached("DELETE FROM records WHERE seq = ?1")?.execute([replaced.seq])?;
     }

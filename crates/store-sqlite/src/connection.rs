@@ -1,6 +1,4 @@
-//! Opening the database: the file, the settings of a connection, and that the library is one that may be trusted.
-//!
-//! What the file must contain is `schema`'s to say.
+//! Opens and configures connections. The `schema` module validates the file's contents.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -12,112 +10,110 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
 use crate::SqliteOptions;
-use crate::error::{Failure, SchemaError, is_busy};
+use crate::error::{Error, SchemaError, is_busy};
 
-/// The first SQLite without the WAL-reset bug, which could damage a database that two connections write.
-const OLDEST_SQLITE: i32 = 3_051_003;
+/// The first release without the WAL-reset bug, which can corrupt a database with two writers.
+const MIN_SQLITE_VERSION: i32 = 3_051_003;
 
-/// Between two tries to get at a busy database. Short: another process holds it for about one fsync, and the moment
-/// between two batches of a busy writer must not be missed for long.
-const BUSY_PAUSE: Duration = Duration::from_micros(250);
+/// Short, because another process holds the lock for about one fsync and releases it only briefly
+/// between batches.
+const BUSY_RETRY_INTERVAL: Duration = Duration::from_micros(250);
 
-/// What a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum AccessMode {
     Write,
     Read,
 }
 
-/// An existing database file, by its path and by what the file system calls it.
+/// The path and identity of an existing database file.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
+pub(crate) struct DatabaseFile {
     pub(crate) path: PathBuf,
     device: u64,
     inode: u64,
 }
 
-impl Place {
-    /// Finds the file. Its path is made absolute, so that neither SQLite takes it for a URI nor a change of directory
-    /// leads elsewhere.
-    pub(crate) fn find(path: &Path) -> Result<Self, Failure> {
+impl DatabaseFile {
+    /// Locates the file. The path is made absolute so that SQLite does not parse it as a URI and it
+    /// does not depend on the working directory.
+    pub(crate) fn find(path: &Path) -> Result<Self, Error> {
         reject_in_memory(path)?;
-        let at = |error| Failure::File { path: path.to_owned(), error };
-        let path = fs::canonicalize(path).map_err(at)?;
-        let metadata = fs::metadata(&path).map_err(at)?;
+        let file_error = |error| Error::File { path: path.to_owned(), error };
+        let path = fs::canonicalize(path).map_err(file_error)?;
+        let metadata = fs::metadata(&path).map_err(file_error)?;
         Ok(Self { device: metadata.dev(), inode: metadata.ino(), path })
     }
 
-    /// Makes the file if there is none, readable by its owner only: it is to hold recorded bodies. SQLite gives the
-    /// files beside it the same rights.
-    pub(crate) fn make(path: &Path) -> Result<Self, Failure> {
+    /// Creates the file if needed. Only its owner can read it, since it holds response bodies.
+    /// SQLite gives the `-wal` and `-shm` files the same permissions.
+    pub(crate) fn create(path: &Path) -> Result<Self, Error> {
         reject_in_memory(path)?;
-        let made = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-        match made {
+        let created = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+        match created {
             Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => {
-                Err(Failure::File { path: path.to_owned(), error })
+                Err(Error::File { path: path.to_owned(), error })
             }
             _ => Self::find(path),
         }
     }
 
-    /// Fails if the file at the path isn't the one that was found. SQLite itself would go on writing into a deleted
-    /// file, and every claim granted would be forgotten at the next start.
-    pub(crate) fn verify(&self) -> Result<(), Failure> {
+    /// Fails if the file was deleted or replaced. SQLite would keep writing to the old inode, and
+    /// those claims would be lost on restart.
+    pub(crate) fn verify(&self) -> Result<(), Error> {
         match fs::metadata(&self.path) {
             Ok(metadata) if metadata.dev() == self.device && metadata.ino() == self.inode => Ok(()),
-            _ => Err(Failure::Moved(self.path.clone())),
+            _ => Err(Error::Moved(self.path.clone())),
         }
     }
 }
 
 /// Rejects the names that SQLite treats as a private, temporary database instead of a file.
-fn reject_in_memory(path: &Path) -> Result<(), Failure> {
+fn reject_in_memory(path: &Path) -> Result<(), Error> {
     if path.as_os_str() == ":memory:" || path.as_os_str().is_empty() {
-        return Err(Failure::Refused(
-            "in-memory SQLite databases are not supported; use a file or the `memory:` store",
+        return Err(Error::Rejected("in-memory SQLite databases are not supported; use a file or the `memory:` store"));
+    }
+    Ok(())
+}
+
+pub(crate) fn check_sqlite_version() -> Result<(), Error> {
+    if rusqlite::version_number() < MIN_SQLITE_VERSION {
+        return Err(Error::Rejected(
+            "SQLite 3.51.3 or later is required; older versions can corrupt the write-ahead log",
         ));
     }
     Ok(())
 }
 
-/// Fails on an SQLite that could damage the database.
-pub(crate) fn check_library() -> Result<(), Failure> {
-    if rusqlite::version_number() < OLDEST_SQLITE {
-        return Err(Failure::Refused("the SQLite in use is older than 3.51.3 and may damage its write-ahead log"));
-    }
-    Ok(())
-}
-
-/// Opens a connection to a database that is there.
-pub(crate) fn open(place: &Place, options: &SqliteOptions, purpose: Purpose) -> Result<Connection, Failure> {
-    connect(place, options, purpose).map_err(|error| match error.sqlite_error_code() {
-        Some(ErrorCode::NotADatabase) => SchemaError::Foreign(place.path.clone()).into(),
+/// Opens a connection to an existing database.
+pub(crate) fn open(database: &DatabaseFile, options: &SqliteOptions, mode: AccessMode) -> Result<Connection, Error> {
+    connect(database, options, mode).map_err(|error| match error.sqlite_error_code() {
+        Some(ErrorCode::NotADatabase) => SchemaError::Foreign(database.path.clone()).into(),
         _ => error.into(),
     })
 }
 
-fn connect(place: &Place, options: &SqliteOptions, purpose: Purpose) -> rusqlite::Result<Connection> {
-    let access = match purpose {
-        Purpose::Write => OpenFlags::SQLITE_OPEN_READ_WRITE,
-        Purpose::Read => OpenFlags::SQLITE_OPEN_READ_ONLY,
+fn connect(database: &DatabaseFile, options: &SqliteOptions, mode: AccessMode) -> rusqlite::Result<Connection> {
+    let access = match mode {
+        AccessMode::Write => OpenFlags::SQLITE_OPEN_READ_WRITE,
+        AccessMode::Read => OpenFlags::SQLITE_OPEN_READ_ONLY,
     };
-    // Each connection stays on one thread, so it needs no mutex of SQLite's.
-    let mut connection = Connection::open_with_flags(&place.path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
-    let tries = i32::try_from(options.busy_timeout.as_micros() / BUSY_PAUSE.as_micros()).unwrap_or(i32::MAX);
-    connection.busy_handler(Some(move |tried| {
-        thread::sleep(BUSY_PAUSE);
-        tried < tries
+    // Each connection stays on one thread, so SQLite's mutex is unnecessary.
+    let mut connection = Connection::open_with_flags(&database.path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
+    let retries = i32::try_from(options.busy_timeout.as_micros() / BUSY_RETRY_INTERVAL.as_micros()).unwrap_or(i32::MAX);
+    connection.busy_handler(Some(move |attempts| {
+        thread::sleep(BUSY_RETRY_INTERVAL);
+        attempts < retries
     }))?;
     connection.set_prepared_statement_cache_capacity(64);
-    // One plan for a statement, whatever is bound to it: else every statement on a table with a partial index is parsed
-    // anew at each use, which takes half of the writer's time.
+    // Make query plans independent of bound values. Otherwise statements on tables with a partial
+    // index are recompiled on every use, which takes half of the writer's time.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
-    // mmap off: an I/O error must come back as an error, not as a signal.
+    // With mmap, an I/O error would raise a signal instead of returning an error.
     connection.execute_batch("PRAGMA foreign_keys = ON; PRAGMA mmap_size = 0; PRAGMA trusted_schema = OFF;")?;
-    if purpose == Purpose::Write {
-        // FULL: a commit is on the disk when it returns; NORMAL could lose the last ones with the power (E2). fullfsync
-        // is what makes that true on macOS. Checkpoints are the writer's own business, between two batches. The cache, 48 MB
-        // at most and filled as pages are used, holds the index on ids, whose pages are hit at random.
+    if mode == AccessMode::Write {
+        // With NORMAL instead of FULL, a power failure could lose recent commits. macOS also needs
+        // fullfsync for durability. The writer runs checkpoints itself, between batches. The cache
+        // grows on demand to 48 MB and holds the randomly accessed ID index.
         connection.execute_batch(
             "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON;
              PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -48000;",
@@ -129,18 +125,18 @@ fn connect(place: &Place, options: &SqliteOptions, purpose: Purpose) -> rusqlite
     Ok(connection)
 }
 
-/// Turns on the write-ahead log. The switch wants the file for itself and doesn't ask the busy handler, so several
-/// processes starting at once must be patient here.
-pub(crate) fn use_wal(connection: &Connection, options: &SqliteOptions) -> Result<(), Failure> {
-    let mut tries = options.busy_timeout.as_micros() / BUSY_PAUSE.as_micros();
+/// Enables the write-ahead log. This needs an exclusive lock and bypasses the busy handler, so it
+/// retries in case several processes start at once.
+pub(crate) fn enable_wal(connection: &Connection, options: &SqliteOptions) -> Result<(), Error> {
+    let mut retries = options.busy_timeout.as_micros() / BUSY_RETRY_INTERVAL.as_micros();
     loop {
         let switched = connection.pragma_update_and_check(None, "journal_mode", "wal", |row| row.get::<_, String>(0));
         match switched {
             Ok(mode) if mode == "wal" => return Ok(()),
-            Ok(_) => return Err(Failure::Refused("SQLite can't keep a write-ahead log on this file system")),
-            Err(error) if is_busy(&error) && tries > 0 => {
-                tries -= 1;
-                thread::sleep(BUSY_PAUSE);
+            Ok(_) => return Err(Error::Rejected("SQLite cannot use a write-ahead log on this file system")),
+            Err(error) if is_busy(&error) && retries > 0 => {
+                retries -= 1;
+                thread::sleep(BUSY_RETRY_INTERVAL);
             }
             Err(error) => return Err(error.into()),
         }

@@ -1,6 +1,6 @@
-//! What goes wrong inside, and what it means to a caller of the store.
+//! SQLite errors and their conversion to [`StoreError`].
 //!
-//! Whether a failed COMMIT may have been applied is decided here, and nowhere else.
+//! This module alone decides whether a failed COMMIT may have been applied.
 
 use std::path::PathBuf;
 
@@ -8,109 +8,98 @@ use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 use rusqlite::ErrorCode;
 
-/// A database that isn't, or isn't yet, one of this version's. It is the source of a `Misconfigured` error of
-/// [`open`](crate::SqliteStore::open) and [`migrate`](crate::migrate).
+/// An incompatible database. [`open`](crate::SqliteStore::open) and [`migrate`](crate::migrate)
+/// return it as the source of a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SchemaError {
-    /// A file that some other program made; it is left alone.
-    #[error("{0} is a database of another program")]
+    /// The file belongs to another program and was not modified.
+    #[error("{0} is not a oncekey database")]
     Foreign(PathBuf),
-    /// A later version of oncekey has upgraded it.
-    #[error("{path} has schema version {found}, and this version knows {known}: use a later oncekey")]
+    /// A later version of oncekey has migrated the database.
+    #[error("{path} has schema version {found}, but this version supports {supported}; upgrade oncekey")]
     Newer {
-        /// The file.
+        /// The database file.
         path: PathBuf,
-        /// Its schema version.
+        /// The database's schema version.
         found: u32,
-        /// The newest version known here.
-        known: u32,
+        /// The schema version of this build.
+        supported: u32,
     },
-    /// No schema yet, or an older one.
-    #[error("{path} has schema version {found}, and this version needs {known}: run `oncekey migrate`")]
+    /// The schema is missing or outdated.
+    #[error("{path} has schema version {found}, but this version requires {supported}; run `oncekey migrate`")]
     Older {
-        /// The file.
+        /// The database file.
         path: PathBuf,
-        /// Its schema version; 0 for none.
+        /// The database's schema version, or 0 if it has no schema.
         found: u32,
-        /// The version needed here.
-        known: u32,
+        /// The schema version of this build.
+        supported: u32,
     },
 }
 
-/// Why an operation failed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
-    /// SQLite said so.
+pub(crate) enum Error {
     #[error(transparent)]
     Sqlite(#[from] rusqlite::Error),
-    /// A record that can't be read.
-    #[error("record {id}: {what}")]
-    Corrupt { id: RecordId, what: &'static str },
-    /// A row so damaged that it doesn't say whose record it is.
-    #[error("row {seq} of the table `records` has no readable id")]
-    Nameless { seq: i64 },
-    /// The call makes no sense.
+    #[error("record {id}: {reason}")]
+    Corrupt { id: RecordId, reason: &'static str },
+    #[error("row {seq} of table `records` has an unreadable ID")]
+    UnreadableId { seq: i64 },
+    /// An invalid argument or unsupported environment.
     #[error("{0}")]
-    Refused(&'static str),
-    /// A handler's statement took down the transaction of the batch.
-    #[error("a statement of the handler rolled back more than its own rows: ON CONFLICT ROLLBACK, or a full disk")]
-    TookDown,
-    /// The database file can't be got at.
+    Rejected(&'static str),
+    #[error("a handler's statement rolled back the shared transaction (ON CONFLICT ROLLBACK or a full disk)")]
+    BatchAborted,
     #[error("{path}: {error}")]
     File { path: PathBuf, error: std::io::Error },
-    /// The file isn't a database that this version can use.
     #[error(transparent)]
     Schema(#[from] SchemaError),
-    /// The database file is no longer at its path.
-    #[error("{0} was removed or replaced while in use: what is written now would be lost")]
+    #[error("{0} was removed or replaced while in use; further writes would be lost")]
     Moved(PathBuf),
-    /// A thread of the store panicked.
-    #[error("a bug: the store panicked")]
+    #[error("the store panicked; this is a bug")]
     Panicked,
-    /// More is waiting than the store takes on.
-    #[error("too many operations are waiting")]
+    #[error("the store's operation queue is full")]
     QueueFull,
-    /// The thread that should do it has ended.
+    /// The writer or reader thread has stopped.
     #[error("the store is closed")]
     Closed,
 }
 
-impl Failure {
-    /// The error of a call of which nothing was applied: a read, a statement that failed, a transaction rolled back.
+impl Error {
+    /// Converts the error of a call that had no effect: a read, a failed statement or a rollback.
     pub(crate) fn not_applied(self) -> StoreError {
         let corrupt = match &self {
-            Self::Corrupt { .. } | Self::Nameless { .. } => true,
+            Self::Corrupt { .. } | Self::UnreadableId { .. } => true,
             Self::Sqlite(error) => is_corrupt(error),
             _ => false,
         };
         if corrupt { StoreError::Corrupt(self.into()) } else { StoreError::NotApplied(self.into()) }
     }
 
-    /// The error of a call that was handed over and whose end nobody saw.
+    /// Converts the error of a submitted call whose result is unknown.
     pub(crate) fn ambiguous(self) -> StoreError {
         StoreError::MayHaveBeenApplied(self.into())
     }
 
-    /// The error of opening a database.
-    pub(crate) fn while_opening(self) -> StoreError {
+    pub(crate) fn into_open_error(self) -> StoreError {
         match &self {
             Self::Sqlite(error) if is_busy(error) => self.not_applied(),
             Self::Sqlite(error) if is_corrupt(error) => self.not_applied(),
             _ => match self {
-                // The schema error itself is the source, for whoever wants to tell an old schema from a foreign file.
+                // Make the schema error the direct source, so that callers can downcast to it.
                 Self::Schema(error) => StoreError::Misconfigured(error.into()),
                 other => StoreError::Misconfigured(other.into()),
             },
         }
     }
 
-    /// The error of a COMMIT that failed and was rolled back.
+    /// Converts the error of a failed COMMIT.
     ///
-    /// Busy: nothing was written. A constraint that is checked at the COMMIT (a deferred foreign key): it went no further.
-    /// Disk full: SQLite writes the frames of a transaction in order and the one that makes them valid last, so a write
-    /// that found no room was not the last, or left it torn, and its checksum is wrong. After any other error (above all a
-    /// failed fsync) the valid frame may be in the file, and a crash now would bring it back.
-    pub(crate) fn of_commit(self) -> StoreError {
+    /// A busy database or a deferred constraint violation stops the commit before it is written. A
+    /// full disk is also safe: SQLite writes the commit frame last, so that frame is either missing
+    /// or torn and fails its checksum. After any other error, especially a failed fsync, the commit
+    /// frame may be in the log and crash recovery would apply it.
+    pub(crate) fn into_commit_error(self) -> StoreError {
         let applied_nothing = match &self {
             Self::Sqlite(error) => {
                 let code = error.sqlite_error_code();
@@ -126,13 +115,12 @@ pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
     matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
 }
 
-/// Whether the file, or a value in it, isn't what was written.
 fn is_corrupt(error: &rusqlite::Error) -> bool {
     use rusqlite::Error::{FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType, Utf8Error};
-    let of_file = matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase));
-    let of_value = matches!(
+    let corrupt_file = matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase));
+    let corrupt_value = matches!(
         error,
         FromSqlConversionFailure(..) | IntegralValueOutOfRange(..) | InvalidColumnType(..) | Utf8Error(..)
     );
-    of_file || of_value
+    corrupt_file || corrupt_value
 }

@@ -1,54 +1,67 @@
-//! What a handler works with: it hands over work, which runs in the transaction of its record.
+//! The handler API for transactional mode.
 
 use std::any::Any;
 use std::fmt::Display;
 
 use bytes::Bytes;
 use http::{Extensions, Response, StatusCode};
-use oncekey_store::{Deferred, TransactionHandle};
+use oncekey_store::{DeferredHandler, TransactionHandle};
 use rusqlite::Connection;
 
-/// Most bytes of an answer's body: it is written by the one writer, before anybody is answered.
-const LARGEST_ANSWER: usize = 8 * 1024 * 1024;
+/// A large body would delay every request that shares the writer.
+const MAX_RESPONSE_BYTES: usize = 8 * 1024 * 1024;
 
-/// The transaction of a request's record. A handler does what takes time first (checks, questions to others), then hands over
-/// what reads and writes rows, and returns at once; the answer is made there.
+/// Runs a handler's SQL in the same transaction as the request's record.
 ///
-/// The work gets SQLite's connection, in the middle of a transaction that is shared with other requests, each in a
-/// savepoint of its own. It may read and write rows of the application's tables. It can't begin or end transactions
-/// (savepoints are fine), change the schema or a setting, attach a file, or see oncekey's own tables: such a statement
-/// fails. It should take milliseconds, since all writing waits for it; a statement that runs past
-/// [`SqliteOptions::work_timeout`](crate::SqliteOptions::work_timeout) is interrupted. What it does outside of SQL can't be
-/// bounded, and is done again if the request is run again.
+/// The handler first does any slow work, such as validation or remote calls. It then passes a
+/// closure that accesses the database and builds the response, and returns the result.
 ///
-/// How it ends (G3): with an answer of 2xx to 4xx, rows and record commit together, and the client is answered after that;
-/// a 4xx is recorded without the rows. With an error, a panic, a 5xx or an answer that invites a retry, nothing remains.
-/// The work may not run at all, if a duplicate elsewhere was faster; and it may run more than once, if its transaction is
-/// lost with another's, but only one run of it commits.
+/// # Restrictions
+///
+/// The closure runs in its own savepoint, within a transaction shared with other requests. It can
+/// read and write the application's tables and use savepoints. Statements fail if they begin or end
+/// a transaction, change the schema or a setting, attach a file or access oncekey's tables.
+///
+/// The closure blocks all other writes, so it should take only milliseconds. SQL that exceeds
+/// [`SqliteOptions::work_timeout`](crate::SqliteOptions::work_timeout) is interrupted. Other code
+/// cannot be interrupted, and its side effects repeat if the request is retried.
+///
+/// # Outcomes
+///
+/// - 2xx and 3xx: the rows and the record commit together before the response is sent.
+/// - 4xx: the response is recorded and the rows are rolled back.
+/// - An error, a panic, 5xx or a retryable status: everything is rolled back.
+///
+/// The closure is skipped if a duplicate request commits first. The handler runs again if the
+/// shared transaction is aborted, but only one run commits.
 #[derive(Clone, Debug)]
 pub struct SqliteTransaction(());
 
-/// The request has no transaction on SQLite: its route isn't in transactional mode, it has no key, or its store is another.
+/// The request has no SQLite transaction because its route is not transactional, it has no
+/// idempotency key, or another store is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("this request has no transaction on SQLite: its route isn't transactional, or it has no key")]
-pub struct NoTransaction;
+#[error("the request has no SQLite transaction: its route is not transactional, or it has no idempotency key")]
+pub struct NoTransactionError;
 
 impl SqliteTransaction {
     pub(crate) fn new() -> Self {
         Self(())
     }
 
-    /// The transaction of the request that has these extensions.
-    pub fn of(extensions: &Extensions) -> Result<Self, NoTransaction> {
-        let TransactionHandle(handle) = extensions.get().ok_or(NoTransaction)?;
-        handle.downcast_ref().cloned().ok_or(NoTransaction)
+    /// Extracts the transaction from a request's extensions.
+    pub fn from_extensions(extensions: &Extensions) -> Result<Self, NoTransactionError> {
+        let TransactionHandle(handle) = extensions.get().ok_or(NoTransactionError)?;
+        handle.downcast_ref().cloned().ok_or(NoTransactionError)
     }
 
-    /// Hands over the work that makes the answer. What is returned here isn't the answer yet, and has to be what the
-    /// handler returns, with its extensions; where they get lost, the request fails and nothing was done. Errors, and an
-    /// answer over 8 MiB, are logged and answered with 500; what a client is to read is a response.
-    #[must_use = "the work is done only if this is what the handler returns"]
-    pub fn answer<B, E>(
+    /// Schedules `work` to build the response inside the transaction.
+    ///
+    /// The handler must return the resulting placeholder with its extensions intact. Otherwise the
+    /// request fails and `work` never runs. If `work` returns an error or a body over 8 MiB, that
+    /// is logged and the client receives a 500. To show an error to the client, return it as a
+    /// response.
+    #[must_use = "the closure runs only if the handler returns this response"]
+    pub fn respond<B, E>(
         self,
         work: impl FnOnce(&Connection) -> Result<Response<Bytes>, E> + Send + 'static,
     ) -> Response<B>
@@ -56,24 +69,26 @@ impl SqliteTransaction {
         B: Default,
         E: Display,
     {
-        let answering = move |connection: &dyn Any| match connection.downcast_ref() {
+        let callback = move |connection: &dyn Any| match connection.downcast_ref() {
             Some(connection) => match work(connection) {
-                Ok(response) if response.body().len() > LARGEST_ANSWER => failed(&"its answer is larger than 8 MiB"),
+                Ok(response) if response.body().len() > MAX_RESPONSE_BYTES => {
+                    error_response(&"the response is larger than 8 MiB")
+                }
                 Ok(response) => response,
-                Err(error) => failed(&error),
+                Err(error) => error_response(&error),
             },
-            None => failed(&NoTransaction),
+            None => error_response(&NoTransactionError),
         };
         let mut response = Response::new(B::default());
         *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
-        response.extensions_mut().insert(Deferred::new(Box::new(answering)));
+        response.extensions_mut().insert(DeferredHandler::new(Box::new(callback)));
         response
     }
 }
 
-/// The answer in place of one that work failed to make. What went wrong is the operator's to read.
-fn failed(error: &dyn Display) -> Response<Bytes> {
-    tracing::error!(%error, "a handler's work in the transaction of its record failed; it was rolled back");
+/// Logs the error and returns an empty 500 response.
+fn error_response(error: &dyn Display) -> Response<Bytes> {
+    tracing::error!(%error, "the handler's transaction failed and was rolled back");
     let mut response = Response::new(Bytes::new());
     *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
     response
@@ -93,46 +108,46 @@ mod axum {
     use http_body_util::{BodyExt, Limited};
     use rusqlite::Connection;
 
-    use super::{LARGEST_ANSWER, NoTransaction, SqliteTransaction};
+    use super::{MAX_RESPONSE_BYTES, NoTransactionError, SqliteTransaction};
 
     impl SqliteTransaction {
-        /// [`answer`](Self::answer), with axum's responses; they have to be in memory, not streams.
-        #[must_use = "the work is done only if this is what the handler returns"]
+        /// Like [`respond`](Self::respond), but for axum responses. Streaming bodies are not supported.
+        #[must_use = "the closure runs only if the handler returns this response"]
         pub fn run<A, E>(self, work: impl FnOnce(&Connection) -> Result<A, E> + Send + 'static) -> Response
         where
             A: IntoResponse,
             E: Display,
         {
-            self.answer::<Body, String>(move |connection| {
+            self.respond::<Body, String>(move |connection| {
                 let response = work(connection).map_err(|error| error.to_string())?.into_response();
-                in_memory(response).ok_or_else(|| "its answer is a stream, or larger than 8 MiB".to_owned())
+                in_memory(response).ok_or_else(|| "the response is a stream or larger than 8 MiB".to_owned())
             })
         }
     }
 
     fn in_memory(response: Response) -> Option<http::Response<Bytes>> {
         let (head, body) = response.into_parts();
-        let collected = Limited::new(body, LARGEST_ANSWER).collect().now_or_never()?;
+        let collected = Limited::new(body, MAX_RESPONSE_BYTES).collect().now_or_never()?;
         Some(http::Response::from_parts(head, collected.ok()?.to_bytes()))
     }
 
     impl<S: Sync> FromRequestParts<S> for SqliteTransaction {
-        type Rejection = NoTransaction;
+        type Rejection = NoTransactionError;
 
-        async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransaction> {
-            Self::of(&parts.extensions)
+        async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransactionError> {
+            Self::from_extensions(&parts.extensions)
         }
     }
 
     impl<S: Sync> OptionalFromRequestParts<S> for SqliteTransaction {
-        type Rejection = NoTransaction;
+        type Rejection = NoTransactionError;
 
-        async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Option<Self>, NoTransaction> {
-            Ok(Self::of(&parts.extensions).ok())
+        async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Option<Self>, NoTransactionError> {
+            Ok(Self::from_extensions(&parts.extensions).ok())
         }
     }
 
-    impl IntoResponse for NoTransaction {
+    impl IntoResponse for NoTransactionError {
         fn into_response(self) -> Response {
             (StatusCode::INTERNAL_SERVER_ERROR, self.to_string()).into_response()
         }

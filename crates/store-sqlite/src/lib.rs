@@ -1,12 +1,11 @@
-//! The embedded store of oncekey: SQLite with one writer thread that commits in batches.
+//! The embedded oncekey store: SQLite with one writer thread and group commit.
 //!
-//! A record is a row; what a write makes of it is decided by `oncekey_store::change` between a read and a write in one
-//! transaction. Several processes may share a database on one host: each sees what the others committed.
+//! Each record is a row. A write reads the row, lets `oncekey_store::change` decide the update, and
+//! writes it in the same transaction. Several processes on one host can share a database.
 //!
-//! The one decision: a single thread writes, and everything that waits when a commit is done becomes the next
-//! transaction. A commit that is safe from a power loss costs an fsync of some milliseconds however much is in it, so a
-//! busy store pays it once for hundreds of claims. The price is that a lone claim pays it whole, and that a batch is as
-//! slow as its largest body.
+//! All operations that arrive during a commit form the next transaction. A durable commit costs one
+//! fsync regardless of its size, so under load hundreds of claims share that cost. A single claim
+//! still waits for a full fsync, and a large body delays its whole batch.
 //!
 //! ```no_run
 //! use std::sync::Arc;
@@ -19,35 +18,35 @@
 //! # Ok::<(), oncekey_store::StoreError>(())
 //! ```
 //!
-//! Caveats:
+//! # Limitations
 //!
-//! - The class is `at_most_once` on a local disk only; on overlayfs, tmpfs or a network file system it is `best_effort`,
-//!   and [`promise`](oncekey_store::Store::promise) says so (G5).
-//! - The database never shrinks; the space of swept records is used again.
-//! - A listing filtered by scope, key or route reads all records that are newer than its last.
-//! - Opening, migrating and dropping block.
+//! - The guarantee level is `at_most_once` only on a local disk. On overlayfs, tmpfs or a network
+//!   file system, [`guarantee`](oncekey_store::Store::guarantee) reports `best_effort`.
+//! - The file never shrinks, but the space of swept records is reused.
+//! - A listing filtered by scope, key or route scans all records newer than its last result.
+//! - Opening, migrating and dropping the store block the calling thread.
 
-mod accepted;
-mod audit;
+mod admin;
+mod audit_log;
 mod claims;
 mod config;
 mod connection;
-mod due;
 mod error;
 mod filesystem;
 mod gauges;
-mod guard;
+mod guarantee;
 mod handle;
+mod leases;
 mod listing;
 mod lookup;
-mod operating;
 mod outcomes;
-mod owners;
-mod promise;
+mod queue;
 mod reader;
+mod reencrypt;
 mod replays;
-mod reseal;
+mod reserve;
 mod row;
+mod sandbox;
 mod schema;
 mod scopes;
 mod shadow;
@@ -59,7 +58,7 @@ mod writer;
 
 pub use config::SqliteOptions;
 pub use error::SchemaError;
-pub use handle::{NoTransaction, SqliteTransaction};
+pub use handle::{NoTransactionError, SqliteTransaction};
 pub use rusqlite;
-pub use schema::{Migrated, migrate};
+pub use schema::{MigrationReport, migrate};
 pub use store::SqliteStore;

@@ -1,17 +1,17 @@
-//! Reading many records: pages, counts and sizes. These may scan, and run on a thread of their own.
+//! Listings and statistics. These can scan the table, so they run on a separate thread.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use oncekey_core::{State, Timestamp};
-use oncekey_store::{Cursor, Filter, Listed, Page, Stats};
+use oncekey_store::{Cursor, Filter, ListedRecord, Page, Stats};
 use rusqlite::{Connection, params};
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::row::{self, columns, micros};
 
-/// Narrows by what columns say; `Filter::matches` has the last word, on the record that was read.
+/// Prefilters by column. `Filter::matches` makes the final decision on the decoded record.
 macro_rules! list {
     ($index:literal, $states:literal) => {
         concat!(
@@ -27,24 +27,24 @@ macro_rules! list {
     };
 }
 
-/// All records, newest claim first: the table's own order.
+/// Lists all records in table order, newest claim first.
 const LIST: &str = list!("", "(?7 IS NULL OR state = ?7)");
 
-/// What may count as processing or unknown: few among many, found by their index.
+/// Lists processing and unknown records, which are rare, through their partial index.
 const LIST_OPEN: &str = list!(
     "INDEXED BY records_open",
     "state IN ('processing', 'unknown') AND (?7 IS NULL OR state = ?7 OR state = 'processing')"
 );
 
-/// A page of records, as of `now`.
+/// See [`oncekey_store::Store::list`].
 pub(crate) fn list(
     connection: &Connection,
     filter: &Filter,
     cursor: Option<Cursor>,
     limit: u32,
     now: Timestamp,
-) -> Result<Page, Failure> {
-    let before = cursor.map_or(Ok(i64::MAX), |cursor| position(&cursor))?;
+) -> Result<Page, Error> {
+    let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
     let is_open = matches!(filter.state, Some(State::Processing | State::Unknown));
     let mut statement = connection.prepare_cached(if is_open { LIST_OPEN } else { LIST })?;
     let mut rows = statement.query(params![
@@ -69,21 +69,21 @@ pub(crate) fn list(
             break;
         }
         last = Some(stored.seq);
-        page.records.push(Listed { record: stored.record, owner_alive, now });
+        page.records.push(ListedRecord { record: stored.record, owner_alive, now });
     }
     Ok(page)
 }
 
-/// The number after which a part begins.
-pub(crate) fn position(cursor: &Cursor) -> Result<i64, Failure> {
-    cursor.0.parse().ok().filter(|seq| *seq >= 0).ok_or(Failure::Refused("no cursor of this store"))
+/// Returns the row ID of the last item on the previous page.
+pub(crate) fn parse_cursor(cursor: &Cursor) -> Result<i64, Error> {
+    cursor.0.parse().ok().filter(|seq| *seq >= 0).ok_or(Error::Rejected("invalid cursor for this store"))
 }
 
-/// Counts by state (a lapsed claim counts as unknown, swept or not), and the size.
-pub(crate) fn stats(connection: &Connection, path: &Path, now: Timestamp) -> Result<Stats, Failure> {
+/// Returns the size and the counts by state. Expired claims count as unknown even before a sweep.
+pub(crate) fn stats(connection: &Connection, path: &Path, now: Timestamp) -> Result<Stats, Error> {
     let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
-    // What has ended, and what waits, is counted over an index only; of what runs, there is little.
-    let mut count = connection.prepare_cached(
+    // Finished and queued records are counted from indexes alone. Running records are few.
+    let mut select = connection.prepare_cached(
         "SELECT state, count(*) FROM records INDEXED BY records_expiry WHERE expires IS NOT NULL GROUP BY state \
          UNION ALL SELECT state, count(*) FROM records INDEXED BY records_open \
          WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 1 GROUP BY state \
@@ -91,22 +91,22 @@ pub(crate) fn stats(connection: &Connection, path: &Path, now: Timestamp) -> Res
          count(*) FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner) \
          WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 0 GROUP BY 1",
     )?;
-    let mut rows = count.query([now.as_micros()])?;
+    let mut rows = select.query([now.as_micros()])?;
     while let Some(row) = rows.next()? {
         let state = row.get_ref(0)?.as_str().ok().and_then(|name| name.parse::<State>().ok());
-        let counted = u64::try_from(row.get::<_, i64>(1)?).unwrap_or(0);
+        let count = u64::try_from(row.get::<_, i64>(1)?).unwrap_or(0);
         if let Some(state) = state {
-            *records.entry(state.name()).or_default() += counted;
+            *records.entry(state.name()).or_default() += count;
         }
     }
     Ok(Stats { records, bytes: size(connection, path)? })
 }
 
-/// The bytes of the database with its write-ahead log.
-pub(crate) fn size(connection: &Connection, path: &Path) -> Result<u64, Failure> {
+/// Returns the size of the database and its write-ahead log in bytes.
+pub(crate) fn size(connection: &Connection, path: &Path) -> Result<u64, Error> {
     let number = |pragma| connection.pragma_query_value(None, pragma, |row| row.get::<_, i64>(0));
     let database = u64::try_from(number("page_count")?.saturating_mul(number("page_size")?)).unwrap_or(0);
-    let mut log = path.as_os_str().to_owned();
-    log.push("-wal");
-    Ok(database + fs::metadata(log).map_or(0, |metadata| metadata.len()))
+    let mut wal = path.as_os_str().to_owned();
+    wal.push("-wal");
+    Ok(database + fs::metadata(wal).map_or(0, |metadata| metadata.len()))
 }

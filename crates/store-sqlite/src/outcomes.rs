@@ -1,15 +1,15 @@
-//! Writing how a claim ended: an owner's outcome and an operator's verdict change the same columns.
+//! Writes outcomes, both for claim owners and for manual resolution.
 
 use oncekey_core::{Event, Record, RecordId, RecordedResponse, State, Timestamp, Token};
-use oncekey_store::change::{self, OnOutcome};
-use oncekey_store::{Outcome, Recorded};
+use oncekey_store::change::{self, OutcomeChange};
+use oncekey_store::{Outcome, WriteResult};
 use rusqlite::{Connection, params};
 
-use crate::accepted;
-use crate::error::Failure;
+use crate::error::Error;
+use crate::queue;
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::record`].
+/// See [`oncekey_store::Store::record_outcome`].
 pub(crate) struct RecordOutcome {
     pub(crate) id: RecordId,
     pub(crate) token: Token,
@@ -17,9 +17,9 @@ pub(crate) struct RecordOutcome {
 }
 
 impl Operation for RecordOutcome {
-    type Answer = Recorded;
+    type Output = WriteResult;
 
-    fn about(&self) -> Option<RecordId> {
+    fn record_id(&self) -> Option<RecordId> {
         Some(self.id)
     }
 
@@ -27,48 +27,48 @@ impl Operation for RecordOutcome {
         self.outcome.response.as_deref().map_or(0, body_size)
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Recorded, Failure> {
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<WriteResult, Error> {
         check_event(self.outcome.event)?;
         let now = transaction.now();
-        let Some(stored) = transaction.find(self.id)? else { return Ok(Recorded::Fenced(None)) };
+        let Some(stored) = transaction.find(self.id)? else { return Ok(WriteResult::Fenced(None)) };
         let status = self.outcome.response.as_ref().map(|response| response.status.as_u16());
         match change::on_outcome(&stored.record, self.token, self.outcome.event, status, now) {
-            OnOutcome::Put(record) => {
+            OutcomeChange::Put(record) => {
                 let response = self.outcome.response.as_deref();
-                transaction.write(Some(self.id), |connection| end(connection, stored.seq, &record, response))?;
-                Ok(Recorded::Written { expires: record.times.expires.unwrap_or(now), now })
+                transaction
+                    .write(Some(self.id), |connection| write_outcome(connection, stored.seq, &record, response))?;
+                Ok(WriteResult::Written { expires: record.times.expires.unwrap_or(now), now })
             }
-            OnOutcome::Already(expires) => Ok(Recorded::Written { expires, now }),
-            OnOutcome::Fenced => Ok(Recorded::Fenced(Some(Box::new(stored.found(now))))),
+            OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now }),
+            OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(stored.into_snapshot(now))))),
         }
     }
 }
 
-/// Fails unless it is an event that ends a claim.
-pub(crate) fn check_event(event: Event) -> Result<(), Failure> {
+/// Fails unless the event ends a claim.
+pub(crate) fn check_event(event: Event) -> Result<(), Error> {
     match event {
-        Event::Complete | Event::Fail | Event::WriteOff => Ok(()),
-        _ => Err(Failure::Refused("only complete, fail and write-off end a claim")),
+        Event::Complete | Event::Fail | Event::MarkUnknown => Ok(()),
+        _ => Err(Error::Rejected("the event is not a valid outcome")),
     }
 }
 
-/// The bytes of its body that are stored.
 pub(crate) fn body_size(response: &RecordedResponse) -> usize {
     body(response).map_or(0, <[u8]>::len)
 }
 
 pub(crate) fn body(response: &RecordedResponse) -> Option<&[u8]> {
-    response.body.kept().map(|bytes| &bytes[..])
+    response.body.stored_bytes().map(|bytes| &bytes[..])
 }
 
-/// Stores a record that has ended, and its response in place of an earlier one. Unless it is unknown what became of it, it
-/// won't be executed from a request that was kept.
-pub(crate) fn end(
+/// Updates a finished record and replaces its response. Also discards its queued request, unless
+/// the outcome is unknown.
+pub(crate) fn write_outcome(
     connection: &Connection,
     seq: i64,
     record: &Record,
     response: Option<&RecordedResponse>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let mut update = connection.prepare_cached(
         "UPDATE records SET state = ?2, token = ?3, ended = ?4, expires = ?5, response_status = ?6 WHERE seq = ?1",
     )?;
@@ -87,7 +87,7 @@ pub(crate) fn end(
         None => connection.prepare_cached("DELETE FROM responses WHERE seq = ?1")?.execute([seq])?,
     };
     if record.state != State::Unknown {
-        accepted::let_go_with(connection, seq)?;
+        queue::discard_for_row(connection, seq)?;
     }
     Ok(())
 }

@@ -1,7 +1,6 @@
-//! Threads that read, each with a connection of its own that can't write.
+//! Reader threads, each with its own read-only connection.
 //!
-//! Looking up records and scanning them are kept apart, so that a long listing doesn't hold up a replay. What is read is
-//! in `lookup` and `listing`.
+//! Lookups and scans use separate pools, so that a long listing does not delay replays.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -14,86 +13,91 @@ use rusqlite::Connection;
 use tokio::sync::oneshot;
 
 use crate::SqliteOptions;
-use crate::connection::{self, Place, Purpose};
-use crate::error::Failure;
-use crate::guard::Guard;
+use crate::connection::{self, AccessMode, DatabaseFile};
+use crate::error::Error;
+use crate::sandbox::Sandbox;
 
 type Task = Box<dyn FnOnce(&Connection) + Send>;
 
-/// A few threads that share a queue.
-pub(crate) struct Readers {
+/// Threads that share a task queue.
+pub(crate) struct ReaderPool {
     queue: Option<SyncSender<Task>>,
     threads: Vec<JoinHandle<()>>,
 }
 
-impl Readers {
+impl ReaderPool {
     /// Starts `count` threads on a database whose schema was checked.
-    pub(crate) fn start(place: &Place, options: &SqliteOptions, name: &str, count: usize) -> Result<Self, Failure> {
-        Self::start_guarded(place, options, name, count, None)
-    }
-
-    /// The same; a guard is asked about all that is read.
-    pub(crate) fn start_guarded(
-        place: &Place,
+    pub(crate) fn start(
+        database: &DatabaseFile,
         options: &SqliteOptions,
         name: &str,
         count: usize,
-        guard: Option<&Guard>,
-    ) -> Result<Self, Failure> {
-        let (queue, tasks) = sync_channel(options.queue.max(1));
+    ) -> Result<Self, Error> {
+        Self::start_sandboxed(database, options, name, count, None)
+    }
+
+    /// Like [`start`](Self::start), but installs `sandbox` on each connection.
+    pub(crate) fn start_sandboxed(
+        database: &DatabaseFile,
+        options: &SqliteOptions,
+        name: &str,
+        count: usize,
+        sandbox: Option<&Sandbox>,
+    ) -> Result<Self, Error> {
+        let (queue, tasks) = sync_channel(options.queue_capacity.max(1));
         let tasks = Arc::new(Mutex::new(tasks));
         let mut readers = Self { queue: Some(queue), threads: Vec::with_capacity(count) };
         for _ in 0..count {
-            let mut connection = connection::open(place, options, Purpose::Read)?;
-            if let Some(guard) = guard {
-                guard.watch(&mut connection)?;
+            let mut connection = connection::open(database, options, AccessMode::Read)?;
+            if let Some(sandbox) = sandbox {
+                sandbox.install(&mut connection)?;
             }
             let tasks = tasks.clone();
             let thread = thread::Builder::new()
                 .name(name.to_owned())
-                .spawn(move || work(&tasks, &connection))
-                .map_err(|error| Failure::File { path: place.path.clone(), error })?;
+                .spawn(move || run_tasks(&tasks, &connection))
+                .map_err(|error| Error::File { path: database.path.clone(), error })?;
             readers.threads.push(thread);
         }
         Ok(readers)
     }
 
-    /// Has `read` run on one of the threads.
+    /// Runs `read` on one of the threads.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
-        read: impl FnOnce(&Connection) -> Result<T, Failure> + Send + 'static,
+        read: impl FnOnce(&Connection) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let (reply, answer) = oneshot::channel();
-        let queue = self.queue.as_ref().ok_or_else(|| Failure::Closed.not_applied())?;
+        let (reply, receiver) = oneshot::channel();
+        let queue = self.queue.as_ref().ok_or_else(|| Error::Closed.not_applied())?;
         let task: Task = Box::new(move |connection| {
-            // A caller that has gone doesn't want to know.
+            // The caller may have been cancelled.
             let _ = reply.send(read(connection));
         });
         queue.try_send(task).map_err(|error| match error {
-            TrySendError::Full(_) => Failure::QueueFull.not_applied(),
-            TrySendError::Disconnected(_) => Failure::Closed.not_applied(),
+            TrySendError::Full(_) => Error::QueueFull.not_applied(),
+            TrySendError::Disconnected(_) => Error::Closed.not_applied(),
         })?;
-        answer.await.unwrap_or(Err(Failure::Panicked)).map_err(Failure::not_applied)
+        receiver.await.unwrap_or(Err(Error::Panicked)).map_err(Error::not_applied)
     }
 }
 
-impl Drop for Readers {
+impl Drop for ReaderPool {
     fn drop(&mut self) {
         drop(self.queue.take());
         for thread in self.threads.drain(..) {
-            // It catches its own panics.
+            // The thread catches its own panics.
             let _ = thread.join();
         }
     }
 }
 
-fn work(tasks: &Mutex<Receiver<Task>>, connection: &Connection) {
+fn run_tasks(tasks: &Mutex<Receiver<Task>>, connection: &Connection) {
     loop {
-        // The one that waits holds the mutex; the others wait for that, which comes to the same.
+        // One idle thread waits on the channel while the others wait on the mutex.
         let next = tasks.lock().recv();
         let Ok(task) = next else { return };
         if catch_unwind(AssertUnwindSafe(|| task(connection))).is_err() {
-            tracing::error!("a bug: a reader of the SQLite store panicked; its caller was told");
+            tracing::error!("an SQLite reader panicked; this is a bug");
         }
     }
 }

@@ -1,22 +1,22 @@
-//! Adding to the replay counts of records.
+//! Replay counters.
 
 use oncekey_core::RecordId;
 use rusqlite::params;
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::count_replays`].
-pub(crate) struct CountReplays(pub(crate) Vec<(RecordId, u32)>);
+/// See [`oncekey_store::Store::add_replays`].
+pub(crate) struct AddReplays(pub(crate) Vec<(RecordId, u32)>);
 
-impl Operation for CountReplays {
-    type Answer = ();
+impl Operation for AddReplays {
+    type Output = ();
 
-    fn about(&self) -> Option<RecordId> {
+    fn record_id(&self) -> Option<RecordId> {
         None
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Failure> {
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         transaction.write(None, |connection| {
             let mut update = connection.prepare_cached("UPDATE records SET replays = replays + ?2 WHERE id = ?1")?;
             for (id, count) in &self.0 {

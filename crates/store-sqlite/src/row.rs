@@ -1,6 +1,7 @@
-//! Records as rows: the columns, and reading them back with distrust.
+//! Decodes and validates record rows.
 //!
-//! A row that can't be read whole is `Corrupt`, and so is one whose fields don't yield its id. It is never skipped.
+//! A row that cannot be decoded, or whose identity does not match its ID, is reported as `Corrupt`.
+//! It is never skipped.
 
 use std::time::Duration;
 
@@ -8,13 +9,13 @@ use oncekey_core::record::{Lifetimes, Origin, Times};
 use oncekey_core::{
     Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
 };
-use oncekey_store::{Found, kept};
+use oncekey_store::{RecordSnapshot, stored};
 use rusqlite::Row;
 use rusqlite::types::FromSql;
 
-use crate::error::Failure;
+use crate::error::Error;
 
-/// The columns of a record and its owner's heartbeat, in the order in which [`decode`] reads them.
+/// The columns of a record and its owner's lease, in the order that [`decode`] expects.
 macro_rules! columns {
     () => {
         "records.seq, records.id, namespace, scope_source, scope, key, state, token, records.owner, fingerprint, recipe, \
@@ -24,36 +25,35 @@ macro_rules! columns {
 }
 pub(crate) use columns;
 
-/// The number of those columns: what a statement selects beside them begins here.
-pub(crate) const COLUMNS: usize = 26;
+/// The length of [`columns`], and so the index of the first additional column in a query.
+pub(crate) const COLUMN_COUNT: usize = 26;
 
-/// A record as it is stored.
 #[derive(Debug)]
-pub(crate) struct Stored {
+pub(crate) struct StoredRecord {
     pub(crate) seq: i64,
     pub(crate) record: Record,
-    /// Until when its owner's heartbeat is valid.
+    /// When the owner's lease expires.
     alive_until: Option<Timestamp>,
 }
 
-impl Stored {
+impl StoredRecord {
     pub(crate) fn owner_alive(&self, now: Timestamp) -> bool {
         self.alive_until.is_some_and(|until| now < until)
     }
 
-    pub(crate) fn found(self, now: Timestamp) -> Found {
-        Found { owner_alive: self.owner_alive(now), record: self.record, response: None, now }
+    pub(crate) fn into_snapshot(self, now: Timestamp) -> RecordSnapshot {
+        RecordSnapshot { owner_alive: self.owner_alive(now), record: self.record, response: None, now }
     }
 }
 
 /// Reads the [`columns`] of a row.
-pub(crate) fn decode(row: &Row<'_>) -> Result<Stored, Failure> {
+pub(crate) fn decode(row: &Row<'_>) -> Result<StoredRecord, Error> {
     let seq = row.get(0)?;
-    let id = RecordId::from_bytes(row.get(1).map_err(|_| Failure::Nameless { seq })?);
+    let id = RecordId::from_bytes(row.get(1).map_err(|_| Error::UnreadableId { seq })?);
     let columns = Columns { row, id };
     let record = Record {
         identity: columns.identity()?,
-        state: columns.text(6)?.parse().map_err(|()| columns.corrupt("its state is none"))?,
+        state: columns.text(6)?.parse().map_err(|()| columns.corrupt("invalid state"))?,
         token: Token::from_bytes(columns.get(7)?),
         owner: OwnerId::from_bytes(columns.get(8)?),
         fingerprint: columns.fingerprint()?,
@@ -80,79 +80,85 @@ pub(crate) fn decode(row: &Row<'_>) -> Result<Stored, Failure> {
     };
     let alive_until = columns.optional_time(25)?;
     if (record.state == State::Processing) != record.times.expires.is_none() {
-        return Err(columns.corrupt("its state and its expiry don't belong together"));
+        return Err(columns.corrupt("state and expiry are inconsistent"));
     }
-    Ok(Stored { seq, record, alive_until })
+    Ok(StoredRecord { seq, record, alive_until })
 }
 
-/// Reads the response of a record, as the head and body that a statement selected from column `at` on.
-pub(crate) fn decode_response(row: &Row<'_>, at: usize, record: &Record) -> Result<Option<RecordedResponse>, Failure> {
+/// Decodes a response from the head and body columns, which start at `offset`.
+pub(crate) fn decode_response(
+    row: &Row<'_>,
+    offset: usize,
+    record: &Record,
+) -> Result<Option<RecordedResponse>, Error> {
     let columns = Columns { row, id: record.identity.id() };
-    let head: Option<&[u8]> = row.get_ref(at)?.as_blob_or_null().map_err(|_| columns.corrupt("its head is no blob"))?;
-    let body: Option<Vec<u8>> = columns.get(at + 1)?;
-    kept::response(record.response_status, head, body.map(Into::into)).map_err(|what| columns.corrupt(what))
+    let head: Option<&[u8]> =
+        row.get_ref(offset)?.as_blob_or_null().map_err(|_| columns.corrupt("the response head is not a blob"))?;
+    let body: Option<Vec<u8>> = columns.get(offset + 1)?;
+    stored::decode_response(record.response_status, head, body.map(Into::into))
+        .map_err(|reason| columns.corrupt(reason))
 }
 
-/// A row that is being read, and whose record it is.
+/// Typed access to a row. Errors include the record ID.
 struct Columns<'a> {
     row: &'a Row<'a>,
     id: RecordId,
 }
 
 impl Columns<'_> {
-    fn corrupt(&self, what: &'static str) -> Failure {
-        Failure::Corrupt { id: self.id, what }
+    fn corrupt(&self, reason: &'static str) -> Error {
+        Error::Corrupt { id: self.id, reason }
     }
 
-    fn get<T: FromSql>(&self, column: usize) -> Result<T, Failure> {
+    fn get<T: FromSql>(&self, column: usize) -> Result<T, Error> {
         self.row.get(column).map_err(|error| match error {
             rusqlite::Error::SqliteFailure(..) => error.into(),
-            _ => self.corrupt("a column holds what doesn't belong there"),
+            _ => self.corrupt("a column has an invalid value"),
         })
     }
 
-    fn text(&self, column: usize) -> Result<&str, Failure> {
-        self.row.get_ref(column)?.as_str().map_err(|_| self.corrupt("a column holds no text"))
+    fn text(&self, column: usize) -> Result<&str, Error> {
+        self.row.get_ref(column)?.as_str().map_err(|_| self.corrupt("a column is not valid text"))
     }
 
-    fn time(&self, column: usize) -> Result<Timestamp, Failure> {
+    fn time(&self, column: usize) -> Result<Timestamp, Error> {
         self.get(column).map(Timestamp::from_micros)
     }
 
-    fn optional_time(&self, column: usize) -> Result<Option<Timestamp>, Failure> {
+    fn optional_time(&self, column: usize) -> Result<Option<Timestamp>, Error> {
         Ok(self.get::<Option<i64>>(column)?.map(Timestamp::from_micros))
     }
 
-    fn count(&self, column: usize) -> Result<u64, Failure> {
+    fn count(&self, column: usize) -> Result<u64, Error> {
         u64::try_from(self.get::<i64>(column)?).map_err(|_| self.corrupt("a count is negative"))
     }
 
-    fn duration(&self, column: usize) -> Result<Duration, Failure> {
+    fn duration(&self, column: usize) -> Result<Duration, Error> {
         self.count(column).map(Duration::from_micros)
     }
 
-    /// The four fields, which must yield the id that the row was found by (S3).
-    fn identity(&self) -> Result<Identity, Failure> {
-        let unreadable = "its namespace, scope or key is none";
+    /// Decodes the identity and checks that it hashes to the record's ID.
+    fn identity(&self) -> Result<Identity, Error> {
+        let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::kept(self.text(2)?).map_err(|_| self.corrupt(unreadable))?,
+            Namespace::from_stored(self.text(2)?).map_err(|_| self.corrupt(unreadable))?,
             Scope::new(self.text(3)?, self.text(4)?).map_err(|_| self.corrupt(unreadable))?,
             Key::from_decoded(self.text(5)?).map_err(|_| self.corrupt(unreadable))?,
         );
         if identity.id() == self.id {
             Ok(identity)
         } else {
-            Err(self.corrupt("its namespace, scope and key are another operation's"))
+            Err(self.corrupt("namespace, scope and key do not match the record ID"))
         }
     }
 
-    fn fingerprint(&self) -> Result<Fingerprint, Failure> {
-        let recipe = self.text(10)?.parse().map_err(|_| self.corrupt("its fingerprint's recipe is unknown"))?;
+    fn fingerprint(&self) -> Result<Fingerprint, Error> {
+        let recipe = self.text(10)?.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
         Ok(Fingerprint::from_parts(self.get(9)?, recipe))
     }
 }
 
-/// A duration as a column keeps it; one too long for it is as good as endless.
+/// Converts a duration to microseconds, saturating at `i64::MAX`.
 pub(crate) fn micros(duration: Duration) -> i64 {
     i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
 }

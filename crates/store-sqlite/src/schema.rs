@@ -1,4 +1,4 @@
-//! The schema's versions: which file is ours, which version it has, and how an older one becomes the present one.
+//! Schema validation and migrations.
 
 use std::io::ErrorKind;
 
@@ -7,94 +7,94 @@ use rusqlite::Connection;
 use oncekey_store::StoreError;
 
 use crate::SqliteOptions;
-use crate::connection::{self, Place, Purpose};
-use crate::error::{Failure, SchemaError};
+use crate::connection::{self, AccessMode, DatabaseFile};
+use crate::error::{Error, SchemaError};
 
 /// `PRAGMA application_id` of an oncekey database: "okey".
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
-/// The steps, in order; the schema's version is how many of them were taken. A step that was released never changes.
+/// The schema version is the number of migrations applied. Never change a released migration.
 const MIGRATIONS: [&str; 3] =
     [include_str!("migrations/0001.sql"), include_str!("migrations/0002.sql"), include_str!("migrations/0003.sql")];
 
-/// The version that this code needs.
+/// The schema version of this build.
 #[expect(clippy::cast_possible_truncation, reason = "a handful of migrations")]
 pub(crate) const VERSION: u32 = MIGRATIONS.len() as u32;
 
-/// The tables that the steps make.
+/// The tables that the migrations create.
 const TABLES: [&str; 6] = ["accepted", "accepted_requests", "audit", "nodes", "records", "responses"];
 
-/// A table that is made when it is first needed.
+/// Created on first use.
 const SHADOW_COUNTS: &str = "shadow_counts";
 
-/// Whether a table is one of oncekey's, by its name.
-pub(crate) fn is_own_table(name: &str) -> bool {
-    TABLES.iter().chain([&SHADOW_COUNTS]).any(|own| own.eq_ignore_ascii_case(name))
+pub(crate) fn is_internal_table(name: &str) -> bool {
+    TABLES.iter().chain([&SHADOW_COUNTS]).any(|table| table.eq_ignore_ascii_case(name))
 }
 
-/// What a migration did.
+/// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Migrated {
-    /// The schema's version before; 0 for none.
+pub struct MigrationReport {
+    /// The previous schema version, or 0 for a new database.
     pub from: u32,
-    /// The version now.
+    /// The current schema version.
     pub to: u32,
 }
 
-/// Creates the database, or brings an older one up to this version. Blocks on the disk.
+/// Creates the database or upgrades its schema. Blocks on disk I/O.
 ///
-/// Several processes may do so at once, and it may be repeated: each step is taken once. A database of another program or
-/// of a later version is left untouched and refused as `Misconfigured`, with a [`SchemaError`].
-pub fn migrate(options: &SqliteOptions) -> Result<Migrated, StoreError> {
-    migrate_file(options).map_err(Failure::while_opening)
+/// It is safe to repeat and to run from several processes at once. If the database belongs to
+/// another program or a later version, it is not modified and the result is `Misconfigured` with a
+/// [`SchemaError`] as its source.
+pub fn migrate(options: &SqliteOptions) -> Result<MigrationReport, StoreError> {
+    migrate_file(options).map_err(Error::into_open_error)
 }
 
-fn migrate_file(options: &SqliteOptions) -> Result<Migrated, Failure> {
-    connection::check_library()?;
-    let place = Place::make(&options.path)?;
-    let connection = connection::open(&place, options, Purpose::Write)?;
-    // Before anything is changed: a foreign file doesn't even get a write-ahead log.
-    known_version(&connection, &place)?;
-    connection::use_wal(&connection, options)?;
+fn migrate_file(options: &SqliteOptions) -> Result<MigrationReport, Error> {
+    connection::check_sqlite_version()?;
+    let database = DatabaseFile::create(&options.path)?;
+    let connection = connection::open(&database, options, AccessMode::Write)?;
+    // Check first, so that another program's database is not switched to WAL mode.
+    read_version(&connection, &database)?;
+    connection::enable_wal(&connection, options)?;
     connection.execute_batch("BEGIN IMMEDIATE")?;
-    let migrated = take_steps(&connection, &place);
-    connection.execute_batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" })?;
-    migrated
+    let report = apply_migrations(&connection, &database);
+    connection.execute_batch(if report.is_ok() { "COMMIT" } else { "ROLLBACK" })?;
+    report
 }
 
-fn take_steps(connection: &Connection, place: &Place) -> Result<Migrated, Failure> {
-    // Again, now that no other process can be in between.
-    let from = known_version(connection, place)?;
-    for step in MIGRATIONS.iter().skip(usize::try_from(from).unwrap_or(usize::MAX)) {
-        connection.execute_batch(step)?;
+fn apply_migrations(connection: &Connection, database: &DatabaseFile) -> Result<MigrationReport, Error> {
+    // Check again while holding the write lock.
+    let from = read_version(connection, database)?;
+    for migration in MIGRATIONS.iter().skip(usize::try_from(from).unwrap_or(usize::MAX)) {
+        connection.execute_batch(migration)?;
     }
     if from < VERSION {
         connection.pragma_update(None, "application_id", APPLICATION_ID)?;
         connection.pragma_update(None, "user_version", VERSION)?;
     }
-    Ok(Migrated { from, to: VERSION })
+    Ok(MigrationReport { from, to: VERSION })
 }
 
-/// Finds the database, and fails unless it has exactly the schema that this code needs.
-pub(crate) fn find(options: &SqliteOptions) -> Result<Place, Failure> {
-    let older = |path, found| SchemaError::Older { path, found, known: VERSION };
-    let place = match Place::find(&options.path) {
-        Err(Failure::File { path, error }) if error.kind() == ErrorKind::NotFound => return Err(older(path, 0).into()),
+/// Locates the database and fails unless its schema version is [`VERSION`].
+pub(crate) fn check(options: &SqliteOptions) -> Result<DatabaseFile, Error> {
+    let older = |path, found| SchemaError::Older { path, found, supported: VERSION };
+    let database = match DatabaseFile::find(&options.path) {
+        Err(Error::File { path, error }) if error.kind() == ErrorKind::NotFound => return Err(older(path, 0).into()),
         found => found?,
     };
-    let connection = connection::open(&place, options, Purpose::Write)?;
-    let found = known_version(&connection, &place)?;
+    let connection = connection::open(&database, options, AccessMode::Write)?;
+    let found = read_version(&connection, &database)?;
     if found < VERSION {
-        return Err(older(place.path, found).into());
+        return Err(older(database.path, found).into());
     }
-    connection::use_wal(&connection, options)?;
-    Ok(place)
+    connection::enable_wal(&connection, options)?;
+    Ok(database)
 }
 
-/// The version of a database that is ours, or empty and so to be ours.
-fn known_version(connection: &Connection, place: &Place) -> Result<u32, Failure> {
+/// Returns the schema version, or 0 for an empty database. Rejects foreign and newer databases.
+fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32, Error> {
     let number = |pragma| connection.pragma_query_value(None, pragma, |row| row.get::<_, i64>(0));
-    let foreign = || SchemaError::Foreign(place.path.clone());
+    let foreign = || SchemaError::Foreign(database.path.clone());
     let found = number("user_version")?;
     match number("application_id")? {
         APPLICATION_ID => {}
@@ -108,7 +108,7 @@ fn known_version(connection: &Connection, place: &Place) -> Result<u32, Failure>
     }
     let found = u32::try_from(found).map_err(|_| foreign())?;
     if found > VERSION {
-        return Err(SchemaError::Newer { path: place.path.clone(), found, known: VERSION }.into());
+        return Err(SchemaError::Newer { path: database.path.clone(), found, supported: VERSION }.into());
     }
     Ok(found)
 }

@@ -1,56 +1,59 @@
-//! The counts of shadow mode, in a table that only those have who use it.
+//! Shadow mode counters.
 
 use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
-use oncekey_store::shadow::kept_since;
+use oncekey_store::shadow::first_retained_day;
 use rusqlite::{Connection, params};
 
-use crate::error::Failure;
+use crate::error::Error;
 use crate::writer::{Operation, Transaction};
 
-/// Makes the table, as the index that quotas count by is made: at the first use. Nothing of the schema needs it;
-/// `DROP TABLE shadow_counts` is safe while no route is in shadow.
+/// The table is created on first use. It is safe to drop while no route is in shadow mode.
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS shadow_counts ( \
     day INTEGER NOT NULL, namespace TEXT NOT NULL, route TEXT NOT NULL, kind TEXT NOT NULL, \
     owner BLOB NOT NULL CHECK (length(owner) = 16), count INTEGER NOT NULL, \
     PRIMARY KEY (day, namespace, route, kind, owner)) STRICT, WITHOUT ROWID";
 
-/// See [`oncekey_store::Store::count_shadow`].
-pub(crate) struct CountShadow {
+/// See [`oncekey_store::Store::save_shadow_counts`].
+pub(crate) struct SaveCounts {
     pub(crate) owner: OwnerId,
     pub(crate) counts: Vec<ShadowCount>,
 }
 
-impl Operation for CountShadow {
-    type Answer = ();
+impl Operation for SaveCounts {
+    type Output = ();
 
-    fn about(&self) -> Option<oncekey_core::RecordId> {
+    fn record_id(&self) -> Option<oncekey_core::RecordId> {
         None
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Failure> {
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         transaction.write(None, |connection| {
             connection.execute_batch(CREATE)?;
-            let mut put = connection.prepare_cached(
+            let mut upsert = connection.prepare_cached(
                 "INSERT INTO shadow_counts (day, namespace, route, kind, owner, count) VALUES (?1, ?2, ?3, ?4, ?5, ?6) \
                  ON CONFLICT DO UPDATE SET count = max(count, excluded.count)",
             )?;
             for ShadowCount { namespace, route, kind, day, count } in &self.counts {
                 let count = i64::try_from(*count).unwrap_or(i64::MAX);
-                put.execute(params![day, namespace.as_str(), route, kind, self.owner.as_bytes(), count])?;
+                upsert.execute(params![day, namespace.as_str(), route, kind, self.owner.as_bytes(), count])?;
             }
-            if let Some(first) = kept_since(&self.counts) {
-                connection.prepare_cached("DELETE FROM shadow_counts WHERE day < ?1")?.execute([first])?;
+            if let Some(first_day) = first_retained_day(&self.counts) {
+                connection.prepare_cached("DELETE FROM shadow_counts WHERE day < ?1")?.execute([first_day])?;
             }
             Ok(())
         })
     }
 }
 
-/// See [`oncekey_store::Store::shadow_counts`].
-pub(crate) fn sums(connection: &Connection, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, Failure> {
-    const THERE: &str = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'shadow_counts')";
-    if !connection.query_row(THERE, [], |row| row.get(0))? {
+/// See [`oncekey_store::Store::load_shadow_counts`].
+pub(crate) fn load_shadow_counts(
+    connection: &Connection,
+    namespace: &Namespace,
+    since: u32,
+) -> Result<Vec<ShadowCount>, Error> {
+    const TABLE_EXISTS: &str = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'shadow_counts')";
+    if !connection.query_row(TABLE_EXISTS, [], |row| row.get(0))? {
         return Ok(Vec::new());
     }
     let mut select = connection.prepare_cached(

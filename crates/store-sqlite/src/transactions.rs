@@ -1,9 +1,9 @@
-//! Transactional mode (G3): the work that a handler hands over runs in the transaction of a batch, and its rows and the record
-//! commit together.
+//! Transactional mode: a handler's rows and its record commit in the same batch (protocol rule G3).
 //!
-//! Nothing is held open while the handler runs: beginning only reads. Claim, work and outcome are one operation at the end,
-//! in a savepoint. Work runs once at most; when the batch it was in is lost for another's fault, it is reported as
-//! [`Closed::Again`], and the handler runs again.
+//! Beginning a transaction only reads, so no database lock is held while the handler runs.
+//! Finishing it runs the claim, the handler's callback and the outcome in one savepoint. A callback
+//! can only run once. If another operation aborts its batch, the result is
+//! [`TransactionResult::RetryableConflict`] and the handler runs again.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -14,248 +14,267 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::{Record, RecordId, State, Timestamp, Token};
-use oncekey_store::change::{self, OnClaim, OnOutcome};
-use oncekey_store::{Begun, Claim, Clock, Closed, Ending, Found, Last, Outcome, StoreError, Transactions, fault};
+use oncekey_store::change::{self, ClaimChange, OutcomeChange};
+use oncekey_store::{
+    BeforeCommit, BeginResult, Claim, Clock, Outcome, RecordSnapshot, StoreError, TransactionAction, TransactionResult,
+    TransactionalStore, fault,
+};
 use parking_lot::Mutex;
 use rusqlite::Connection;
 
-use crate::claims::{held, judge, put};
-use crate::error::Failure;
-use crate::guard::{Guard, Sql};
+use crate::claims::{decide, existing, put};
+use crate::error::Error;
 use crate::handle::SqliteTransaction;
 use crate::lookup;
-use crate::outcomes::{body_size, check_event, end};
-use crate::reader::Readers;
-use crate::row::Stored;
+use crate::outcomes::{body_size, check_event, write_outcome};
+use crate::reader::ReaderPool;
+use crate::row::StoredRecord;
+use crate::sandbox::{Privilege, Sandbox};
 use crate::store::SqliteStore;
 use crate::writer::{Operation, Transaction, Writer};
 
-/// What the work of a handler counts in a batch, in bytes: how much it writes isn't known before. 64 fill one.
-const WORK_SIZE: usize = 128 * 1024;
+/// The bytes that a callback is assumed to write. 64 callbacks fill a batch.
+const CALLBACK_SIZE_ESTIMATE: usize = 128 * 1024;
 
 #[async_trait]
-impl Transactions for SqliteStore {
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError> {
+impl TransactionalStore for SqliteStore {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
         let (id, clock) = (claim.identity.id(), self.clock.clone());
-        let Some(place) = InUse::take(&self.in_use, id) else { return Ok(Begun::Busy) };
-        let found = self.lookups.run(move |connection| lookup::read(connection, id, clock.now())).await?;
-        let standing = found.as_ref().map(|found| (&found.record, found.owner_alive));
+        let Some(lock) = RecordLock::try_acquire(&self.locked_ids, id) else { return Ok(BeginResult::Busy) };
+        let found = self.lookups.run(move |connection| lookup::get(connection, id, clock.now())).await?;
+        let current = found.as_ref().map(|found| (&found.record, found.owner_alive));
         let now = found.as_ref().map_or_else(|| self.clock.now(), |found| found.now);
-        let attempt = match change::on_claim(standing, &claim, now) {
-            OnClaim::Put(record) => record.attempts,
-            OnClaim::Own { attempt } => attempt,
-            OnClaim::Held => {
-                let found =
-                    found.ok_or_else(|| Failure::Refused("no record, and the claim was refused").not_applied())?;
-                return Ok(Begun::Held(Box::new(found)));
+        let attempt = match change::on_claim(current, &claim, now) {
+            ClaimChange::Put(record) => record.attempts,
+            ClaimChange::AlreadyGranted { attempt } => attempt,
+            ClaimChange::Exists => {
+                let found = found
+                    .ok_or_else(|| Error::Rejected("the claim was rejected although no record exists").not_applied())?;
+                return Ok(BeginResult::Exists(Box::new(found)));
             }
         };
-        let ends = Ends {
+        let transaction = LazyTransaction {
             writer: self.writer.clone(),
             lookups: self.lookups.clone(),
             clock: self.clock.clone(),
             work_timeout: self.options.work_timeout,
             claim,
-            place,
+            lock,
         };
-        Ok(Begun::Open { attempt, transaction: Box::new(ends) })
+        Ok(BeginResult::Open { attempt, transaction: Box::new(transaction) })
     }
 }
 
-/// The record of an open transaction, of which a process has one at a time: its handler needn't run twice. Another
-/// process's isn't seen; of the two, the one that ends later meets the other's record.
-struct InUse {
+/// Allows one open transaction per record in this process, to avoid running a handler twice. Across
+/// processes, the transaction that finishes second finds the other's record.
+struct RecordLock {
     ids: Arc<Mutex<HashSet<RecordId>>>,
     id: RecordId,
 }
 
-impl InUse {
-    fn take(ids: &Arc<Mutex<HashSet<RecordId>>>, id: RecordId) -> Option<Self> {
+impl RecordLock {
+    fn try_acquire(ids: &Arc<Mutex<HashSet<RecordId>>>, id: RecordId) -> Option<Self> {
         ids.lock().insert(id).then(|| Self { ids: ids.clone(), id })
     }
 }
 
-impl Drop for InUse {
+impl Drop for RecordLock {
     fn drop(&mut self) {
         self.ids.lock().remove(&self.id);
     }
 }
 
-/// A transaction that only its end writes.
-struct Ends {
+/// A transaction that writes nothing until it is finished.
+struct LazyTransaction {
     writer: Arc<Writer>,
-    lookups: Arc<Readers>,
+    lookups: Arc<ReaderPool>,
     clock: Arc<dyn Clock>,
     work_timeout: Duration,
     claim: Claim,
-    place: InUse,
+    lock: RecordLock,
 }
 
 #[async_trait]
-impl oncekey_store::Transaction for Ends {
+impl oncekey_store::Transaction for LazyTransaction {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
         Arc::new(SqliteTransaction::new())
     }
 
-    async fn end(self: Box<Self>, ending: Ending) -> Result<Closed, StoreError> {
-        // The place is given up when the answer is there, or nobody waits for it any more.
-        let Self { writer, lookups, clock, work_timeout, claim, place: _place } = *self;
-        if matches!(ending, Ending::RollBack) {
-            // Nothing was begun.
-            return Ok(Closed::RolledBack);
+    async fn finish(self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        // Hold the lock until this future completes or is dropped.
+        let Self { writer, lookups, clock, work_timeout, claim, lock: _lock } = *self;
+        if matches!(action, TransactionAction::RollBack) {
+            // Nothing has been written yet.
+            return Ok(TransactionResult::RolledBack);
         }
-        let (id, settle) = (claim.identity.id(), Settle::new(&claim));
-        let closed = match writer.run(Close::new(claim, ending, work_timeout)).await {
-            Err(StoreError::MayHaveBeenApplied(cause)) => match writer.run(settle).await {
-                Ok(Some(closed)) => closed,
+        let (id, verify) = (claim.identity.id(), VerifyCommit::new(&claim));
+        let result = match writer.run(FinishTransaction::new(claim, action, work_timeout)).await {
+            Err(StoreError::MayHaveBeenApplied(cause)) => match writer.run(verify).await {
+                Ok(Some(result)) => result,
                 Ok(None) => return Err(StoreError::NotApplied(cause)),
                 Err(_) => return Err(StoreError::MayHaveBeenApplied(cause)),
             },
-            closed => closed?,
+            result => result?,
         };
-        match closed {
-            Closed::Met(found) if found.response.is_none() && found.record.response_status.is_some() => {
-                // Committed, so that it can be read. If it is gone by now, the way is free.
-                let met = lookups.run(move |connection| lookup::read(connection, id, clock.now())).await?;
-                Ok(met.map_or(Closed::Again, |found| Closed::Met(Box::new(found))))
+        match result {
+            TransactionResult::RecordExists(found)
+                if found.response.is_none() && found.record.response_status.is_some() =>
+            {
+                // Load the large response from a reader. If the record was deleted since, retry.
+                let current = lookups.run(move |connection| lookup::get(connection, id, clock.now())).await?;
+                Ok(current.map_or(TransactionResult::RetryableConflict, |found| {
+                    TransactionResult::RecordExists(Box::new(found))
+                }))
             }
-            closed => Ok(closed),
+            result => Ok(result),
         }
     }
 }
 
-/// What is to be done before the record is written.
+/// The state of the handler's callback.
 enum Work {
-    /// Nothing; the outcome is known.
+    /// There is no callback, and the outcome is known.
     None(Outcome),
-    /// What the handler handed over.
-    Last(Last),
-    /// It ran, in a transaction that was lost.
+    /// The callback has not run yet.
+    Pending(BeforeCommit),
+    /// The callback ran in a batch that was rolled back.
     Lost,
-    /// It ran, and took the transaction down.
-    TookDown(Result<Closed, Failure>),
+    /// The callback ran and aborted its batch.
+    Aborted(Result<TransactionResult, Error>),
 }
 
-/// Claims, does the work and records its outcome.
-pub(crate) struct Close {
+/// Claims a record, runs the callback and records the outcome.
+pub(crate) struct FinishTransaction {
     id: RecordId,
     claim: Claim,
     work_timeout: Duration,
     work: RefCell<Work>,
 }
 
-/// A record as claimed, and what it stands in place of.
-struct Free {
+/// A claimed record that is not written yet, and the row that it replaces.
+struct GrantedClaim {
     record: Box<Record>,
-    stored: Option<Stored>,
+    stored: Option<StoredRecord>,
     now: Timestamp,
 }
 
-impl Operation for Close {
-    type Answer = Closed;
+impl Operation for FinishTransaction {
+    type Output = TransactionResult;
 
-    fn about(&self) -> Option<RecordId> {
+    fn record_id(&self) -> Option<RecordId> {
         Some(self.id)
     }
 
     fn size(&self) -> usize {
         match &*self.work.borrow() {
             Work::None(outcome) => outcome.response.as_deref().map_or(0, body_size),
-            _ => WORK_SIZE,
+            _ => CALLBACK_SIZE_ESTIMATE,
         }
     }
 
-    fn is_last(&self) -> bool {
-        matches!(*self.work.borrow(), Work::Last(_))
+    fn has_callback(&self) -> bool {
+        matches!(*self.work.borrow(), Work::Pending(_))
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Closed, Failure> {
-        let free = match self.claim(transaction)? {
-            Ok(free) => free,
-            Err(found) => return Ok(Closed::Met(found)),
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<TransactionResult, Error> {
+        let granted = match self.claim(transaction)? {
+            Ok(granted) => granted,
+            Err(found) => return Ok(TransactionResult::RecordExists(found)),
         };
         match self.work.replace(Work::Lost) {
-            Work::Lost => Ok(Closed::Again),
-            Work::TookDown(told) => told,
+            Work::Lost => Ok(TransactionResult::RetryableConflict),
+            Work::Aborted(result) => result,
             Work::None(outcome) => {
-                let closed = transaction.write(Some(self.id), |connection| self.write(connection, &free, &outcome));
+                let result = transaction.write(Some(self.id), |connection| self.write(connection, &granted, &outcome));
                 self.work.replace(Work::None(outcome));
-                closed
+                result
             }
-            Work::Last(last) => self.work(transaction, last, &free),
+            Work::Pending(callback) => self.run_and_record(transaction, callback, &granted),
         }
     }
 }
 
-impl Close {
-    pub(crate) fn new(claim: Claim, ending: Ending, work_timeout: Duration) -> Self {
-        let work = match ending {
-            // Without work there are no rows to roll back.
-            Ending::Commit(outcome) | Ending::CommitRecord(outcome) => Work::None(outcome),
-            Ending::Last(last) => Work::Last(last),
-            Ending::RollBack => Work::TookDown(Ok(Closed::RolledBack)),
+impl FinishTransaction {
+    pub(crate) fn new(claim: Claim, action: TransactionAction, work_timeout: Duration) -> Self {
+        let work = match action {
+            // Without a callback there are no rows to roll back.
+            TransactionAction::Commit(outcome) | TransactionAction::CommitRecord(outcome) => Work::None(outcome),
+            TransactionAction::BeforeCommit(callback) => Work::Pending(callback),
+            TransactionAction::RollBack => Work::Aborted(Ok(TransactionResult::RolledBack)),
         };
         Self { id: claim.identity.id(), claim, work_timeout, work: RefCell::new(work) }
     }
 
-    /// The claim, which isn't written before its outcome is; or what is in its way.
-    fn claim(&self, transaction: &Transaction<'_>) -> Result<Result<Free, Box<Found>>, Failure> {
+    /// Evaluates the claim without writing it. The inner error is the record that blocks it.
+    fn claim(&self, transaction: &Transaction<'_>) -> Result<Result<GrantedClaim, Box<RecordSnapshot>>, Error> {
         let now = transaction.now();
-        match judge(transaction, self.id, &self.claim, now)? {
-            (OnClaim::Put(record), stored) => Ok(Ok(Free { record, stored, now })),
-            (OnClaim::Own { .. }, Some(stored)) => {
-                Ok(Ok(Free { record: Box::new(stored.record.clone()), stored: Some(stored), now }))
+        match decide(transaction, self.id, &self.claim, now)? {
+            (ClaimChange::Put(record), stored) => Ok(Ok(GrantedClaim { record, stored, now })),
+            (ClaimChange::AlreadyGranted { .. }, Some(stored)) => {
+                Ok(Ok(GrantedClaim { record: Box::new(stored.record.clone()), stored: Some(stored), now }))
             }
-            (_, stored) => held(transaction, stored, now).map(Err),
+            (_, stored) => existing(transaction, stored, now).map(Err),
         }
     }
 
-    /// Does the work, and claims and records as it turns out.
-    fn work(&self, transaction: &mut Transaction<'_>, last: Last, free: &Free) -> Result<Closed, Failure> {
+    fn run_and_record(
+        &self,
+        transaction: &mut Transaction<'_>,
+        callback: BeforeCommit,
+        granted: &GrantedClaim,
+    ) -> Result<TransactionResult, Error> {
         let mut rolls_back = false;
-        let written = transaction.write_apart(self.id, |connection, guard| {
-            let ending = self.run_last(connection, guard, last);
-            rolls_back = matches!(ending, Ending::RollBack);
+        let written = transaction.write_in_savepoint(self.id, |connection, sandbox| {
+            let action = self.run_callback(connection, sandbox, callback);
+            rolls_back = matches!(action, TransactionAction::RollBack);
             if connection.is_autocommit() {
-                return Err(Failure::TookDown);
+                return Err(Error::BatchAborted);
             }
             if fault::broken("record_apart") {
                 connection.execute_batch("RELEASE oncekey; COMMIT; BEGIN IMMEDIATE; SAVEPOINT oncekey")?;
             }
-            match ending {
-                Ending::Commit(outcome) => self.write(connection, free, &outcome).map(Some),
-                Ending::CommitRecord(outcome) => {
+            match action {
+                TransactionAction::Commit(outcome) => self.write(connection, granted, &outcome).map(Some),
+                TransactionAction::CommitRecord(outcome) => {
                     connection.execute_batch("ROLLBACK TO oncekey")?;
-                    self.write(connection, free, &outcome).map(Some)
+                    self.write(connection, granted, &outcome).map(Some)
                 }
-                Ending::RollBack => Ok(None),
-                Ending::Last(_) => Err(Failure::Refused("work may not end in more work")),
+                TransactionAction::RollBack => Ok(None),
+                TransactionAction::BeforeCommit(_) => {
+                    Err(Error::Rejected("a transaction callback must not return another callback"))
+                }
             }
         });
-        // Whatever came of it, nothing is there of work that wanted nothing to be there.
-        let told = |failure| if rolls_back { Ok(Closed::RolledBack) } else { Err(failure) };
-        if transaction.is_gone() {
-            self.work.replace(Work::TookDown(told(Failure::TookDown)));
+        // If the callback asked for a rollback, a failure has the same effect.
+        let on_error = |error| if rolls_back { Ok(TransactionResult::RolledBack) } else { Err(error) };
+        if transaction.is_aborted() {
+            self.work.replace(Work::Aborted(on_error(Error::BatchAborted)));
         }
-        written.map(|closed| closed.unwrap_or(Closed::RolledBack)).or_else(told)
+        written.map(|result| result.unwrap_or(TransactionResult::RolledBack)).or_else(on_error)
     }
 
-    /// Runs the work under guard. A panic in it is a wish to roll back.
-    fn run_last(&self, connection: &Connection, guard: &Guard, last: Last) -> Ending {
-        let run = || catch_unwind(AssertUnwindSafe(|| last(connection)));
-        guard.against(Sql::Rows, self.work_timeout, run).unwrap_or_else(|_| {
-            tracing::error!("a handler's work in the transaction of its record panicked; it was rolled back");
-            Ending::RollBack
+    /// Runs the callback in the sandbox. A panic causes a rollback.
+    fn run_callback(&self, connection: &Connection, sandbox: &Sandbox, callback: BeforeCommit) -> TransactionAction {
+        let run = || catch_unwind(AssertUnwindSafe(|| callback(connection)));
+        sandbox.run(Privilege::Rows, self.work_timeout, run).unwrap_or_else(|_| {
+            tracing::error!("the handler's transaction panicked and was rolled back");
+            TransactionAction::RollBack
         })
     }
 
-    /// Writes the record as it ends, with its response.
-    fn write(&self, connection: &Connection, free: &Free, outcome: &Outcome) -> Result<Closed, Failure> {
+    /// Writes the finished record and its response.
+    fn write(
+        &self,
+        connection: &Connection,
+        granted: &GrantedClaim,
+        outcome: &Outcome,
+    ) -> Result<TransactionResult, Error> {
         check_event(outcome.event)?;
-        let (Free { record, stored, now }, response) = (free, outcome.response.as_deref());
+        let (GrantedClaim { record, stored, now }, response) = (granted, outcome.response.as_deref());
         let status = response.map(|response| response.status.as_u16());
-        let OnOutcome::Put(ended) = change::on_outcome(record, self.claim.token, outcome.event, status, *now) else {
-            return Err(Failure::Refused("the outcome doesn't fit the claim"));
+        let OutcomeChange::Put(ended) = change::on_outcome(record, self.claim.token, outcome.event, status, *now)
+        else {
+            return Err(Error::Rejected("the outcome is not valid for the claim"));
         };
         let own = stored.as_ref().filter(|stored| stored.record.token == self.claim.token);
         let seq = if let Some(own) = own {
@@ -264,43 +283,43 @@ impl Close {
             put(connection, self.id, stored.as_ref(), record)?;
             connection.last_insert_rowid()
         };
-        end(connection, seq, &ended, response)?;
-        Ok(Closed::Recorded { expires: ended.times.expires.unwrap_or(*now), now: *now })
+        write_outcome(connection, seq, &ended, response)?;
+        Ok(TransactionResult::Recorded { expires: ended.times.expires.unwrap_or(*now), now: *now })
     }
 }
 
-/// Finds out what became of a commit that failed unclearly: whether the record is there, under the claim's token.
-pub(crate) struct Settle {
+/// Resolves an ambiguous commit by looking for a record with the claim's token.
+pub(crate) struct VerifyCommit {
     id: RecordId,
     token: Token,
 }
 
-impl Settle {
+impl VerifyCommit {
     pub(crate) fn new(claim: &Claim) -> Self {
         Self { id: claim.identity.id(), token: claim.token }
     }
 }
 
-impl Operation for Settle {
-    /// `None`: nothing of it is there, and nothing will be.
-    type Answer = Option<Closed>;
+impl Operation for VerifyCommit {
+    /// `None` means that the commit was not applied and never will be.
+    type Output = Option<TransactionResult>;
 
-    fn about(&self) -> Option<RecordId> {
-        // Answered after the COMMIT: only with that it is certain.
+    fn record_id(&self) -> Option<RecordId> {
+        // Delays the reply until this batch commits, since only then is the result certain.
         None
     }
 
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Option<Closed>, Failure> {
-        // Its frames take the place of those of the failed one in the write-ahead log. Had those stayed, a crash could still
-        // bring them to life.
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Option<TransactionResult>, Error> {
+        // This dummy write overwrites the failed commit's frames in the write-ahead log. Otherwise
+        // crash recovery could still apply them.
         transaction.write(None, |connection| {
             connection.execute("INSERT OR REPLACE INTO nodes (owner, alive_until) VALUES (zeroblob(16), 0)", [])?;
             Ok(connection.execute("DELETE FROM nodes WHERE owner = zeroblob(16)", [])?)
         })?;
         let now = transaction.now();
-        let ours = transaction.find(self.id)?.filter(|stored| stored.record.token == self.token);
-        Ok(ours
+        let own = transaction.find(self.id)?.filter(|stored| stored.record.token == self.token);
+        Ok(own
             .filter(|stored| stored.record.state != State::Processing)
-            .map(|stored| Closed::Recorded { expires: stored.record.times.expires.unwrap_or(now), now }))
+            .map(|stored| TransactionResult::Recorded { expires: stored.record.times.expires.unwrap_or(now), now }))
     }
 }

@@ -1,8 +1,7 @@
-//! The one thread that writes.
+//! The writer thread and its queue.
 //!
-//! It takes everything that is waiting as one batch, runs it in one transaction, commits once and answers all. Nothing
-//! is delayed to fill a batch: while one commit waits for the disk, the next batch gathers by itself. What a batch does
-//! is in `batch`, what one operation is in `operation`; here are the queue, the thread, and its end.
+//! The thread runs all queued operations in one transaction, commits, and replies to the callers.
+//! It never waits for a batch to fill, since the next batch accumulates during the commit.
 
 mod batch;
 mod operation;
@@ -19,17 +18,16 @@ use oncekey_store::{Clock, StoreError};
 use tokio::sync::oneshot;
 
 use crate::SqliteOptions;
-use crate::connection::Place;
-use crate::error::Failure;
-use batch::Batches;
-use operation::{Job, Pending};
+use crate::connection::DatabaseFile;
+use crate::error::Error;
+use batch::BatchRunner;
+use operation::{Job, PendingJob};
 pub(crate) use operation::{Operation, Transaction};
 
-/// Most operations of a batch, and most bytes of bodies: what bounds how long the first of them waits for the last.
-const BATCH_OPERATIONS: usize = 512;
-const BATCH_BYTES: usize = 8 * 1024 * 1024;
+/// These two limits cap how long the first operation of a batch waits for the last.
+const MAX_BATCH_OPERATIONS: usize = 512;
+const MAX_BATCH_BYTES: usize = 8 * 1024 * 1024;
 
-/// The queue of the writer, and its thread.
 pub(crate) struct Writer {
     queue: Option<SyncSender<Box<dyn Job>>>,
     thread: Option<JoinHandle<()>>,
@@ -38,66 +36,66 @@ pub(crate) struct Writer {
 impl Writer {
     /// Starts the thread on a database whose schema was checked. `commits` counts the transactions that it commits.
     pub(crate) fn start(
-        place: Place,
+        database: DatabaseFile,
         options: SqliteOptions,
         clock: Arc<dyn Clock>,
         commits: Arc<AtomicU64>,
-    ) -> Result<Self, Failure> {
-        let (queue, jobs) = sync_channel(options.queue.max(1));
-        let path = place.path.clone();
-        let mut batches = Batches::new(place, options, clock, commits)?;
+    ) -> Result<Self, Error> {
+        let (queue, jobs) = sync_channel(options.queue_capacity.max(1));
+        let path = database.path.clone();
+        let mut runner = BatchRunner::new(database, options, clock, commits)?;
         let thread = thread::Builder::new()
             .name("oncekey-writer".to_owned())
-            .spawn(move || work(&jobs, &mut batches))
-            .map_err(|error| Failure::File { path, error })?;
+            .spawn(move || run_batches(&jobs, &mut runner))
+            .map_err(|error| Error::File { path, error })?;
         Ok(Self { queue: Some(queue), thread: Some(thread) })
     }
 
-    /// Has the operation run and committed. Handed over when this is first polled; dropping the future later changes
-    /// nothing.
-    pub(crate) async fn run<O: Operation>(&self, operation: O) -> Result<O::Answer, StoreError> {
-        let (reply, answer) = oneshot::channel();
-        let queue = self.queue.as_ref().ok_or_else(|| Failure::Closed.not_applied())?;
-        queue.try_send(Box::new(Pending::new(operation, reply))).map_err(|error| match error {
-            TrySendError::Full(_) => Failure::QueueFull.not_applied(),
-            TrySendError::Disconnected(_) => Failure::Closed.not_applied(),
+    /// Runs and commits an operation. It is submitted on the first poll, and dropping the future
+    /// after that does not cancel it.
+    pub(crate) async fn run<O: Operation>(&self, operation: O) -> Result<O::Output, StoreError> {
+        let (reply, receiver) = oneshot::channel();
+        let queue = self.queue.as_ref().ok_or_else(|| Error::Closed.not_applied())?;
+        queue.try_send(Box::new(PendingJob::new(operation, reply))).map_err(|error| match error {
+            TrySendError::Full(_) => Error::QueueFull.not_applied(),
+            TrySendError::Disconnected(_) => Error::Closed.not_applied(),
         })?;
-        // No answer: the thread panicked outside of an operation, and who knows where.
-        answer.await.unwrap_or_else(|_| Err(Failure::Panicked.ambiguous()))
+        // A missing reply means a panic outside the operation, possibly after the commit.
+        receiver.await.unwrap_or_else(|_| Err(Error::Panicked.ambiguous()))
     }
 }
 
 impl Drop for Writer {
-    /// Lets the thread finish what was queued, and waits for it.
+    /// Blocks until the thread has finished the queued operations.
     fn drop(&mut self) {
         drop(self.queue.take());
         if let Some(thread) = self.thread.take() {
-            // It catches its own panics.
+            // The thread catches its own panics.
             let _ = thread.join();
         }
     }
 }
 
-/// Until the last handle is gone. A panic costs the batch in which it happened, whose callers are told, and no more.
-fn work(jobs: &Receiver<Box<dyn Job>>, batches: &mut Batches) {
-    let mut left = Vec::new();
+/// Runs until the queue closes. A panic fails only the current batch.
+fn run_batches(jobs: &Receiver<Box<dyn Job>>, runner: &mut BatchRunner) {
+    let mut remaining = Vec::new();
     loop {
-        if left.is_empty() {
+        if remaining.is_empty() {
             let Ok(first) = jobs.recv() else { return };
-            left.push(first);
+            remaining.push(first);
         }
-        let batch = gather(left, jobs);
-        left = catch_unwind(AssertUnwindSafe(|| batches.run(batch))).unwrap_or_else(|_| {
-            tracing::error!("a bug: the writer of the SQLite store panicked; it goes on with a new connection");
-            batches.reconnect();
+        let batch = fill_batch(remaining, jobs);
+        remaining = catch_unwind(AssertUnwindSafe(|| runner.run(batch))).unwrap_or_else(|_| {
+            tracing::error!("the SQLite writer panicked and will reconnect; this is a bug");
+            runner.reconnect();
             Vec::new()
         });
     }
 }
 
-fn gather(mut batch: Vec<Box<dyn Job>>, jobs: &Receiver<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+fn fill_batch(mut batch: Vec<Box<dyn Job>>, jobs: &Receiver<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
     let mut bytes: usize = batch.iter().map(|job| job.size()).sum();
-    while batch.len() < BATCH_OPERATIONS && bytes < BATCH_BYTES {
+    while batch.len() < MAX_BATCH_OPERATIONS && bytes < MAX_BATCH_BYTES {
         let Ok(job) = jobs.try_recv() else { break };
         bytes += job.size();
         batch.push(job);

@@ -1,17 +1,17 @@
-//! The cases of the suite, by what they are about. Each panics when the store under test is wrong.
+//! The conformance cases, grouped by subject. Each case panics on failure.
 
-pub mod accepting;
-pub mod auditing;
-pub mod beginning;
-pub mod claiming;
-pub mod closing;
-pub mod counting;
+pub mod admin;
+pub mod audit_log;
+pub mod claims;
+pub mod gauges;
+pub mod leases;
 pub mod listing;
-pub mod living;
-pub mod operating;
 pub mod outcomes;
-pub mod replacing;
-pub mod resealing;
+pub mod queue;
+pub mod reclaim;
+pub mod reencrypt;
 pub mod responses;
-pub mod shadowing;
-pub mod sweeping;
+pub mod shadow;
+pub mod sweep;
+pub mod transaction_begin;
+pub mod transaction_finish;

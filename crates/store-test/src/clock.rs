@@ -1,13 +1,14 @@
-//! Letting time pass in tests, without waiting for it.
+//! Virtual time for tests.
 
 use std::time::Duration;
 
-/// Turns the paused clock of a test on. It takes no time, and every timer that is due on the way fires in its turn; with
-/// `tokio::time::advance` alone all of them would at the end.
+/// Advances Tokio's paused clock and fires timers in order along the way. `tokio::time::advance`
+/// would fire them all at the end.
 ///
 /// # Panics
-/// On a clock that runs: a test that waits there depends on how busy the machine is.
-pub async fn pass(time: Duration) {
+///
+/// If the clock is not paused, since a real sleep would make the test depend on machine load.
+pub async fn advance_time(duration: Duration) {
     tokio::time::advance(Duration::ZERO).await;
-    tokio::time::sleep(time).await;
+    tokio::time::sleep(duration).await;
 }

@@ -1,52 +1,40 @@
-//! Takes the expected result out of an answer, or panics with what came instead.
+//! Helpers that unwrap the expected variant of a store result.
 
 use oncekey_core::Timestamp;
-use oncekey_store::{Claimed, Found, Recorded, StoreError};
+use oncekey_store::{ClaimResult, RecordSnapshot, StoreError, WriteResult};
 
-/// The attempt that was granted.
-///
-/// # Panics
-/// If it wasn't.
+/// Returns the attempt number. Panics unless the result is `Granted`.
 #[track_caller]
-pub fn granted(answer: &Result<Claimed, StoreError>) -> u32 {
-    match answer {
-        Ok(Claimed::Granted { attempt, .. }) => *attempt,
+pub fn granted(result: &Result<ClaimResult, StoreError>) -> u32 {
+    match result {
+        Ok(ClaimResult::Granted { attempt, .. }) => *attempt,
         other => panic!("expected Granted, got {other:?}"),
     }
 }
 
-/// The record that was in the way of a claim.
-///
-/// # Panics
-/// If none was.
+/// Returns the existing record. Panics unless the result is `Exists`.
 #[track_caller]
-pub fn held(answer: Result<Claimed, StoreError>) -> Found {
-    match answer {
-        Ok(Claimed::Held(found)) => *found,
-        other => panic!("expected Held, got {other:?}"),
+pub fn existing_record(result: Result<ClaimResult, StoreError>) -> RecordSnapshot {
+    match result {
+        Ok(ClaimResult::Exists(found)) => *found,
+        other => panic!("expected Exists, got {other:?}"),
     }
 }
 
-/// When the record that was written expires.
-///
-/// # Panics
-/// If it wasn't written.
+/// Returns the expiry time. Panics unless the result is `Written`.
 #[track_caller]
-pub fn written(answer: &Result<Recorded, StoreError>) -> Timestamp {
-    match answer {
-        Ok(Recorded::Written { expires, .. }) => *expires,
+pub fn written(result: &Result<WriteResult, StoreError>) -> Timestamp {
+    match result {
+        Ok(WriteResult::Written { expires, .. }) => *expires,
         other => panic!("expected Written, got {other:?}"),
     }
 }
 
-/// The record that refused a write; `None` if there is none.
-///
-/// # Panics
-/// If it was written.
+/// Returns the current record, if any. Panics unless the result is `Fenced`.
 #[track_caller]
-pub fn fenced(answer: Result<Recorded, StoreError>) -> Option<Found> {
-    match answer {
-        Ok(Recorded::Fenced(found)) => found.map(|found| *found),
+pub fn fenced(result: Result<WriteResult, StoreError>) -> Option<RecordSnapshot> {
+    match result {
+        Ok(WriteResult::Fenced(found)) => found.map(|found| *found),
         other => panic!("expected Fenced, got {other:?}"),
     }
 }

@@ -1,4 +1,4 @@
-//! A store that fails on command, over any store. For tests of whoever uses a store.
+//! Fault injection for code that uses a store.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::Pin;
@@ -8,59 +8,60 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
-    Acted, Again, AuditFilter, AuditPage, Claim, Claimed, Cursor, Deed, Due, Filter, Found, Gauges, KeptRequest,
-    Operator, Order, Outcome, Page, Promise, Recorded, Reseal, ShadowCount, Stats, Store, StoreError, Swept,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
+    Guarantee, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
+    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
 };
 use parking_lot::Mutex;
 
 use crate::Gate;
 
-/// An operation of a store, by the name of its method; an order by that of its deed.
+/// A [`Store`] method. `apply` is split into `Resolve` and `Purge`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[expect(missing_docs, reason = "each is the method of that name")]
+#[expect(missing_docs, reason = "variants are named after `Store` methods")]
 pub enum Op {
     Claim,
-    Record,
-    Read,
-    Peek,
+    RecordOutcome,
+    Get,
+    GetMetadata,
     Heartbeat,
-    Retire,
+    ReleaseLease,
     Sweep,
-    Accept,
-    Due,
-    Postpone,
-    LetGo,
+    Enqueue,
+    ReserveDue,
+    Reschedule,
+    Discard,
     CountScope,
-    CountReplays,
-    CountShadow,
-    ShadowCounts,
+    AddReplays,
+    SaveShadowCounts,
+    LoadShadowCounts,
     List,
     Resolve,
     Purge,
-    Reseal,
-    NoteSweep,
-    Audit,
+    Reencrypt,
+    LogSweep,
+    AuditLog,
     Stats,
     Gauges,
-    Promise,
+    Guarantee,
 }
 
-/// What goes wrong with a call.
+/// A fault to inject into a call.
 #[derive(Clone, Debug)]
 pub enum Fault {
-    /// The store answers that nothing was applied, and nothing is.
+    /// Skips the call and returns `NotApplied`.
     NotApplied,
-    /// The call is applied and its acknowledgement lost: `MayHaveBeenApplied` (D2, D3).
+    /// Applies the call and returns `MayHaveBeenApplied`.
     ReplyLost,
-    /// The call never arrives, and the caller can't know: `MayHaveBeenApplied`.
+    /// Skips the call and returns `MayHaveBeenApplied`.
     RequestLost,
-    /// The record can't be read: `Corrupt`.
+    /// Skips the call and returns `Corrupt`.
     Corrupt,
-    /// The store can't be used as configured, and nothing is applied: `Misconfigured`.
+    /// Skips the call and returns `Misconfigured`.
     Misconfigured,
-    /// The call waits at the gate and is applied after it.
+    /// Waits at the gate, then applies the call.
     HeldBefore(Gate),
-    /// The call is applied, and its answer waits at the gate.
+    /// Applies the call, then waits at the gate.
     HeldAfter(Gate),
 }
 
@@ -71,29 +72,29 @@ struct Script {
     calls: u64,
 }
 
-/// Passes every call on to another store, unless told to let it fail.
+/// A store wrapper that injects faults.
 pub struct FaultyStore {
     inner: Arc<dyn Store>,
     scripts: Mutex<HashMap<Op, Script>>,
 }
 
 impl FaultyStore {
-    /// A faulty face of `inner`; without a command it behaves like it.
+    /// Wraps `inner`, initially without faults.
     pub fn new(inner: Arc<dyn Store>) -> Self {
         Self { inner, scripts: Mutex::default() }
     }
 
-    /// Lets the next call of `op` that no earlier command claims fail.
+    /// Queues a fault for one call of `op`. Queued faults apply in order.
     pub fn fail_next(&self, op: Op, fault: Fault) {
         self.scripts.lock().entry(op).or_default().next.push_back(fault);
     }
 
-    /// Lets every call of `op` fail until [`FaultyStore::heal`].
+    /// Injects `fault` into every call of `op` until [`FaultyStore::heal`].
     pub fn fail_always(&self, op: Op, fault: Fault) {
         self.scripts.lock().entry(op).or_default().always = Some(fault);
     }
 
-    /// Takes back all commands for `op`. Calls held at a gate stay there.
+    /// Removes all faults for `op`. Calls already waiting at a gate keep waiting.
     pub fn heal(&self, op: Op) {
         let mut scripts = self.scripts.lock();
         let script = scripts.entry(op).or_default();
@@ -108,14 +109,14 @@ impl FaultyStore {
         gate
     }
 
-    /// Holds the answer of the next call of `op`.
+    /// Holds the next call of `op` after it is applied.
     pub fn hold_after(&self, op: Op) -> Gate {
         let gate = Gate::default();
         self.fail_next(op, Fault::HeldAfter(gate.clone()));
         gate
     }
 
-    /// How often `op` was called, failing calls included.
+    /// Returns the number of calls of `op`, including failed ones.
     pub fn calls(&self, op: Op) -> u64 {
         self.scripts.lock().get(&op).map_or(0, |script| script.calls)
     }
@@ -127,7 +128,11 @@ impl FaultyStore {
         script.next.pop_front().or_else(|| script.always.clone())
     }
 
-    async fn pass<T>(&self, op: Op, call: impl Future<Output = Result<T, StoreError>> + Send) -> Result<T, StoreError> {
+    async fn intercept<T>(
+        &self,
+        op: Op,
+        call: impl Future<Output = Result<T, StoreError>> + Send,
+    ) -> Result<T, StoreError> {
         let injected = || format!("injected into {op:?}").into();
         match self.fault(op) {
             None => call.await,
@@ -144,9 +149,9 @@ impl FaultyStore {
                 call.await
             }
             Some(Fault::HeldAfter(gate)) => {
-                let answer = call.await;
+                let result = call.await;
                 gate.pass().await;
-                answer
+                result
             }
         }
     }
@@ -154,104 +159,109 @@ impl FaultyStore {
 
 #[async_trait]
 impl Store for FaultyStore {
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError> {
-        self.pass(Op::Claim, self.inner.claim(claim)).await
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        self.intercept(Op::Claim, self.inner.claim(claim)).await
     }
 
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
-        self.pass(Op::Record, self.inner.record(id, token, outcome)).await
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.intercept(Op::RecordOutcome, self.inner.record_outcome(id, token, outcome)).await
     }
 
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
-        self.pass(Op::Read, self.inner.read(id)).await
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        self.intercept(Op::Get, self.inner.get(id)).await
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
-        self.pass(Op::Peek, self.inner.peek(ids)).await
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        self.intercept(Op::GetMetadata, self.inner.get_metadata(ids)).await
     }
 
-    fn ending_of(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        self.inner.ending_of(ids)
+    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+        self.inner.watch_completion(ids)
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.pass(Op::Heartbeat, self.inner.heartbeat(owner, lease)).await
+        self.intercept(Op::Heartbeat, self.inner.heartbeat(owner, lease)).await
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.pass(Op::Retire, self.inner.retire(owner)).await
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        self.intercept(Op::ReleaseLease, self.inner.release_lease(owner)).await
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
-        self.pass(Op::Sweep, self.inner.sweep(now, limit)).await
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
+        self.intercept(Op::Sweep, self.inner.sweep(now, limit)).await
     }
 
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
-        self.pass(Op::Accept, self.inner.accept(claim, request)).await
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.intercept(Op::Enqueue, self.inner.enqueue(claim, request)).await
     }
 
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
-        self.pass(Op::Due, self.inner.due(limit, reserve)).await
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.intercept(Op::ReserveDue, self.inner.reserve_due(limit, reserve_for)).await
     }
 
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
-        self.pass(Op::Postpone, self.inner.postpone(id, token, again)).await
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.intercept(Op::Reschedule, self.inner.reschedule(id, token, schedule)).await
     }
 
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
-        self.pass(Op::LetGo, self.inner.let_go(id, accepted)).await
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.intercept(Op::Discard, self.inner.discard(id, queue_token)).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.pass(Op::CountScope, self.inner.count_scope(namespace, scope, limit)).await
+        self.intercept(Op::CountScope, self.inner.count_scope(namespace, scope, limit)).await
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.pass(Op::CountReplays, self.inner.count_replays(replays)).await
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        self.intercept(Op::AddReplays, self.inner.add_replays(replays)).await
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.pass(Op::CountShadow, self.inner.count_shadow(owner, counts)).await
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.intercept(Op::SaveShadowCounts, self.inner.save_shadow_counts(owner, counts)).await
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.pass(Op::ShadowCounts, self.inner.shadow_counts(namespace, since)).await
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.intercept(Op::LoadShadowCounts, self.inner.load_shadow_counts(namespace, since)).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.pass(Op::List, self.inner.list(filter, cursor, limit)).await
+        self.intercept(Op::List, self.inner.list(filter, cursor, limit)).await
     }
 
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        let op = match order.deed {
-            Deed::Resolve(_) => Op::Resolve,
-            Deed::Purge => Op::Purge,
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        let op = match command.action {
+            AdminAction::Resolve(_) => Op::Resolve,
+            AdminAction::Purge => Op::Purge,
         };
-        self.pass(op, self.inner.operate(ids, order)).await
+        self.intercept(op, self.inner.apply(ids, command)).await
     }
 
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        self.pass(Op::Reseal, self.inner.reseal(id, reseal)).await
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.intercept(Op::Reencrypt, self.inner.reencrypt(id, update)).await
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
-        self.pass(Op::NoteSweep, self.inner.note_sweep(swept, operator)).await
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.intercept(Op::LogSweep, self.inner.log_sweep(stats, operator)).await
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        self.pass(Op::Audit, self.inner.audit(filter, cursor, limit)).await
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.intercept(Op::AuditLog, self.inner.audit_log(filter, cursor, limit)).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        self.pass(Op::Stats, self.inner.stats()).await
+        self.intercept(Op::Stats, self.inner.stats()).await
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.pass(Op::Gauges, self.inner.gauges()).await
+        self.intercept(Op::Gauges, self.inner.gauges()).await
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        self.pass(Op::Promise, self.inner.promise()).await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.intercept(Op::Guarantee, self.inner.guarantee()).await
     }
 
     fn describe(&self) -> String {

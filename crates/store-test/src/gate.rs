@@ -1,10 +1,10 @@
-//! A gate that holds a call until the test lets it through: the suite's replacement for sleeping.
+//! A gate that lets tests order concurrent calls without sleeping.
 
 use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
-/// Holds every call that passes it until it is opened; stays open then. Clones are the same gate.
+/// Blocks callers until it is opened, then stays open. Clones share the same state.
 #[derive(Clone, Debug)]
 pub struct Gate {
     arrived: Arc<Semaphore>,
@@ -19,22 +19,16 @@ impl Default for Gate {
 
 impl Gate {
     /// Waits until one more call has arrived at the gate.
-    ///
-    /// # Panics
-    /// Never: the semaphore isn't closed.
     pub async fn reached(&self) {
         self.arrived.acquire().await.expect("never closed").forget();
     }
 
-    /// Lets through all who wait, and all who come.
+    /// Releases all current and future callers.
     pub fn open(&self) {
         self.open.add_permits(1);
     }
 
-    /// What a held call does: waits here until the gate is open.
-    ///
-    /// # Panics
-    /// Never: the semaphore isn't closed.
+    /// Signals arrival and waits until the gate is open.
     pub async fn pass(&self) {
         self.arrived.add_permits(1);
         drop(self.open.acquire().await);

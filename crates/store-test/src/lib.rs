@@ -1,7 +1,7 @@
-//! The suite that every oncekey store must pass, written once, a store that fails on command, a measurement, an ear for the log,
-//! and a hand on the clock.
+//! The conformance suite for oncekey stores, and utilities for fault injection, log capture,
+//! virtual time and benchmarks.
 //!
-//! A store runs the whole suite by one line in its tests, with a function that makes a [`Fixture`]:
+//! To run the suite, pass [`suite!`] a function that creates a [`Fixture`]:
 //!
 //! ```
 //! # use std::sync::Arc;
@@ -15,14 +15,13 @@
 //! # let _ = memory();
 //! ```
 //!
-//! Where a store has transactions in which handlers work (G3), [`transaction_suite!`] runs the cases about those, with a function
-//! that makes a [`TransactionFixture`].
+//! Stores that support transactional mode also run [`transaction_suite!`] with a [`TransactionFixture`].
 //!
-//! Each case is an `async fn(Fixture)` in [`cases`] that panics when the store is wrong, so that a test of the suite
-//! itself can hand it a broken store and demand the panic. The macros hold the one list of them; a test compares it
-//! with the sources. What a store alone can show (files, settings, its own faults) is left to its own tests.
+//! Each case is an `async fn(Fixture)` in [`cases`] that panics on failure, so negative controls
+//! can call it with a broken store. A test checks that the macros list every case. Store-specific
+//! behavior belongs in the store's own tests.
 
-#![expect(clippy::missing_panics_doc, reason = "panicking is how a test reports; each doc says what is demanded")]
+#![expect(clippy::missing_panics_doc, reason = "test code reports failures by panicking")]
 
 pub mod cases;
 pub mod samples;
@@ -32,18 +31,18 @@ mod expect;
 mod faulty;
 mod fixture;
 mod gate;
-mod listening;
+mod log_capture;
 mod scripted;
 mod suite;
 mod throughput;
-mod transacting;
+mod transaction_fixture;
 
-pub use clock::pass;
-pub use expect::{fenced, granted, held, written};
+pub use clock::advance_time;
+pub use expect::{existing_record, fenced, granted, written};
 pub use faulty::{Fault, FaultyStore, Op};
 pub use fixture::{Fixture, LEASE, START};
 pub use gate::Gate;
-pub use listening::{Listening, Log, listen};
-pub use scripted::{BeginFault, Buffer, EndFault, ScriptedTransactions};
+pub use log_capture::{Log, SubscriberGuard, set_subscriber};
+pub use scripted::{BeginFault, FinishFault, RowBuffer, ScriptedTransactions};
 pub use throughput::throughput;
-pub use transacting::{Rows, TransactionFixture, opened};
+pub use transaction_fixture::{Rows, TransactionFixture, expect_open};

@@ -1,5 +1,4 @@
-//! Transactions over any store that keeps its records in this process, which fail on command. For tests of whoever uses
-//! transactions; their rows are texts.
+//! Simulated transactions with fault injection, over any in-process store. Rows are plain strings.
 
 use std::any::Any;
 use std::collections::{HashSet, VecDeque};
@@ -8,248 +7,256 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncekey_core::RecordId;
-use oncekey_store::change::{OnClaim, on_claim};
+use oncekey_store::change::{ClaimChange, on_claim};
 use oncekey_store::{
-    Begun, Claim, Claimed, Closed, Ending, Outcome, Recorded, Store, StoreError, Transaction, Transactions,
+    BeginResult, Claim, ClaimResult, Outcome, Store, StoreError, Transaction, TransactionAction, TransactionResult,
+    TransactionalStore, WriteResult,
 };
 use parking_lot::Mutex;
 
 use crate::{Gate, Rows};
 
-/// What goes wrong when a transaction begins.
+/// A fault to inject into `begin`.
 #[derive(Clone, Debug)]
 pub enum BeginFault {
-    /// Another's transaction is open, on another node.
+    /// Another node has an open transaction.
     Busy,
-    /// The store can't be reached.
+    /// The store is unavailable.
     NotApplied,
-    /// The record can't be read.
+    /// The record cannot be decoded.
     Corrupt,
-    /// It waits at the gate first.
+    /// The call waits at the gate first.
     Held(Gate),
 }
 
-/// What goes wrong when a transaction ends.
+/// A fault to inject into `finish`.
 #[derive(Clone, Debug)]
-pub enum EndFault {
-    /// It met another and was rolled back.
-    Again,
-    /// It was rolled back without a reason that is told.
+pub enum FinishFault {
+    /// Rolls back with a serialization failure or deadlock.
+    RetryableConflict,
+    /// Rolls back without a reason.
     RolledBack,
-    /// The store can't be reached, and nothing was applied.
+    /// Rolls back and returns `NotApplied`.
     NotApplied,
-    /// Nobody can tell; it was applied.
+    /// Applies the action and returns `MayHaveBeenApplied`.
     ReplyLost,
-    /// Nobody can tell; it wasn't applied.
+    /// Rolls back and returns `MayHaveBeenApplied`.
     RequestLost,
-    /// It waits at the gate first.
+    /// The call waits at the gate first.
     Held(Gate),
 }
 
-/// Makes each claim in a transaction that is open in this process, and keeps the rows of those that are committed.
+/// A transactional store that keeps open transactions and committed rows in memory.
 pub struct ScriptedTransactions {
     store: Arc<dyn Store>,
     shared: Arc<Shared>,
-    begins: Mutex<VecDeque<BeginFault>>,
+    begin_faults: Mutex<VecDeque<BeginFault>>,
 }
 
 #[derive(Default)]
 struct Shared {
     open: Mutex<HashSet<RecordId>>,
-    most_open: Mutex<usize>,
-    opened: Mutex<usize>,
+    max_open: Mutex<usize>,
+    total_opened: Mutex<usize>,
     rows: Mutex<Vec<String>>,
-    ends: Mutex<VecDeque<EndFault>>,
+    finish_faults: Mutex<VecDeque<FinishFault>>,
 }
 
-/// What a handler writes its rows into: the handle of these transactions, and the connection of their last work.
+/// A transaction's uncommitted rows. It serves as both the handle and the callback's connection.
 #[derive(Debug, Default)]
-pub struct Buffer {
+pub struct RowBuffer {
     rows: Mutex<Vec<String>>,
 }
 
-impl Buffer {
-    /// Writes a row, which is kept if the transaction is committed with its rows.
+impl RowBuffer {
+    /// Adds a row to the transaction.
     pub fn write(&self, row: impl Into<String>) {
         self.rows.lock().push(row.into());
     }
 }
 
 impl ScriptedTransactions {
-    /// Transactions whose records `store` keeps.
+    /// Creates transactions that write their records to `store`.
     pub fn new(store: Arc<dyn Store>) -> Self {
-        Self { store, shared: Arc::default(), begins: Mutex::default() }
+        Self { store, shared: Arc::default(), begin_faults: Mutex::default() }
     }
 
-    /// Lets the next beginning that no earlier command claims fail.
+    /// Queues a fault for one `begin` call.
     pub fn fail_begin(&self, fault: BeginFault) {
-        self.begins.lock().push_back(fault);
+        self.begin_faults.lock().push_back(fault);
     }
 
-    /// Lets the next end that no earlier command claims fail.
-    pub fn fail_end(&self, fault: EndFault) {
-        self.shared.ends.lock().push_back(fault);
+    /// Queues a fault for one `finish` call.
+    pub fn fail_finish(&self, fault: FinishFault) {
+        self.shared.finish_faults.lock().push_back(fault);
     }
 
-    /// The rows that are committed, in order.
+    /// Returns the committed rows in order.
     pub fn rows(&self) -> Vec<String> {
         self.shared.rows.lock().clone()
     }
 
-    /// How many transactions are open.
-    pub fn open(&self) -> usize {
+    /// Returns the number of open transactions.
+    pub fn open_count(&self) -> usize {
         self.shared.open.lock().len()
     }
 
-    /// How many have been open at once, at most.
-    pub fn most_open(&self) -> usize {
-        *self.shared.most_open.lock()
+    /// Returns the peak number of open transactions.
+    pub fn max_open(&self) -> usize {
+        *self.shared.max_open.lock()
     }
 
-    /// How many have been opened.
-    pub fn opened(&self) -> usize {
-        *self.shared.opened.lock()
+    /// Returns the number of transactions opened so far.
+    pub fn total_opened(&self) -> usize {
+        *self.shared.total_opened.lock()
     }
 }
 
 #[async_trait]
-impl Transactions for ScriptedTransactions {
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError> {
-        let fault = self.begins.lock().pop_front();
+impl TransactionalStore for ScriptedTransactions {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
+        let fault = self.begin_faults.lock().pop_front();
         match fault {
             None => {}
-            Some(BeginFault::Busy) => return Ok(Begun::Busy),
+            Some(BeginFault::Busy) => return Ok(BeginResult::Busy),
             Some(BeginFault::NotApplied) => return Err(StoreError::NotApplied("injected into begin".into())),
             Some(BeginFault::Corrupt) => return Err(StoreError::Corrupt("injected into begin".into())),
             Some(BeginFault::Held(gate)) => gate.pass().await,
         }
         let id = claim.identity.id();
         if !self.shared.open.lock().insert(id) {
-            return Ok(Begun::Busy);
+            return Ok(BeginResult::Busy);
         }
-        // From here on whatever ends early lets go of the record.
-        let opened = Scripted {
+        // Created now so that an early return releases the record.
+        let transaction = ScriptedTransaction {
             store: Arc::clone(&self.store),
             shared: Arc::clone(&self.shared),
             buffer: Arc::default(),
             claim,
         };
-        let found = self.store.read(id).await?;
-        let there = found.as_ref().map(|found| (&found.record, found.owner_alive));
+        let found = self.store.get(id).await?;
+        let current = found.as_ref().map(|found| (&found.record, found.owner_alive));
         let now = found.as_ref().map_or(oncekey_core::Timestamp::from_micros(0), |found| found.now);
-        match (on_claim(there, &opened.claim, now), found) {
-            (OnClaim::Put(record), _) => {
+        match (on_claim(current, &transaction.claim, now), found) {
+            (ClaimChange::Put(record), _) => {
                 let open = self.shared.open.lock().len();
-                let mut most = self.shared.most_open.lock();
-                *most = open.max(*most);
-                *self.shared.opened.lock() += 1;
-                Ok(Begun::Open { attempt: record.attempts, transaction: Box::new(opened) })
+                let mut max = self.shared.max_open.lock();
+                *max = open.max(*max);
+                *self.shared.total_opened.lock() += 1;
+                Ok(BeginResult::Open { attempt: record.attempts, transaction: Box::new(transaction) })
             }
-            (_, Some(found)) => Ok(Begun::Held(Box::new(found))),
-            (_, None) => Err(StoreError::NotApplied("no record, and the claim was refused".into())),
+            (_, Some(found)) => Ok(BeginResult::Exists(Box::new(found))),
+            (_, None) => Err(StoreError::NotApplied("the claim was rejected although no record exists".into())),
         }
     }
 }
 
 #[async_trait]
 impl Rows for ScriptedTransactions {
-    async fn write_and_end(
+    async fn write_and_finish(
         &self,
         transaction: Box<dyn Transaction>,
         row: &str,
-        ending: Ending,
-    ) -> Result<Closed, StoreError> {
-        if let Some(buffer) = transaction.handle().downcast_ref::<Buffer>() {
+        action: TransactionAction,
+    ) -> Result<TransactionResult, StoreError> {
+        if let Some(buffer) = transaction.handle().downcast_ref::<RowBuffer>() {
             buffer.write(row);
         }
-        transaction.end(ending).await
+        transaction.finish(action).await
     }
 
     async fn count(&self, row: &str) -> u64 {
-        self.shared.rows.lock().iter().filter(|kept| *kept == row).count() as u64
+        self.shared.rows.lock().iter().filter(|stored| *stored == row).count() as u64
     }
 }
 
-struct Scripted {
+struct ScriptedTransaction {
     store: Arc<dyn Store>,
     shared: Arc<Shared>,
-    buffer: Arc<Buffer>,
+    buffer: Arc<RowBuffer>,
     claim: Claim,
 }
 
-impl Drop for Scripted {
+impl Drop for ScriptedTransaction {
     fn drop(&mut self) {
         self.shared.open.lock().remove(&self.claim.identity.id());
     }
 }
 
-impl Scripted {
-    async fn commit(&self, outcome: Outcome, rows: Vec<String>) -> Result<Closed, StoreError> {
+impl ScriptedTransaction {
+    async fn commit(&self, outcome: Outcome, rows: Vec<String>) -> Result<TransactionResult, StoreError> {
         match self.store.claim(self.claim.clone()).await? {
-            Claimed::Held(found) => return Ok(Closed::Met(found)),
-            Claimed::Granted { .. } => {}
+            ClaimResult::Exists(found) => return Ok(TransactionResult::RecordExists(found)),
+            ClaimResult::Granted { .. } => {}
         }
-        match self.store.record(self.claim.identity.id(), self.claim.token, outcome).await? {
-            Recorded::Written { expires, now } => {
+        match self.store.record_outcome(self.claim.identity.id(), self.claim.token, outcome).await? {
+            WriteResult::Written { expires, now } => {
                 self.shared.rows.lock().extend(rows);
-                Ok(Closed::Recorded { expires, now })
+                Ok(TransactionResult::Recorded { expires, now })
             }
-            Recorded::Fenced(Some(found)) => Ok(Closed::Met(found)),
-            Recorded::Fenced(None) => Ok(Closed::RolledBack),
+            WriteResult::Fenced(Some(found)) => Ok(TransactionResult::RecordExists(found)),
+            WriteResult::Fenced(None) => Ok(TransactionResult::RolledBack),
         }
     }
 
-    async fn close(&self, ending: Ending) -> Result<Closed, StoreError> {
-        let ending = match ending {
-            Ending::Last(last) => {
+    async fn apply(&self, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        let action = match action {
+            TransactionAction::BeforeCommit(callback) => {
                 let connection: &dyn Any = &*self.buffer;
-                catch_unwind(AssertUnwindSafe(|| last(connection))).unwrap_or(Ending::RollBack)
+                catch_unwind(AssertUnwindSafe(|| callback(connection))).unwrap_or(TransactionAction::RollBack)
             }
-            ending => ending,
+            action => action,
         };
         let rows = std::mem::take(&mut *self.buffer.rows.lock());
-        match ending {
-            // Whoever keeps the handle could still write.
-            Ending::Commit(_) | Ending::CommitRecord(_) if Arc::strong_count(&self.buffer) > 1 => {
-                Ok(Closed::RolledBack)
+        match action {
+            // The handler still holds the handle and could write after the commit.
+            TransactionAction::Commit(_) | TransactionAction::CommitRecord(_)
+                if Arc::strong_count(&self.buffer) > 1 =>
+            {
+                Ok(TransactionResult::RolledBack)
             }
-            Ending::Commit(outcome) => self.commit(outcome, rows).await,
-            Ending::CommitRecord(outcome) => self.commit(outcome, Vec::new()).await,
-            Ending::RollBack | Ending::Last(_) => Ok(Closed::RolledBack),
+            TransactionAction::Commit(outcome) => self.commit(outcome, rows).await,
+            TransactionAction::CommitRecord(outcome) => self.commit(outcome, Vec::new()).await,
+            TransactionAction::RollBack | TransactionAction::BeforeCommit(_) => Ok(TransactionResult::RolledBack),
         }
     }
 }
 
 #[async_trait]
-impl Transaction for Scripted {
+impl Transaction for ScriptedTransaction {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
         self.buffer.clone()
     }
 
-    async fn end(self: Box<Self>, ending: Ending) -> Result<Closed, StoreError> {
-        let fault = self.shared.ends.lock().pop_front();
+    async fn finish(self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        let fault = self.shared.finish_faults.lock().pop_front();
         match fault {
-            None => self.close(ending).await,
-            // A store runs the last work before it commits, and can fail only then.
-            Some(fault @ (EndFault::Again | EndFault::RolledBack | EndFault::NotApplied | EndFault::RequestLost)) => {
-                if let Ending::Last(last) = ending {
+            None => self.apply(action).await,
+            // A real store runs the callback before the commit can fail.
+            Some(
+                fault @ (FinishFault::RetryableConflict
+                | FinishFault::RolledBack
+                | FinishFault::NotApplied
+                | FinishFault::RequestLost),
+            ) => {
+                if let TransactionAction::BeforeCommit(callback) = action {
                     let connection: &dyn Any = &*self.buffer;
-                    let _ = last(connection);
+                    let _ = callback(connection);
                 }
                 match fault {
-                    EndFault::Again => Ok(Closed::Again),
-                    EndFault::RolledBack => Ok(Closed::RolledBack),
-                    EndFault::NotApplied => Err(StoreError::NotApplied("injected into end".into())),
-                    _ => Err(StoreError::MayHaveBeenApplied("injected into end".into())),
+                    FinishFault::RetryableConflict => Ok(TransactionResult::RetryableConflict),
+                    FinishFault::RolledBack => Ok(TransactionResult::RolledBack),
+                    FinishFault::NotApplied => Err(StoreError::NotApplied("injected into finish".into())),
+                    _ => Err(StoreError::MayHaveBeenApplied("injected into finish".into())),
                 }
             }
-            Some(EndFault::ReplyLost) => {
-                self.close(ending).await?;
-                Err(StoreError::MayHaveBeenApplied("injected into end".into()))
+            Some(FinishFault::ReplyLost) => {
+                self.apply(action).await?;
+                Err(StoreError::MayHaveBeenApplied("injected into finish".into()))
             }
-            Some(EndFault::Held(gate)) => {
+            Some(FinishFault::Held(gate)) => {
                 gate.pass().await;
-                self.close(ending).await
+                self.apply(action).await
             }
         }
     }

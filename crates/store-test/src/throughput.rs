@@ -1,4 +1,4 @@
-//! How much a store does in a second: what the examples `sqlite_throughput` and `postgres_throughput` print.
+//! The benchmark behind the `sqlite_throughput` and `postgres_throughput` examples.
 #![allow(clippy::print_stdout, clippy::disallowed_methods, reason = "a measurement prints, and reads a clock")]
 #![allow(clippy::cast_precision_loss, reason = "counts far below 2^52")]
 
@@ -15,82 +15,80 @@ use crate::samples::{claim, identity, with_body};
 
 const ROUND: Duration = Duration::from_secs(5);
 
-/// How many records are there from the start.
-const KNOWN: usize = 1000;
+const PRELOADED: usize = 1000;
 
-/// What each task does in its turn.
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum Workload {
     Claim,
     ClaimAndRecord,
-    /// A claim where a record is.
-    Held,
+    /// Claims a key that already has a record.
+    Duplicate,
     Read,
 }
 
-/// Prints how many claims, outcomes and reads a second the store takes with 1, 32 and 128 at once, and what each costs.
+/// Prints the throughput and latency of claims, outcomes and reads with 1, 32 and 128 tasks.
 ///
-/// `spent` counts something that the store uses up, called `unit`. A database may have been measured before: the keys are new.
-/// Panics if the store fails.
-pub async fn throughput(store: &Arc<dyn Store>, unit: &str, spent: impl Fn() -> u64) {
-    let run = std::time::SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_micros());
+/// `usage` returns a cumulative resource counter, which is reported per call as `unit`. Each run
+/// uses new keys, so a database can be reused. Panics if the store fails.
+pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> u64) {
+    let run_id = std::time::SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_micros());
     let next = Arc::new(AtomicUsize::new(0));
-    for number in 0..KNOWN {
-        store.claim(claim(&known(number), owner())).await.expect("claimed");
+    for number in 0..PRELOADED {
+        store.claim(claim(&preloaded(number), owner())).await.expect("claimed");
     }
     for tasks in [1, 32, 128] {
-        for what in [Step::Claim, Step::ClaimAndRecord, Step::Held, Step::Read] {
-            let (begun, before) = (Instant::now(), spent());
+        for workload in [Workload::Claim, Workload::ClaimAndRecord, Workload::Duplicate, Workload::Read] {
+            let (started, before) = (Instant::now(), usage());
             let mut running = JoinSet::new();
             for _ in 0..tasks {
                 let (store, next) = (Arc::clone(store), Arc::clone(&next));
                 running.spawn(async move {
-                    let mut took = Vec::new();
-                    while begun.elapsed() < ROUND {
-                        let turn = Instant::now();
-                        step(&*store, what, next.fetch_add(1, Ordering::Relaxed), run).await;
-                        took.push(turn.elapsed());
+                    let mut latencies = Vec::new();
+                    while started.elapsed() < ROUND {
+                        let call_started = Instant::now();
+                        run_once(&*store, workload, next.fetch_add(1, Ordering::Relaxed), run_id).await;
+                        latencies.push(call_started.elapsed());
                     }
-                    took
+                    latencies
                 });
             }
-            let mut took: Vec<Duration> = running.join_all().await.into_iter().flatten().collect();
-            took.sort_unstable();
-            let at = |part: usize| took[took.len() * part / 1000];
+            let mut latencies: Vec<Duration> = running.join_all().await.into_iter().flatten().collect();
+            latencies.sort_unstable();
+            let quantile = |per_mille: usize| latencies[latencies.len() * per_mille / 1000];
             println!(
                 "{:<14} {tasks:>4} at once: {:>7}/s  p50 {:>9.1?}  p99 {:>9.1?}  max {:>9.1?}  {:>8.2} {unit} each",
-                format!("{what:?}"),
-                took.len() as u64 / ROUND.as_secs(),
-                at(500),
-                at(990),
-                took[took.len() - 1],
-                (spent() - before) as f64 / took.len() as f64,
+                format!("{workload:?}"),
+                latencies.len() as u64 / ROUND.as_secs(),
+                quantile(500),
+                quantile(990),
+                latencies[latencies.len() - 1],
+                (usage() - before) as f64 / latencies.len() as f64,
             );
         }
     }
 }
 
-fn known(number: usize) -> Identity {
-    identity("known", &format!("known-{}", number % KNOWN))
+fn preloaded(number: usize) -> Identity {
+    identity("known", &format!("known-{}", number % PRELOADED))
 }
 
 fn owner() -> OwnerId {
     OwnerId::from_bytes([1; 16])
 }
 
-async fn step(store: &dyn Store, step: Step, number: usize, run: u128) {
-    let new = || claim(&identity(&format!("acc-{}", number % 1000), &format!("{run}-{number}")), owner());
-    match step {
-        Step::Read => assert!(store.read(known(number).id()).await.expect("read").is_some()),
-        Step::Held => _ = store.claim(claim(&known(number), owner())).await.expect("held"),
-        Step::Claim => _ = store.claim(new()).await.expect("granted"),
-        Step::ClaimAndRecord => {
-            let claim = new();
+async fn run_once(store: &dyn Store, workload: Workload, number: usize, run_id: u128) {
+    let new_claim = || claim(&identity(&format!("acc-{}", number % 1000), &format!("{run_id}-{number}")), owner());
+    match workload {
+        Workload::Read => assert!(store.get(preloaded(number).id()).await.expect("read").is_some()),
+        Workload::Duplicate => _ = store.claim(claim(&preloaded(number), owner())).await.expect("claim"),
+        Workload::Claim => _ = store.claim(new_claim()).await.expect("granted"),
+        Workload::ClaimAndRecord => {
+            let claim = new_claim();
             let (id, token) = (claim.identity.id(), claim.token);
             store.claim(claim).await.expect("granted");
             let response = with_body(Bytes::from_static(&[b'x'; 600]));
             let outcome = Outcome { event: Event::Complete, response: Some(response) };
-            store.record(id, token, outcome).await.expect("recorded");
+            store.record_outcome(id, token, outcome).await.expect("record outcome");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The durable store's time between two of its answers, told from its last one and this node's elapsed time.
+//! Estimates the durable tier's clock from its last reported time and this node's elapsed time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,10 +7,9 @@ use oncekey_core::Timestamp;
 use oncekey_store::Clock;
 use parking_lot::Mutex;
 
-/// What the durable store's clock shows, as far as it was told.
 pub(crate) struct DurableTime {
     clock: Arc<dyn Clock>,
-    /// The last answer's time, and this node's elapsed time from before the question.
+    /// The last reported time, and this node's elapsed time when that call started.
     last: Mutex<Option<(Timestamp, Duration)>>,
 }
 
@@ -19,24 +18,24 @@ impl DurableTime {
         Self { clock, last: Mutex::default() }
     }
 
-    /// This node's elapsed time, to be taken before a question.
-    pub(crate) fn asking(&self) -> Duration {
+    /// Returns this node's elapsed time. Read it before a call and pass it to `observe`.
+    pub(crate) fn elapsed(&self) -> Duration {
         self.clock.elapsed()
     }
 
-    /// Takes note of an answer's time.
-    pub(crate) fn told(&self, now: Timestamp, asked: Duration) {
+    /// Records the time reported by a call, unless a later call has already reported one.
+    pub(crate) fn observe(&self, now: Timestamp, sent_at: Duration) {
         let mut last = self.last.lock();
-        if last.is_none_or(|(_, earlier)| earlier <= asked) {
-            *last = Some((now, asked));
+        if last.is_none_or(|(_, earlier)| earlier <= sent_at) {
+            *last = Some((now, sent_at));
         }
     }
 
-    /// Its time now: late by as much as the last answer took, so that what expires does so too early rather than too late. `None`
-    /// before the first answer.
+    /// Returns the estimated time, or `None` before the first observation. The estimate runs ahead
+    /// by up to one round trip, so entries expire early instead of late.
     pub(crate) fn now(&self) -> Option<Timestamp> {
-        let (now, asked) = (*self.last.lock())?;
-        Some(now.after(self.clock.elapsed().saturating_sub(asked)))
+        let (now, sent_at) = (*self.last.lock())?;
+        Some(now.after(self.clock.elapsed().saturating_sub(sent_at)))
     }
 }
 
@@ -49,20 +48,20 @@ mod tests {
     const START: Timestamp = Timestamp::from_micros(1_000_000_000);
 
     #[test]
-    fn it_runs_with_elapsed_time_and_counts_the_way_there() {
+    fn estimate_includes_elapsed_time_and_latency() {
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(7)));
         let time = DurableTime::new(clock.clone());
         assert_eq!(time.now(), None);
-        let asked = time.asking();
+        let sent_at = time.elapsed();
         clock.advance(Duration::from_secs(3));
-        time.told(START, asked);
+        time.observe(START, sent_at);
         assert_eq!(time.now(), Some(START.after(Duration::from_secs(3))));
         clock.jump(Duration::from_hours(1));
         assert_eq!(time.now(), Some(START.after(Duration::from_secs(3))));
         clock.advance(Duration::from_secs(1));
-        let later = time.asking();
-        time.told(START.after(Duration::from_secs(9)), later);
-        time.told(START, asked);
-        assert_eq!(time.now(), Some(START.after(Duration::from_secs(9))), "the older answer came last");
+        let later = time.elapsed();
+        time.observe(START.after(Duration::from_secs(9)), later);
+        time.observe(START, sent_at);
+        assert_eq!(time.now(), Some(START.after(Duration::from_secs(9))), "an out-of-order observation is ignored");
     }
 }

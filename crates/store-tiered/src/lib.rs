@@ -1,14 +1,13 @@
-//! Redis in front of a durable store of oncekey.
+//! A Redis cache tier in front of a durable oncekey store.
 //!
-//! [`TieredStore`]: the durable store decides, and Redis answers. Claims are granted by the durable store alone; before it is asked,
-//! a copy in Redis may already hold the answer to a duplicate, or say that its operation runs. So a storm of retries stays away
-//! from the durable store. Redis that is away, slow, flushed, full or behind costs questions to the durable store, and no second
-//! execution.
+//! In a [`TieredStore`], only the durable tier grants claims. Redis caches completed and running
+//! records, so it absorbs bursts of retries. If Redis is unavailable, slow, flushed, full or stale,
+//! calls fall back to the durable tier. This never causes a second execution.
 //!
-//! The one decision: a copy is made of what a duplicate had to read, never of what a first execution wrote, and only within two
-//! seconds of a look at Redis that came before the reading. Where a record is changed by hand, nothing may be put for longer than
-//! that. So no copy outlives a purge that reached Redis, however calls and their answers cross (decision 86). The price is one
-//! question to the durable store for each key and every ten seconds of its storm.
+//! A record is cached when a duplicate reads it, never when it is written. Redis accepts the entry
+//! only within two seconds of the cache lookup that preceded the read, and admin changes block new
+//! entries for longer than that. No entry therefore survives a purge that reached Redis, regardless
+//! of message order. The cost is one durable read per key every ten seconds while retries continue.
 //!
 //! ```no_run
 //! use std::sync::Arc;
@@ -24,22 +23,23 @@
 //! # }
 //! ```
 //!
-//! Caveats:
+//! # Limitations
 //!
-//! - A copy belongs to one durable store: two of them on one Redis need spaces of their own
-//!   ([`RedisOptions::within`](oncekey_store_redis::RedisOptions::within)).
-//! - A purge that can't reach Redis, or whose word Redis loses in a failover, is made all the same; until the copy's life
-//!   ends, ten seconds at most, a retry may still be answered from it.
-//! - [`FastClaims`] is another thing: there Redis grants the claims, and only results are durable. Not for money.
-//! - Who may write to Redis can forge an answer, as who may write to the durable store can.
+//! - Durable stores that share one Redis need separate key prefixes (see
+//!   [`RedisOptions`](oncekey_store_redis::RedisOptions)).
+//! - A purge succeeds even if Redis is unreachable or loses the invalidation in a failover. Retries
+//!   may then get the cached response for up to ten seconds.
+//! - [`LockModeStore`] has a weaker guarantee: Redis grants claims and only outcomes are durable.
+//!   Do not use it for payments.
+//! - Anyone with write access to either tier can forge a response.
 
-mod copy;
+mod cache;
 mod durable_time;
-mod fast;
-mod fast_claims;
-mod merged;
+mod entry;
+mod listing;
+mod lock_mode;
 mod store;
 
-pub use fast::Patience;
-pub use fast_claims::FastClaims;
+pub use cache::Timeouts;
+pub use lock_mode::LockModeStore;
 pub use store::TieredStore;

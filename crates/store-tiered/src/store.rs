@@ -1,4 +1,4 @@
-//! The store's face: what Redis can answer is answered there, and all that decides anything goes to the durable store.
+//! The tiered `Store` implementation. Redis serves duplicates, and the durable tier handles every write.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,106 +8,116 @@ use async_trait::async_trait;
 use futures_util::future::{join_all, select};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
-    Acted, Again, AuditFilter, AuditPage, Claim, Claimed, Clock, Cursor, Due, Filter, Found, Gauges, KeptRequest,
-    Operator, Order, Outcome, Page, Promise, Recorded, Reseal, ShadowCount, Stats, Store, StoreError, Swept, fault,
+    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor, Filter, Gauges, Guarantee,
+    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
+    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult, fault,
 };
-use oncekey_store_redis::{Looked, RedisOptions};
+use oncekey_store_redis::{CacheLookup, RedisOptions};
 
-use crate::copy;
+use crate::cache::{CacheTier, Timeouts};
 use crate::durable_time::DurableTime;
-use crate::fast::{Fast, Patience};
+use crate::entry;
 
-/// A durable store behind Redis. What it promises is what the durable store does.
+/// A durable store with a Redis cache. It has the guarantee level of the durable store.
 pub struct TieredStore {
     durable: Arc<dyn Store>,
-    fast: Fast,
+    cache: CacheTier,
     time: DurableTime,
 }
 
 impl TieredStore {
-    /// Puts Redis in front of `durable`. Redis needn't be there: it is reached when it is needed. `clock` is read for
-    /// elapsed time only.
+    /// Puts Redis in front of `durable`. It connects lazily, so Redis need not be available.
+    /// `clock` is used only for elapsed time.
     ///
-    /// `Misconfigured`: a file of the options won't do.
+    /// Fails with `Misconfigured` if a file named in the options is unusable.
     pub fn new(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -> Result<Self, StoreError> {
-        Self::with_patience(durable, redis, clock, Patience::default())
+        Self::with_timeouts(durable, redis, clock, Timeouts::default())
     }
 
-    /// The same with other patience than the usual.
-    pub fn with_patience(
+    /// Like [`TieredStore::new`], with custom timeouts.
+    pub fn with_timeouts(
         durable: Arc<dyn Store>,
         redis: RedisOptions,
         clock: Arc<dyn Clock>,
-        patience: Patience,
+        timeouts: Timeouts,
     ) -> Result<Self, StoreError> {
-        Ok(Self { durable, fast: Fast::new(redis, patience)?, time: DurableTime::new(clock) })
+        Ok(Self { durable, cache: CacheTier::new(redis, timeouts)?, time: DurableTime::new(clock) })
     }
 
-    /// What Redis says of a record, and when it was asked. A copy that this claim's own token governs says nothing: whether the
-    /// claim stands, the durable store knows (D2).
-    async fn look(&self, id: RecordId, own: Option<Token>) -> (Option<Looked>, Option<Found>) {
-        let looked = self.fast.look(id).await;
-        let copy = looked.as_ref().and_then(|looked| looked.copy.as_ref());
-        let copy = copy.filter(|copy| Some(copy.token) != own);
-        let found = copy.and_then(|copy| copy::found(copy, id, self.time.now()?));
-        (looked, found)
-    }
-
-    /// Has the durable store decide about a claim, unless Redis knows already what is in its way.
-    async fn claimed(
+    /// Looks up a record in Redis. An entry with `own_token` is ignored, because only the durable
+    /// tier can confirm the caller's own claim.
+    async fn get_cached(
         &self,
-        unseen: Option<(RecordId, Token)>,
-        claiming: impl Future<Output = Result<Claimed, StoreError>> + Send,
-    ) -> Result<Claimed, StoreError> {
-        let (looked, found) = match unseen {
-            Some((id, own)) => self.look(id, Some(own)).await,
+        id: RecordId,
+        own_token: Option<Token>,
+    ) -> (Option<CacheLookup>, Option<RecordSnapshot>) {
+        let lookup = self.cache.get(id).await;
+        let entry = lookup.as_ref().and_then(|lookup| lookup.entry.as_ref());
+        let entry = entry.filter(|entry| Some(entry.token) != own_token);
+        let found = entry.and_then(|entry| entry::to_snapshot(entry, id, self.time.now()?));
+        (lookup, found)
+    }
+
+    /// Returns the cached record if there is one. Otherwise runs the claim on the durable tier.
+    async fn claim_with(
+        &self,
+        cache_key: Option<(RecordId, Token)>,
+        durable_claim: impl Future<Output = Result<ClaimResult, StoreError>> + Send,
+    ) -> Result<ClaimResult, StoreError> {
+        let (lookup, found) = match cache_key {
+            Some((id, own_token)) => self.get_cached(id, Some(own_token)).await,
             None => (None, None),
         };
         if let Some(found) = found {
-            return Ok(Claimed::Held(Box::new(found)));
+            return Ok(ClaimResult::Exists(Box::new(found)));
         }
-        let now = |claimed: &Claimed| match claimed {
-            Claimed::Granted { now, .. } => Some(*now),
-            Claimed::Held(found) => Some(found.now),
+        let now = |result: &ClaimResult| match result {
+            ClaimResult::Granted { now, .. } => Some(*now),
+            ClaimResult::Exists(found) => Some(found.now),
         };
-        let claimed = self.timed(claiming, now).await?;
-        if let (Claimed::Held(found), Some(looked)) = (&claimed, looked) {
-            if looked.copy.is_none() && fault::broken("grant_from_fast") {
-                return Ok(Claimed::Granted { attempt: found.record.attempts, now: found.now });
+        let result = self.observe_time(durable_claim, now).await?;
+        if let (ClaimResult::Exists(found), Some(lookup)) = (&result, lookup) {
+            if lookup.entry.is_none() && fault::broken("grant_from_fast") {
+                return Ok(ClaimResult::Granted { attempt: found.record.attempts, now: found.now });
             }
-            self.fast.put(looked.at, found).await;
+            self.cache.put(lookup.at, found).await;
         }
-        Ok(claimed)
+        Ok(result)
     }
 
-    /// Passes a call on and takes note of the time it is answered with.
-    async fn timed<T>(
+    /// Awaits a durable call and updates the clock estimate from its result.
+    async fn observe_time<T>(
         &self,
         call: impl Future<Output = Result<T, StoreError>> + Send,
         now: impl FnOnce(&T) -> Option<Timestamp>,
     ) -> Result<T, StoreError> {
-        let asked = self.time.asking();
-        let answer = call.await?;
-        if let Some(now) = now(&answer) {
-            self.time.told(now, asked);
+        let sent_at = self.time.elapsed();
+        let result = call.await?;
+        if let Some(now) = now(&result) {
+            self.time.observe(now, sent_at);
         }
-        Ok(answer)
+        Ok(result)
     }
 
-    /// What the durable store says of records of which Redis says nothing.
-    async fn peek_behind(&self, ids: &[RecordId], looked: &[Option<Looked>]) -> Result<Vec<Found>, StoreError> {
-        let found = self.timed(self.durable.peek(ids), |found| found.first().map(|found| found.now)).await?;
+    /// Reads the metadata of cache misses from the durable tier and caches it.
+    async fn read_through(
+        &self,
+        ids: &[RecordId],
+        lookups: &[Option<CacheLookup>],
+    ) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let found =
+            self.observe_time(self.durable.get_metadata(ids), |found| found.first().map(|found| found.now)).await?;
         let puts = found.iter().filter_map(|found| {
-            let at = ids.iter().position(|id| *id == found.record.identity.id())?;
-            Some(self.fast.put(looked[at].as_ref()?.at, found))
+            let index = ids.iter().position(|id| *id == found.record.identity.id())?;
+            Some(self.cache.put(lookups[index].as_ref()?.at, found))
         });
         join_all(puts).await;
         Ok(found)
     }
 
-    /// Bars copies before the change, so that a process that ends in between leaves none, and after it, so that none is
-    /// left whose record was read before (decision 86). What Redis doesn't hear of doesn't keep the change from being made.
-    async fn changed_by_hand<T>(
+    /// Invalidates entries before `change`, in case the process crashes, and again afterwards, to
+    /// cover concurrent reads. The change proceeds even if Redis is unavailable.
+    async fn with_invalidation<T>(
         &self,
         ids: &[RecordId],
         change: impl Future<Output = Result<T, StoreError>> + Send,
@@ -115,148 +125,156 @@ impl TieredStore {
         if fault::broken("keep_copies") {
             return change.await;
         }
-        self.fast.bar(ids).await;
-        let changed = change.await;
-        let heard = self.fast.bar(ids).await;
-        let unheard: Vec<_> = ids.iter().filter(|id| !heard.contains(id)).copied().collect();
-        if !unheard.is_empty() {
+        self.cache.invalidate(ids).await;
+        let result = change.await;
+        let acknowledged = self.cache.invalidate(ids).await;
+        let failed: Vec<_> = ids.iter().filter(|id| !acknowledged.contains(id)).copied().collect();
+        if !failed.is_empty() {
             tracing::warn!(
-                records = unheard.len(),
-                "Redis could not be told of changed records; for ten seconds retries may still be answered as before"
+                records = failed.len(),
+                "cannot invalidate changed records in Redis; retries may get stale responses for ten seconds"
             );
-            self.fast.bar_later(unheard);
+            self.cache.retry_invalidation(failed);
         }
-        changed
+        result
     }
 }
 
-/// The record that a claim has yet to hear of, and the claim's own token. Whoever means to replace a record has just read it.
-fn unseen(claim: &Claim) -> Option<(RecordId, Token)> {
+/// Returns the ID and token to look up. A replacing claim has just read the record and skips the cache.
+fn cache_key(claim: &Claim) -> Option<(RecordId, Token)> {
     claim.replaces.is_none().then(|| (claim.identity.id(), claim.token))
 }
 
 impl std::fmt::Debug for TieredStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("TieredStore").field("place", &self.describe()).finish_non_exhaustive()
+        f.debug_struct("TieredStore").field("location", &self.describe()).finish_non_exhaustive()
     }
 }
 
 #[async_trait]
 impl Store for TieredStore {
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError> {
-        let unseen = unseen(&claim);
-        self.claimed(unseen, self.durable.claim(claim)).await
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        let cache_key = cache_key(&claim);
+        self.claim_with(cache_key, self.durable.claim(claim)).await
     }
 
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
-        let now = |recorded: &Recorded| match recorded {
-            Recorded::Written { now, .. } => Some(*now),
-            Recorded::Fenced(found) => found.as_ref().map(|found| found.now),
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        let now = |recorded: &WriteResult| match recorded {
+            WriteResult::Written { now, .. } => Some(*now),
+            WriteResult::Fenced(found) => found.as_ref().map(|found| found.now),
         };
-        let recorded = self.timed(self.durable.record(id, token, outcome), now).await?;
-        if matches!(recorded, Recorded::Written { .. }) {
-            self.fast.ended(id, token);
+        let recorded = self.observe_time(self.durable.record_outcome(id, token, outcome), now).await?;
+        if matches!(recorded, WriteResult::Written { .. }) {
+            self.cache.notify_completion(id, token);
         }
         Ok(recorded)
     }
 
-    /// Always the durable store's: who reads a single record acts on it (E10, A3).
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
-        self.timed(self.durable.read(id), |found| found.as_ref().map(|found| found.now)).await
+    /// Bypasses the cache, because callers act on the result.
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        self.observe_time(self.durable.get(id), |found| found.as_ref().map(|found| found.now)).await
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
-        let (mut found, mut unknown, mut looks) = (Vec::new(), Vec::new(), Vec::new());
-        for (id, (looked, seen)) in ids.iter().zip(join_all(ids.iter().map(|id| self.look(*id, None))).await) {
-            if let Some(seen) = seen {
-                found.push(Found { response: None, ..seen });
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let (mut found, mut misses, mut lookups) = (Vec::new(), Vec::new(), Vec::new());
+        for (id, (lookup, cached)) in ids.iter().zip(join_all(ids.iter().map(|id| self.get_cached(*id, None))).await) {
+            if let Some(cached) = cached {
+                found.push(RecordSnapshot { response: None, ..cached });
             } else {
-                unknown.push(*id);
-                looks.push(looked);
+                misses.push(*id);
+                lookups.push(lookup);
             }
         }
-        if !unknown.is_empty() {
-            found.extend(self.peek_behind(&unknown, &looks).await?);
+        if !misses.is_empty() {
+            found.extend(self.read_through(&misses, &lookups).await?);
         }
         Ok(found)
     }
 
-    fn ending_of(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        let told = self.fast.ending_of(ids);
-        Some(match self.durable.ending_of(ids) {
-            Some(ending) => Box::pin(async move { drop(select(told, ending).await) }),
-            None => told,
+    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+        let from_cache = self.cache.watch_completion(ids);
+        Some(match self.durable.watch_completion(ids) {
+            Some(from_durable) => Box::pin(async move { drop(select(from_cache, from_durable).await) }),
+            None => from_cache,
         })
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.timed(self.durable.heartbeat(owner, lease), |now| Some(*now)).await
+        self.observe_time(self.durable.heartbeat(owner, lease), |now| Some(*now)).await
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.durable.retire(owner).await
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        self.durable.release_lease(owner).await
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         self.durable.sweep(now, limit).await
     }
 
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
-        let unseen = unseen(&claim);
-        self.claimed(unseen, self.durable.accept(claim, request)).await
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let cache_key = cache_key(&claim);
+        self.claim_with(cache_key, self.durable.enqueue(claim, request)).await
     }
 
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
-        self.timed(self.durable.due(limit, reserve), |due| due.first().map(|due| due.found.now)).await
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.observe_time(self.durable.reserve_due(limit, reserve_for), |reserved| {
+            reserved.first().map(|reserved| reserved.snapshot.now)
+        })
+        .await
     }
 
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
-        let postponed = self.durable.postpone(id, token, again).await?;
-        if postponed {
-            self.fast.ended(id, token);
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        let rescheduled = self.durable.reschedule(id, token, schedule).await?;
+        if rescheduled {
+            self.cache.notify_completion(id, token);
         }
-        Ok(postponed)
+        Ok(rescheduled)
     }
 
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
-        self.durable.let_go(id, accepted).await
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.durable.discard(id, queue_token).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.durable.count_scope(namespace, scope, limit).await
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.durable.count_replays(replays).await
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        self.durable.add_replays(replays).await
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.durable.count_shadow(owner, counts).await
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.durable.save_shadow_counts(owner, counts).await
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.durable.shadow_counts(namespace, since).await
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.durable.load_shadow_counts(namespace, since).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         self.durable.list(filter, cursor, limit).await
     }
 
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        self.changed_by_hand(ids, self.durable.operate(ids, order)).await
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        self.with_invalidation(ids, self.durable.apply(ids, command)).await
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
-        self.durable.note_sweep(swept, operator).await
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.durable.log_sweep(stats, operator).await
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        self.durable.audit(filter, cursor, limit).await
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.durable.audit_log(filter, cursor, limit).await
     }
 
-    /// Copies are barred as by an operator's order: one from before is sealed by a key that may be dropped next.
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        self.changed_by_hand(&[id], self.durable.reseal(id, reseal)).await
+    /// Invalidates the cache entry, whose encryption key may be removed next.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.with_invalidation(&[id], self.durable.reencrypt(id, update)).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -267,11 +285,11 @@ impl Store for TieredStore {
         self.durable.gauges().await
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        self.durable.promise().await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.durable.guarantee().await
     }
 
     fn describe(&self) -> String {
-        format!("{} behind {}", self.durable.describe(), self.fast.place())
+        format!("{} behind {}", self.durable.describe(), self.cache.redacted_url())
     }
 }

@@ -1,225 +1,240 @@
-//! What a write makes of a record: the read-modify-write of every store, as pure functions.
+//! Record updates as pure functions.
 //!
-//! A store that can run Rust between its read and its write (memory, SQLite) calls these, so that two such stores can't
-//! differ. They fill in times and counts around [`oncekey_core::transition`], which alone decides what is allowed.
-//! Reading, writing and making the two atomic is left to the store.
+//! Stores that can run Rust between a read and a write (memory, SQLite) share these functions so
+//! that they behave identically. [`oncekey_core::transition`] decides which changes are allowed,
+//! and this module fills in timestamps and counters. The store must make the read and the write
+//! atomic.
 
 use oncekey_core::record::Times;
-use oncekey_core::{Event, OwnerId, Record, Refusal, Standing, State, Timestamp, Token, standing, transition};
+use oncekey_core::{
+    EffectiveState, Event, OwnerId, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
+};
 
-use crate::accepted::FOREVER;
-use crate::{Acted, Again, AuditLine, Change, Claim, Deed, Operator, Order, Reseal, Resolution, Subject};
+use crate::queue::FOREVER;
+use crate::{
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, Claim, Operator, Reencryption,
+    Resolution, RetrySchedule,
+};
 
-/// What a claim comes to.
+/// The change that a claim requires.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum OnClaim {
-    /// Granted once this record is stored, without a response, in place of the one that was found.
+pub enum ClaimChange {
+    /// Grant the claim by storing this record, without a response, in place of any existing one.
     Put(Box<Record>),
-    /// Granted already: the claim's own token governs the record (D2).
-    Own {
+    /// The record already has the claim's token, so an earlier call succeeded.
+    AlreadyGranted {
         /// The attempt that was granted.
         attempt: u32,
     },
-    /// The record that was found is in the way.
-    Held,
+    /// The existing record prevents the claim.
+    Exists,
 }
 
-/// Carries out a claim on what was found: the record under the claim's identity, and whether its owner's heartbeat is
-/// valid at `now`.
-pub fn on_claim(found: Option<(&Record, bool)>, claim: &Claim, now: Timestamp) -> OnClaim {
-    let Some((record, owner_alive)) = found else {
+/// Applies a claim. `existing` is the record with the same identity and whether its owner's lease
+/// is valid at `now`.
+pub fn on_claim(existing: Option<(&Record, bool)>, claim: &Claim, now: Timestamp) -> ClaimChange {
+    let Some((record, owner_alive)) = existing else {
         return put_claim(None, claim, now);
     };
     if record.token == claim.token && record.state == State::Processing {
-        return OnClaim::Own { attempt: record.attempts };
+        return ClaimChange::AlreadyGranted { attempt: record.attempts };
     }
-    let Some(replaces) = claim.replaces else { return OnClaim::Held };
-    // The claimant judged the claim lapsed from an earlier reading; a heartbeat may have come since, and a claim that is
-    // valid is never taken over (E1).
+    let Some(expected) = claim.replaces else { return ClaimChange::Exists };
+    // The claimant saw an expired claim, but a heartbeat may have renewed it since. A valid claim
+    // must never be taken over.
     let live = record.state == State::Processing && is_live(record, owner_alive, now);
-    if live || replaces.token != record.token || replaces.state != record.state {
-        return OnClaim::Held;
+    if live || expected.token != record.token || expected.state != record.state {
+        return ClaimChange::Exists;
     }
-    put_claim(Some(record).filter(|_| !replaces.expired), claim, now)
+    put_claim(Some(record).filter(|_| !expected.expired), claim, now)
 }
 
-/// `earlier` is the record of the same operation's earlier attempt.
-fn put_claim(earlier: Option<&Record>, claim: &Claim, now: Timestamp) -> OnClaim {
-    let Ok(state) = transition(earlier.map(|record| record.state), Event::Claim, true) else { return OnClaim::Held };
-    let waits = claim.owner == OwnerId::NOBODY;
-    OnClaim::Put(Box::new(Record {
+/// `previous` is the record of an earlier attempt at the same operation.
+fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimChange {
+    let Ok(state) = transition(previous.map(|record| record.state), Event::Claim, true) else {
+        return ClaimChange::Exists;
+    };
+    let is_queued = claim.owner == OwnerId::UNASSIGNED;
+    ClaimChange::Put(Box::new(Record {
         identity: claim.identity.clone(),
         state,
         token: claim.token,
         owner: claim.owner,
-        // Another attempt keeps the fingerprint and with it the recipe (F9): the claimant found its request equal.
-        fingerprint: earlier.map_or_else(|| claim.fingerprint.clone(), |record| record.fingerprint.clone()),
+        // A retry retains the original fingerprint and recipe. The claimant has already checked
+        // that its request matches.
+        fingerprint: previous.map_or_else(|| claim.fingerprint.clone(), |record| record.fingerprint.clone()),
         origin: claim.origin.clone(),
         lifetimes: claim.lifetimes,
         times: Times {
-            created: earlier.map_or(now, |record| record.times.created),
+            created: previous.map_or(now, |record| record.times.created),
             started: now,
             ended: None,
-            deadline: now.after(if waits { FOREVER } else { claim.lifetimes.run }),
+            deadline: now.after(if is_queued { FOREVER } else { claim.lifetimes.run }),
             expires: None,
         },
         response_status: None,
-        // Accepting executes nothing.
-        attempts: earlier.map_or(0, |record| record.attempts).saturating_add(u32::from(!waits)),
-        replays: earlier.map_or(0, |record| record.replays),
+        // Enqueuing does not count as an attempt.
+        attempts: previous.map_or(0, |record| record.attempts).saturating_add(u32::from(!is_queued)),
+        replays: previous.map_or(0, |record| record.replays),
     }))
 }
 
-/// What an owner's outcome comes to.
+/// The change that recording an outcome requires.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum OnOutcome {
-    /// Written once this record is stored, with the outcome's response.
+pub enum OutcomeChange {
+    /// Store this record together with the outcome's response.
     Put(Box<Record>),
-    /// An earlier try got through; the record expires then (D3).
-    Already(Timestamp),
-    /// The writer's token, or the record's state, doesn't allow it.
+    /// An earlier call succeeded. Contains the record's expiry time.
+    AlreadyWritten(Timestamp),
+    /// The writer's token or the record's state does not allow the write.
     Fenced,
 }
 
-/// Writes the outcome `event` of the claim `token` into a record; `status` is that of the outcome's response.
-pub fn on_outcome(record: &Record, token: Token, event: Event, status: Option<u16>, now: Timestamp) -> OnOutcome {
+/// Applies the outcome `event` of the claim `token`. `status` is the response status, if any.
+pub fn on_outcome(record: &Record, token: Token, event: Event, status: Option<u16>, now: Timestamp) -> OutcomeChange {
     match transition(Some(record.state), event, record.token == token) {
-        Ok(state) => OnOutcome::Put(Box::new(end(record, state, status, now))),
-        Err(Refusal::AlreadyWritten) => record.times.expires.map_or(OnOutcome::Fenced, OnOutcome::Already),
-        Err(Refusal::Fenced | Refusal::State) => OnOutcome::Fenced,
+        Ok(state) => OutcomeChange::Put(Box::new(finish(record, state, status, now))),
+        Err(TransitionError::AlreadyWritten) => {
+            record.times.expires.map_or(OutcomeChange::Fenced, OutcomeChange::AlreadyWritten)
+        }
+        Err(TransitionError::Fenced | TransitionError::InvalidState) => OutcomeChange::Fenced,
     }
 }
 
-/// A record that stops processing, or changes how it stopped, at `now`.
-fn end(record: &Record, state: State, status: Option<u16>, now: Timestamp) -> Record {
-    let kept = if state == State::Unknown { record.lifetimes.unknown_ttl } else { record.lifetimes.ttl };
+/// Returns the record in a finished `state`, with its TTL starting at `now`.
+fn finish(record: &Record, state: State, status: Option<u16>, now: Timestamp) -> Record {
+    let ttl = if state == State::Unknown { record.lifetimes.unknown_ttl } else { record.lifetimes.ttl };
     let mut ended = record.clone();
     ended.state = state;
     ended.response_status = status;
     ended.times.ended = Some(now);
-    ended.times.expires = Some(now.after(kept));
+    ended.times.expires = Some(now.after(ttl));
     ended
 }
 
-/// Puts an operation back that was started under the claim `token` and is to be tried again (L6); `None`: the record isn't that
-/// claim's any more, or has ended.
-pub fn on_postpone(record: &Record, token: Token, again: Again, now: Timestamp) -> Option<Record> {
+/// Requeues an operation that was started under `token`. Returns `None` if the record has another
+/// token or has finished.
+pub fn on_reschedule(record: &Record, token: Token, schedule: RetrySchedule, now: Timestamp) -> Option<Record> {
     if record.token != token || record.state != State::Processing {
         return None;
     }
     let times = Times { started: now, deadline: now.after(FOREVER), ..record.times };
-    Some(Record { owner: OwnerId::NOBODY, times, attempts: again.attempts, ..record.clone() })
+    Some(Record { owner: OwnerId::UNASSIGNED, times, attempts: schedule.attempts, ..record.clone() })
 }
 
-/// The state a record counts as at `now`, by a clock that is trusted; `None` once it has expired.
-pub fn counts_as(record: &Record, owner_alive: bool, now: Timestamp) -> Option<State> {
-    match standing(record, now, owner_alive, true) {
-        Standing::Absent => None,
-        Standing::Waiting | Standing::Processing => Some(State::Processing),
-        Standing::Completed => Some(State::Completed),
-        Standing::Failed => Some(State::Failed),
-        Standing::Unknown => Some(State::Unknown),
+/// Returns the effective state at `now`, or `None` if the record has expired. `now` must come from
+/// a trusted clock.
+pub fn current_state(record: &Record, owner_alive: bool, now: Timestamp) -> Option<State> {
+    match effective_state(record, now, owner_alive, true) {
+        EffectiveState::Absent => None,
+        EffectiveState::Queued | EffectiveState::Processing => Some(State::Processing),
+        EffectiveState::Completed => Some(State::Completed),
+        EffectiveState::Failed => Some(State::Failed),
+        EffectiveState::Unknown => Some(State::Unknown),
     }
 }
 
-/// Whether the claim that governs a `processing` record is valid at `now`; no other state has a live claim, and what waits to be
-/// executed has none either.
+/// Returns whether the record is `processing` under a claim that is valid at `now`. Queued
+/// operations have no live claim.
 pub fn is_live(record: &Record, owner_alive: bool, now: Timestamp) -> bool {
-    standing(record, now, owner_alive, false) == Standing::Processing
+    effective_state(record, now, owner_alive, false) == EffectiveState::Processing
 }
 
-/// The record after its lapse was noticed at `now`; `None` if its claim is valid or it isn't `processing`.
-pub fn on_lapse(record: &Record, owner_alive: bool, now: Timestamp) -> Option<Record> {
-    if record.is_waiting() || is_live(record, owner_alive, now) {
+/// Marks the record unknown if its claim has expired at `now`. Returns `None` if the claim is valid
+/// or the record is not `processing`.
+pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Option<Record> {
+    if record.is_queued() || is_live(record, owner_alive, now) {
         return None;
     }
-    let state = transition(Some(record.state), Event::Lapse, true).ok()?;
-    // Noticed late, it still became unknown at its deadline: what it counts as mustn't depend on when it was swept.
-    let lapsed_at = now.min(record.times.deadline);
-    Some(end(record, state, None, lapsed_at))
+    let state = transition(Some(record.state), Event::ExpireClaim, true).ok()?;
+    // Use the deadline if it has passed, so that the TTL does not depend on when the sweep ran.
+    let expired_at = now.min(record.times.deadline);
+    Some(finish(record, state, None, expired_at))
 }
 
-/// The record with its fingerprint in the new form; `None`: it isn't what was seen any more.
-pub fn on_reseal(record: &Record, reseal: &Reseal) -> Option<Record> {
-    let is_same = record.token == reseal.token && record.state == reseal.state;
-    is_same.then(|| Record { fingerprint: reseal.fingerprint.clone(), ..record.clone() })
+/// Replaces the fingerprint. Returns `None` if the record has changed since it was read.
+pub fn on_reencrypt(record: &Record, update: &Reencryption) -> Option<Record> {
+    let is_same = record.token == update.token && record.state == update.state;
+    is_same.then(|| Record { fingerprint: update.fingerprint.clone(), ..record.clone() })
 }
 
-/// What an order comes to for one record.
+/// The change that an admin command requires for one record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum OnOrder {
-    /// Done once this record is stored, with the resolution's response, and this line, if any.
-    Put(Box<Record>, Option<AuditLine>),
-    /// Done once the record is deleted and this line, if any, is stored.
-    Delete(Option<AuditLine>),
-    /// Nothing is to be stored.
-    Answer(Acted),
+pub enum CommandChange {
+    /// Store this record with the resolution's response, and the audit entry if there is one.
+    Put(Box<Record>, Option<AuditEntry>),
+    /// Delete the record and store the audit entry if there is one.
+    Delete(Option<AuditEntry>),
+    /// Write nothing and return this result.
+    Unchanged(ActionResult),
 }
 
-/// Carries out an order on a record at `now` (A3).
-pub fn on_order(record: &Record, owner_alive: bool, order: &Order, now: Timestamp) -> OnOrder {
-    let matches = || order.only.as_ref().is_none_or(|only| only.matches(record, owner_alive, now));
-    match &order.deed {
-        // An earlier try of this very order: only it can have installed its token.
-        Deed::Resolve(Resolution::Completed { token, .. })
+/// Applies an admin command to a record at `now`.
+pub fn on_command(record: &Record, owner_alive: bool, command: &AdminCommand, now: Timestamp) -> CommandChange {
+    let matches = || command.filter.as_ref().is_none_or(|filter| filter.matches(record, owner_alive, now));
+    match &command.action {
+        // Only an earlier call with the same command can have installed this token.
+        AdminAction::Resolve(Resolution::Completed { token, .. })
             if record.state == State::Completed && record.token == *token =>
         {
-            OnOrder::Answer(Acted::Done)
+            CommandChange::Unchanged(ActionResult::Done)
         }
-        _ if !matches() => OnOrder::Answer(Acted::Unmatched),
-        Deed::Resolve(resolution) => on_resolution(record, owner_alive, resolution, order.operator.as_ref(), now),
-        Deed::Purge if is_live(record, owner_alive, now) => OnOrder::Answer(Acted::Live),
-        Deed::Purge => {
-            // It isn't live, so what is still stored as running counts as unknown, unless it only waits.
-            let is_lapsed = record.state == State::Processing && !record.is_waiting();
-            let before = if is_lapsed { State::Unknown } else { record.state };
-            OnOrder::Delete(line(record, order.operator.as_ref(), before, None, now))
+        _ if !matches() => CommandChange::Unchanged(ActionResult::Unmatched),
+        AdminAction::Resolve(resolution) => {
+            on_resolution(record, owner_alive, resolution, command.operator.as_ref(), now)
+        }
+        AdminAction::Purge if is_live(record, owner_alive, now) => CommandChange::Unchanged(ActionResult::Live),
+        AdminAction::Purge => {
+            // The claim is not live, so a `processing` record is effectively unknown unless it is queued.
+            let claim_expired = record.state == State::Processing && !record.is_queued();
+            let before = if claim_expired { State::Unknown } else { record.state };
+            CommandChange::Delete(audit_entry(record, command.operator.as_ref(), before, None, now))
         }
     }
 }
 
-/// Resolves a record that is, or counts as, `unknown` at `now` (A3).
+/// Resolves a record whose effective state at `now` is `unknown` (protocol rule A3).
 fn on_resolution(
     record: &Record,
     owner_alive: bool,
     resolution: &Resolution,
     operator: Option<&Operator>,
     now: Timestamp,
-) -> OnOrder {
+) -> CommandChange {
     let (event, status, token) = match resolution {
         Resolution::Completed { response, token } => (Event::ResolveCompleted, Some(response.status.as_u16()), *token),
         Resolution::Failed => (Event::ResolveFailed, None, record.token),
     };
-    let Some(counts_as) = counts_as(record, owner_alive, now) else {
-        return OnOrder::Answer(Acted::NotFound);
+    let Some(before) = current_state(record, owner_alive, now) else {
+        return CommandChange::Unchanged(ActionResult::NotFound);
     };
-    // Of a sealed record, a response that anyone can have written would be none.
-    let is_clear = matches!(resolution, Resolution::Completed { response, .. } if !response.is_sealed());
-    if counts_as == State::Unknown && is_clear && record.fingerprint.as_sealed().is_some() {
-        return OnOrder::Answer(Acted::Sealed);
+    // Readers of an encrypted record reject a plaintext response, which anyone could have written.
+    let is_plaintext = matches!(resolution, Resolution::Completed { response, .. } if !response.is_encrypted());
+    if before == State::Unknown && is_plaintext && record.fingerprint.ciphertext().is_some() {
+        return CommandChange::Unchanged(ActionResult::Encrypted);
     }
-    // What only counts as unknown becomes it first; the lapse is a transition of its own.
-    let lapsed = on_lapse(record, owner_alive, now);
-    let record = lapsed.as_ref().unwrap_or(record);
+    // Claim expiry is a separate transition and must be applied first.
+    let expired = on_claim_expiry(record, owner_alive, now);
+    let record = expired.as_ref().unwrap_or(record);
     match transition(Some(record.state), event, true) {
         Ok(state) => {
-            let resolved = Record { token, ..end(record, state, status, now) };
-            let line = line(&resolved, operator, counts_as, Some(state), now);
-            OnOrder::Put(Box::new(resolved), line)
+            let resolved = Record { token, ..finish(record, state, status, now) };
+            let entry = audit_entry(&resolved, operator, before, Some(state), now);
+            CommandChange::Put(Box::new(resolved), entry)
         }
-        Err(_) => OnOrder::Answer(Acted::NotUnknown(counts_as)),
+        Err(_) => CommandChange::Unchanged(ActionResult::NotUnknown(before)),
     }
 }
 
-fn line(
+fn audit_entry(
     record: &Record,
     operator: Option<&Operator>,
     before: State,
     after: Option<State>,
     now: Timestamp,
-) -> Option<AuditLine> {
+) -> Option<AuditEntry> {
     let identity = &record.identity;
-    let subject = Subject {
+    let subject = AuditSubject {
         id: identity.id(),
         namespace: identity.namespace().as_str().to_owned(),
         scope_source: identity.scope().source().to_owned(),
@@ -228,6 +243,6 @@ fn line(
         route: record.origin.route.to_string(),
     };
     let response_status = record.response_status.filter(|_| after.is_some());
-    let change = Change::Record { subject, before, after, response_status };
-    operator.map(|operator| AuditLine { at: now, operator: operator.clone(), change })
+    let change = AuditChange::Record { subject, before, after, response_status };
+    operator.map(|operator| AuditEntry { at: now, operator: operator.clone(), change })
 }

@@ -1,33 +1,33 @@
-//! Clocks: the only place that reads one.
+//! Time sources.
 
 use std::time::Duration;
 
 use oncekey_core::Timestamp;
 use parking_lot::Mutex;
 
-/// A source of time. A trait because tests turn it: [`SystemClock`] reads the machine, [`ManualClock`] is turned by hand.
+/// A source of time. Use [`SystemClock`] in production and [`ManualClock`] in tests.
 pub trait Clock: Send + Sync + 'static {
-    /// Wall-clock time; an embedded store uses it as the store's clock.
+    /// Returns the wall-clock time. Embedded stores use it as the store's clock.
     fn now(&self) -> Timestamp;
 
-    /// Time since an arbitrary origin. Never set back, and it runs on while the machine is suspended (E10).
+    /// Returns the monotonic time since an arbitrary origin, including time spent in system suspend.
     fn elapsed(&self) -> Duration;
 }
 
-/// The machine's clocks.
+/// The operating system's clocks.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SystemClock;
 
 impl Clock for SystemClock {
-    #[expect(clippy::disallowed_methods, reason = "the one home of wall-clock time")]
+    #[expect(clippy::disallowed_methods, reason = "all wall-clock reads go through here")]
     fn now(&self) -> Timestamp {
         let since_epoch = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
         Timestamp::from_micros(i64::try_from(since_epoch.as_micros()).unwrap_or(i64::MAX))
     }
 
     fn elapsed(&self) -> Duration {
-        // CLOCK_BOOTTIME rather than `Instant`: the latter stops in suspend on Linux, and a laptop lid must not
-        // stretch a lease.
+        // `Instant` stops during suspend on Linux, which would extend a lease. `CLOCK_BOOTTIME`
+        // keeps running.
         #[cfg(target_os = "linux")]
         let clock = rustix::time::ClockId::Boottime;
         #[cfg(not(target_os = "linux"))]
@@ -37,27 +37,27 @@ impl Clock for SystemClock {
     }
 }
 
-/// A clock that stands still until it is turned. Both readings advance together; the wall clock can also jump alone.
+/// A clock for tests that moves only when advanced.
 #[derive(Debug)]
 pub struct ManualClock(Mutex<(Timestamp, Duration)>);
 
 impl ManualClock {
-    /// A clock that shows `now` and no elapsed time.
+    /// Creates a clock with the wall-clock time `now` and no elapsed time.
     pub fn at(now: Timestamp) -> Self {
         Self(Mutex::new((now, Duration::ZERO)))
     }
 
-    /// Lets time pass.
-    pub fn advance(&self, by: Duration) {
+    /// Advances both the wall-clock time and the elapsed time.
+    pub fn advance(&self, duration: Duration) {
         let mut clock = self.0.lock();
-        clock.0 = clock.0.after(by);
-        clock.1 += by;
+        clock.0 = clock.0.after(duration);
+        clock.1 += duration;
     }
 
-    /// Sets the wall clock forward without time having passed: what a wrong time server does (E9).
-    pub fn jump(&self, by: Duration) {
+    /// Advances only the wall-clock time, as a faulty time server would.
+    pub fn jump(&self, duration: Duration) {
         let mut clock = self.0.lock();
-        clock.0 = clock.0.after(by);
+        clock.0 = clock.0.after(duration);
     }
 }
 

@@ -1,21 +1,20 @@
-//! What can go wrong with a store, by what the caller must do about it.
+//! Store errors.
 
 use std::error::Error;
 
-/// Each variant tells the caller what it may do next; the source says what happened.
+/// A failed store call. The variant tells the caller how to recover, and the source gives the cause.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// Nothing was written. The call may be repeated as it is.
-    #[error("the store did not apply it: {0}")]
+    /// Nothing was written. The call can be retried unchanged.
+    #[error("store operation was not applied: {0}")]
     NotApplied(#[source] Box<dyn Error + Send + Sync>),
-    /// The write may or may not have been applied. Repeat the call with the same token, or read the record and compare
-    /// tokens (D2, D3).
-    #[error("the store may have applied it: {0}")]
+    /// The write may have been applied. Retry with the same token, or read the record and compare tokens.
+    #[error("store operation may have been applied: {0}")]
     MayHaveBeenApplied(#[source] Box<dyn Error + Send + Sync>),
-    /// The record is there and can't be read. It must never be taken for absent (`record-unreadable`).
-    #[error("the record can't be read: {0}")]
+    /// The record exists but cannot be read (`record-unreadable`). Never treat it as absent.
+    #[error("cannot read record: {0}")]
     Corrupt(#[source] Box<dyn Error + Send + Sync>),
-    /// The store can't be used as configured; repeating won't help until somebody has set it right.
-    #[error("the store can't be used as configured: {0}")]
+    /// The store is misconfigured. Retries fail until the configuration is fixed.
+    #[error("store is misconfigured: {0}")]
     Misconfigured(#[source] Box<dyn Error + Send + Sync>),
 }

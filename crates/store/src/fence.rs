@@ -1,14 +1,16 @@
-//! What an execution is told apart by from the one that takes it over (E4).
+//! Fencing tokens for application writes.
 
 use oncekey_core::{RecordId, Token};
 
-/// What a write beside the record is compared with it by: one whose token isn't the record's any more was taken over, and
-/// writes nothing (E4). The HTTP layer puts it into the extensions of a request that is executed under a claim; a request in
-/// transactional mode has none, for it has its transaction.
+/// Identifies the claim under which a handler writes its own data. Once the record is taken over,
+/// the token no longer matches and fenced writes are rejected.
+///
+/// The HTTP layer adds this to the request extensions, except in transactional mode, where the
+/// transaction protects the writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fence {
     /// The operation id.
     pub id: RecordId,
-    /// The claim's.
+    /// The claim's token.
     pub token: Token,
 }

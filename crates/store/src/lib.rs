@@ -1,38 +1,41 @@
-//! The seam between oncekey and whatever keeps its records.
+//! The storage interface of oncekey.
 //!
-//! A [`Store`] inserts, compares tokens and reports. It judges nothing: fingerprints, states and expiry are judged by
-//! `oncekey-core` on what the store reported, by the store's own time. That keeps a store small enough to be exactly
-//! right, and lets one suite (`oncekey-store-test`) prove all of them alike.
+//! A [`Store`] inserts records, compares tokens and reports what it finds. It has no policy logic:
+//! `oncekey-core` evaluates fingerprints, states and expiry, using the store's clock. This keeps
+//! stores small and lets one conformance suite (`oncekey-store-test`) test all of them.
 //!
-//! Also here: [`MemoryStore`], which forgets everything at exit and serves tests and trials, and [`Clock`], the one home
-//! of "now".
+//! The crate also provides [`MemoryStore`], a non-durable store for tests and trials, and the
+//! [`Clock`] abstraction.
 
-pub mod accepted;
 pub mod change;
 pub mod fault;
-pub mod kept;
+pub mod queue;
 pub mod shadow;
+pub mod stored;
 
+mod admin;
 mod clock;
 mod error;
 mod fence;
 mod memory;
-mod operating;
 mod store;
 mod transaction;
 
-pub use accepted::{Again, Due, KeptRequest};
+pub use admin::{
+    AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage,
+    AuditSubject, MAX_ADMIN_BATCH, MAX_AUDIT_ENTRIES, Operator, PurgeResult, Resolution, ResolveResult,
+};
 pub use clock::{Clock, ManualClock, SystemClock};
 pub use error::StoreError;
 pub use fence::Fence;
 pub use memory::MemoryStore;
-pub use operating::{
-    AUDIT_AGE, AUDIT_LINES, Acted, AuditFilter, AuditLine, AuditPage, Change, Deed, Operator, Order, Purged,
-    Resolution, Resolved, Subject, TOGETHER,
-};
+pub use queue::{QueuedRequest, ReservedOperation, RetrySchedule};
 pub use shadow::ShadowCount;
 pub use store::{
-    Claim, Claimed, Cursor, Filter, Found, Gauges, Listed, Outcome, Page, Promise, Recorded, Replaces, Reseal, Stats,
-    Store, Swept,
+    Claim, ClaimResult, Cursor, ExpectedRecord, Filter, Gauges, Guarantee, ListedRecord, Outcome, Page, RecordSnapshot,
+    Reencryption, Stats, Store, SweepStats, WriteResult,
 };
-pub use transaction::{Answering, Begun, Closed, Deferred, Ending, Last, Transaction, TransactionHandle, Transactions};
+pub use transaction::{
+    BeforeCommit, BeginResult, DeferredHandler, ResponseFn, Transaction, TransactionAction, TransactionHandle,
+    TransactionResult, TransactionalStore,
+};

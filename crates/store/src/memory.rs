@@ -1,12 +1,9 @@
-//! The memory store: one map behind one mutex.
-//!
-//! It serves tests, trials and `memory:`. It keeps every promise of the trait but durability: what it holds is gone when
-//! the process ends. What a write makes of a record is `change`'s to say; the map and its orders are in `memory/table`.
+//! An in-memory store for tests, trials and the `memory:` URL.
 
+mod audit_log;
 mod queue;
 mod shadow;
 mod table;
-mod trail;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,23 +12,23 @@ use std::time::Duration;
 use async_trait::async_trait;
 use http::HeaderValue;
 use oncekey_core::{
-    Event, Namespace, OwnerId, PromiseClass, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+    Event, GuaranteeLevel, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
 };
 use parking_lot::Mutex;
 
-use crate::change::{self, OnClaim, OnOutcome};
+use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
-    Acted, Again, AuditFilter, AuditLine, AuditPage, Change, Claim, Claimed, Clock, Cursor, Due, Filter, Found, Gauges,
-    KeptRequest, Listed, Operator, Order, Outcome, Page, Promise, Recorded, Reseal, ShadowCount, Stats, Store,
-    StoreError, Swept, SystemClock, TOGETHER,
+    ActionResult, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor,
+    Filter, Gauges, Guarantee, ListedRecord, MAX_ADMIN_BATCH, Operator, Outcome, Page, QueuedRequest, RecordSnapshot,
+    Reencryption, ReservedOperation, RetrySchedule, ShadowCount, Stats, Store, StoreError, SweepStats, SystemClock,
+    WriteResult,
 };
 use shadow::Counts;
-use table::{Kept, Table, scope_of};
+use table::{Entry, Table, scope_of};
 
-/// Keeps records in the memory of this process. Nothing survives.
+/// A non-durable store whose records are lost when the process exits.
 ///
-/// Share it by `Arc`; all handles see the same records. No call waits for anything but the mutex, and each has had its
-/// whole effect when its future is first polled.
+/// Share it with an `Arc`. Calls wait only for a mutex and take full effect on the first poll.
 pub struct MemoryStore {
     clock: Arc<dyn Clock>,
     table: Mutex<Table>,
@@ -39,14 +36,14 @@ pub struct MemoryStore {
 }
 
 impl MemoryStore {
-    /// An empty store whose time is `clock`'s.
+    /// Creates an empty store that uses `clock`.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, table: Mutex::default(), shadow: Mutex::default() }
     }
 }
 
 impl Default for MemoryStore {
-    /// An empty store on the machine's clocks.
+    /// Creates an empty store that uses the system clock.
     fn default() -> Self {
         Self::new(Arc::new(SystemClock))
     }
@@ -59,132 +56,132 @@ impl std::fmt::Debug for MemoryStore {
 }
 
 impl MemoryStore {
-    /// Claims, and keeps the request of what waits.
-    fn make_claim(&self, claim: &Claim, request: Option<KeptRequest>) -> Result<Claimed, StoreError> {
+    /// Makes a claim and enqueues `request`, if given.
+    fn make_claim(&self, claim: &Claim, request: Option<QueuedRequest>) -> Result<ClaimResult, StoreError> {
         let id = claim.identity.id();
         let mut table = self.table.lock();
         let now = self.clock.now();
-        let kept = table.get(id);
-        if kept.is_some_and(|kept| kept.record.identity != claim.identity) {
+        let entry = table.get(id);
+        if entry.is_some_and(|entry| entry.record.identity != claim.identity) {
             return Err(StoreError::Corrupt(format!("two operations share the id {id}").into()));
         }
-        let there = kept.map(|kept| (&kept.record, table.is_alive(kept.record.owner, now)));
-        match change::on_claim(there, claim, now) {
-            OnClaim::Put(record) => {
+        let existing = entry.map(|entry| (&entry.record, table.is_alive(entry.record.owner, now)));
+        match change::on_claim(existing, claim, now) {
+            ClaimChange::Put(record) => {
                 let attempt = record.attempts;
-                if claim.replaces.is_some_and(|seen| seen.expired) {
-                    table.queue.remove(id); // what was accepted under the expired record went with it
+                if claim.replaces.is_some_and(|expected| expected.expired) {
+                    table.queue.remove(id); // The queued request expired with its record.
                 }
                 if let Some(request) = request {
                     table.queue.add(id, claim.token, request, scope_of(&record), now);
                 }
                 table.put_claim(id, *record);
-                Ok(Claimed::Granted { attempt, now })
+                Ok(ClaimResult::Granted { attempt, now })
             }
-            OnClaim::Own { attempt } => Ok(Claimed::Granted { attempt, now }),
-            OnClaim::Held => match kept {
-                Some(kept) => Ok(Claimed::Held(Box::new(found(&table, kept, now)))),
-                None => Err(StoreError::NotApplied("no record, and the claim was refused".into())),
+            ClaimChange::AlreadyGranted { attempt } => Ok(ClaimResult::Granted { attempt, now }),
+            ClaimChange::Exists => match entry {
+                Some(entry) => Ok(ClaimResult::Exists(Box::new(snapshot(&table, entry, now)))),
+                None => Err(StoreError::NotApplied("claim was rejected although no record exists".into())),
             },
         }
     }
 }
 
-fn found(table: &Table, kept: &Kept, now: Timestamp) -> Found {
-    Found {
-        record: kept.record.clone(),
-        response: kept.response.clone(),
-        owner_alive: table.is_alive(kept.record.owner, now),
+fn snapshot(table: &Table, entry: &Entry, now: Timestamp) -> RecordSnapshot {
+    RecordSnapshot {
+        record: entry.record.clone(),
+        response: entry.response.clone(),
+        owner_alive: table.is_alive(entry.record.owner, now),
         now,
     }
 }
 
-/// The response in bytes of its own: as it was read, a header line keeps the whole buffer alive that it was read into.
-fn copied(response: &RecordedResponse) -> Arc<RecordedResponse> {
+/// Copies the header values, which would otherwise keep their whole read buffer alive.
+fn deep_copy(response: &RecordedResponse) -> Arc<RecordedResponse> {
     let mut copy = response.clone();
-    for line in copy.headers.values_mut().chain(copy.trailers.values_mut()) {
-        if let Ok(own) = HeaderValue::from_bytes(line.as_bytes()) {
-            *line = own;
+    for value in copy.headers.values_mut().chain(copy.trailers.values_mut()) {
+        if let Ok(owned) = HeaderValue::from_bytes(value.as_bytes()) {
+            *value = owned;
         }
     }
     Arc::new(copy)
 }
 
-/// The number before which a part begins.
-fn position(cursor: Option<Cursor>) -> Result<u64, StoreError> {
+/// Returns the exclusive upper sequence number of a page.
+fn parse_cursor(cursor: Option<Cursor>) -> Result<u64, StoreError> {
     let Some(Cursor(text)) = cursor else { return Ok(u64::MAX) };
-    text.parse().map_err(|_| StoreError::NotApplied("no cursor of this store".into()))
+    text.parse().map_err(|_| StoreError::NotApplied("invalid cursor for this store".into()))
 }
 
 #[async_trait]
 impl Store for MemoryStore {
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError> {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         self.make_claim(&claim, None)
     }
 
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         self.make_claim(&claim, Some(request))
     }
 
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
         let mut table = self.table.lock();
         let now = self.clock.now();
-        Ok(table.due(limit, reserve, now))
+        Ok(table.reserve_due(limit, reserve_for, now))
     }
 
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         let mut table = self.table.lock();
         let now = self.clock.now();
-        let postponed = table.get(id).and_then(|kept| change::on_postpone(&kept.record, token, again, now));
-        // What has no request any more isn't put back: nobody could execute it.
-        let Some(record) = postponed.filter(|_| table.queue.get(id).is_some()) else { return Ok(false) };
+        let rescheduled = table.get(id).and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now));
+        // An operation cannot be requeued without its request.
+        let Some(record) = rescheduled.filter(|_| table.queue.get(id).is_some()) else { return Ok(false) };
         table.put(id, record, None);
-        table.queue.put_off(id, now.after(again.pause));
+        table.queue.delay_until(id, now.after(schedule.delay));
         Ok(true)
     }
 
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
         let mut table = self.table.lock();
-        if table.queue.get(id).is_some_and(|(token, _)| token == accepted) {
+        if table.queue.get(id).is_some_and(|(token, _)| token == queue_token) {
             table.queue.remove(id);
         }
         Ok(())
     }
 
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
-        if !matches!(outcome.event, Event::Complete | Event::Fail | Event::WriteOff) {
-            return Err(StoreError::NotApplied(format!("{:?} doesn't end a claim", outcome.event).into()));
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        if !matches!(outcome.event, Event::Complete | Event::Fail | Event::MarkUnknown) {
+            return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
         }
-        let response = outcome.response.as_deref().map(copied);
+        let response = outcome.response.as_deref().map(deep_copy);
         let mut table = self.table.lock();
         let now = self.clock.now();
-        let Some(kept) = table.get(id) else { return Ok(Recorded::Fenced(None)) };
+        let Some(entry) = table.get(id) else { return Ok(WriteResult::Fenced(None)) };
         let status = response.as_ref().map(|response| response.status.as_u16());
-        match change::on_outcome(&kept.record, token, outcome.event, status, now) {
-            OnOutcome::Put(record) => {
+        match change::on_outcome(&entry.record, token, outcome.event, status, now) {
+            OutcomeChange::Put(record) => {
                 let expires = record.times.expires.unwrap_or(now);
                 if matches!(record.state, State::Completed | State::Failed) {
                     table.queue.remove(id);
                 }
                 table.put(id, *record, response);
-                Ok(Recorded::Written { expires, now })
+                Ok(WriteResult::Written { expires, now })
             }
-            OnOutcome::Already(expires) => Ok(Recorded::Written { expires, now }),
-            OnOutcome::Fenced => Ok(Recorded::Fenced(Some(Box::new(found(&table, kept, now))))),
+            OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now }),
+            OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(snapshot(&table, entry, now))))),
         }
     }
 
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         let table = self.table.lock();
         let now = self.clock.now();
-        Ok(table.get(id).map(|kept| found(&table, kept, now)))
+        Ok(table.get(id).map(|entry| snapshot(&table, entry, now)))
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let table = self.table.lock();
         let now = self.clock.now();
-        let kept = ids.iter().filter_map(|id| table.get(*id));
-        Ok(kept.map(|kept| Found { response: None, ..found(&table, kept, now) }).collect())
+        let entry = ids.iter().filter_map(|id| table.get(*id));
+        Ok(entry.map(|entry| RecordSnapshot { response: None, ..snapshot(&table, entry, now) }).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -194,12 +191,12 @@ impl Store for MemoryStore {
         Ok(now)
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
         self.table.lock().owners.remove(&owner);
         Ok(())
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         Ok(self.table.lock().sweep(now, limit))
     }
 
@@ -207,7 +204,7 @@ impl Store for MemoryStore {
         Ok(self.table.lock().count_scope(namespace, scope).min(limit))
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         let mut table = self.table.lock();
         for (id, count) in replays {
             table.add_replays(*id, *count);
@@ -215,60 +212,65 @@ impl Store for MemoryStore {
         Ok(())
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
         self.shadow.lock().put(owner, counts);
         Ok(())
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
         Ok(self.shadow.lock().sums(namespace, since))
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let table = self.table.lock();
         let now = self.clock.now();
-        let before = position(cursor)?;
+        let before = parse_cursor(cursor)?;
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
         let mut page = Page { records: Vec::new(), next: None };
         let mut last = None;
-        for (seq, kept) in table.newest_before(before) {
-            let owner_alive = table.is_alive(kept.record.owner, now);
-            if !filter.matches(&kept.record, owner_alive, now) {
+        for (seq, entry) in table.newest_before(before) {
+            let owner_alive = table.is_alive(entry.record.owner, now);
+            if !filter.matches(&entry.record, owner_alive, now) {
                 continue;
             }
             if page.records.len() == limit {
                 page.next = last.map(|seq: u64| Cursor(seq.to_string()));
                 break;
             }
-            page.records.push(Listed { record: kept.record.clone(), owner_alive, now });
+            page.records.push(ListedRecord { record: entry.record.clone(), owner_alive, now });
             last = Some(seq);
         }
         Ok(page)
     }
 
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        if ids.len() > TOGETHER {
-            return Err(StoreError::NotApplied("too many records for one order".into()));
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        if ids.len() > MAX_ADMIN_BATCH {
+            return Err(StoreError::NotApplied("too many records for one admin command".into()));
         }
         let mut table = self.table.lock();
         let now = self.clock.now();
-        Ok(ids.iter().map(|id| table.operate(*id, order, now)).collect())
+        Ok(ids.iter().map(|id| table.apply(*id, command, now)).collect())
     }
 
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        Ok(self.table.lock().reseal(id, reseal))
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        Ok(self.table.lock().reencrypt(id, update))
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
         let mut table = self.table.lock();
-        let change = Change::Swept { deleted: swept.deleted, lapsed: swept.lapsed };
-        table.trail.add(AuditLine { at: self.clock.now(), operator: operator.clone(), change });
+        let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
+        table.audit_log.add(AuditEntry { at: self.clock.now(), operator: operator.clone(), change });
         Ok(())
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        let before = position(cursor)?;
-        Ok(self.table.lock().trail.page(filter, before, usize::try_from(limit).unwrap_or(usize::MAX)))
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        let before = parse_cursor(cursor)?;
+        Ok(self.table.lock().audit_log.page(filter, before, usize::try_from(limit).unwrap_or(usize::MAX)))
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -281,10 +283,10 @@ impl Store for MemoryStore {
         Ok(self.table.lock().gauges(now))
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        Ok(Promise {
-            class: PromiseClass::BestEffort,
-            shortfalls: vec!["the store `memory:` forgets every record when the process ends".to_owned()],
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        Ok(Guarantee {
+            level: GuaranteeLevel::BestEffort,
+            limits: vec!["the `memory:` store loses all records when the process exits".to_owned()],
             declared: BTreeMap::new(),
         })
     }

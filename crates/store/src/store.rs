@@ -1,4 +1,4 @@
-//! The `Store` trait and the values that pass through it.
+//! The [`Store`] trait and its argument and result types.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -8,174 +8,210 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::{
-    Event, Fingerprint, Identity, Namespace, OwnerId, PromiseClass, Record, RecordId, RecordedResponse, Scope, State,
+    Event, Fingerprint, GuaranteeLevel, Identity, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State,
     Timestamp, Token,
 };
 
-use crate::operating::{Acted, AuditFilter, AuditPage, Deed, Operator, Order, Purged, Resolution, Resolved};
-use crate::{Again, Due, KeptRequest, ShadowCount, StoreError, change};
+use crate::admin::{
+    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Operator, PurgeResult, Resolution, ResolveResult,
+};
+use crate::{QueuedRequest, ReservedOperation, RetrySchedule, ShadowCount, StoreError, change};
 
-/// Keeps records. Shared by all tasks of a process, and usually by other processes too.
+/// Record storage, shared by all tasks of a process and usually by other processes too.
 ///
-/// Every call may be repeated after an error with the same arguments and has its effect once: writes compare tokens, and
-/// a write that finds its own earlier self reports it as written. Dropping a future neither cancels nor undoes a write
-/// that has been handed over. Times are the store's own: a call that needs to be judged reports the `now` it was made at.
+/// Every call can be retried with the same arguments after an error. Writes compare tokens, so a
+/// repeated write takes effect once and reports success. Dropping a future neither cancels nor
+/// undoes a submitted write.
+///
+/// All timestamps come from the store's clock. Results that depend on time include the store's `now`.
 #[async_trait]
 pub trait Store: Send + Sync + 'static {
-    /// Inserts a record in state `processing`, or reports the one that is there (E1). Durable when it returns `Granted`
-    /// (E2). With [`Claim::replaces`], a record that still bears that token and state is replaced by the claim, unless
-    /// its own claim is valid again. Finding the claim's own token already in place in a `processing` record is
-    /// `Granted`: the earlier acknowledgement was lost (D2).
-    async fn claim(&self, claim: Claim) -> Result<Claimed, StoreError>;
+    /// Inserts a `processing` record or returns the existing one (protocol rule E1). A granted
+    /// claim is durable.
+    ///
+    /// With [`Claim::replaces`], the claim replaces a record that still has the expected token and
+    /// state, unless that record's claim has become valid again. A `processing` record that already
+    /// has this claim's token yields `Granted`, since the earlier acknowledgement was lost.
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError>;
 
-    /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it (E4). Durable when it returns
-    /// `Written`.
-    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<Recorded, StoreError>;
+    /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it. `Written`
+    /// means that the outcome is durable.
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
-    /// Reads a record, with its response. `None` if there is none; an expired one is still reported.
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError>;
+    /// Returns a record with its response, even if it has expired.
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError>;
 
-    /// Reads the records of several ids without their responses, for waiters whose record another node owns (W1).
-    /// Ids without a record are left out.
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError>;
+    /// Returns several records without their responses, omitting IDs that do not exist. Used to
+    /// poll records owned by other nodes.
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError>;
 
-    /// Completes when the store tells that one of these records has ended, on whatever node (W1). A hint that may be lost,
-    /// come too late or for nothing: who waits looks by itself from time to time. `None`: this store tells nothing.
-    fn ending_of(&self, _ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+    /// Returns a future that completes when one of these records finishes on any node, or `None` if
+    /// the store has no notifications.
+    ///
+    /// Notifications may be lost, late or spurious, so callers must also poll.
+    fn watch_completion(&self, _ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         None
     }
 
-    /// Keeps the claims of `owner` valid until `lease` from now, and reports now (E4).
+    /// Keeps the claims of `owner` valid for `lease` from now. Returns the store's time.
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError>;
 
-    /// Ends the validity of `owner`'s claims at once: what it still has in `processing` counts as unknown (D4).
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError>;
+    /// Ends the lease of `owner` immediately. Its `processing` records become effectively unknown.
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError>;
 
-    /// One bounded step of sweeping (D5): marks at most `limit` lapsed `processing` records `unknown` and deletes at most
-    /// `limit` records that expired by `now`, and at most `limit` lines of the trail that are over its bounds. `now` is a
-    /// reading of the store's clock that the caller trusts (E9).
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError>;
+    /// Runs one sweep batch: marks expired claims `unknown`, deletes expired records and prunes the
+    /// audit log. Each step affects at most `limit` items.
+    ///
+    /// `now` must be a reading of the store's clock that the caller trusts.
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError>;
 
-    /// How many records a scope has, at most `limit`: that many, or more. Expired ones count until they are swept. Bounded by
-    /// `limit`, whatever else is stored; a store may make what it needs for that at the first call, which can take long then.
+    /// Counts the records in a scope, stopping at `limit`. Expired records count until they are swept.
+    ///
+    /// The cost depends only on `limit`, except that the first call may be slow while the store
+    /// builds an index.
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError>;
 
-    /// Inserts a record that waits to be executed later, and keeps its request in the same write (L2). Like
-    /// [`Store::claim`] in all else; the claim's owner is [`OwnerId::NOBODY`], whose claims never lapse, and whoever saw
-    /// the record may replace it by a claim. Granting counts no attempt. The request goes with the record, and with its end
-    /// as `completed` or `failed`.
-    async fn accept(&self, claim: Claim, request: KeptRequest) -> Result<Claimed, StoreError> {
+    /// Inserts a queued record and its request atomically. Otherwise behaves like [`Store::claim`].
+    ///
+    /// The owner must be [`OwnerId::UNASSIGNED`]. Such a claim never expires, does not count as an
+    /// attempt, and can be replaced by any caller that has read the record. The request is deleted
+    /// when the record is deleted or becomes `completed` or `failed`.
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         let _ = (claim, request);
-        Err(keeps_no_requests())
+        Err(queue_unsupported())
     }
 
-    /// Hands out at most `limit` accepted operations that haven't ended, and none of them again before `reserve` has
-    /// passed: those first that were to be tried again by now, then those that wait, fairly across scopes. However many
-    /// wait, the cost goes by `limit`. Whose record is gone or has ended is let go of and not handed out.
-    async fn due(&self, limit: u32, reserve: Duration) -> Result<Vec<Due>, StoreError> {
-        let _ = (limit, reserve);
-        Err(keeps_no_requests())
+    /// Reserves up to `limit` unfinished operations and hides them from later calls for `reserve_for`.
+    ///
+    /// Due retries come first, followed by queued operations in an order that is fair across
+    /// scopes. The cost depends on `limit`, not on the backlog. Requests whose record is missing or
+    /// finished are discarded.
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        let _ = (limit, reserve_for);
+        Err(queue_unsupported())
     }
 
-    /// Puts an operation back that was started under the claim `token`, to be tried again (L6). `true`: it waits, now or since an
-    /// earlier try; `false`: the record isn't that claim's any more, or has ended.
-    async fn postpone(&self, id: RecordId, token: Token, again: Again) -> Result<bool, StoreError> {
-        let _ = (id, token, again);
-        Err(keeps_no_requests())
+    /// Requeues an operation that was started under `token`.
+    ///
+    /// Returns `true` if this or an earlier call requeued it, and `false` if the record has another
+    /// token or has finished.
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        let _ = (id, token, schedule);
+        Err(queue_unsupported())
     }
 
-    /// Lets go of the request that was accepted by the claim `accepted`: nobody will execute it any more (E7). The record stays.
-    async fn let_go(&self, id: RecordId, accepted: Token) -> Result<(), StoreError> {
-        let _ = (id, accepted);
-        Err(keeps_no_requests())
+    /// Removes the request queued under `queue_token` so that no worker executes it. The record is retained.
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        let _ = (id, queue_token);
+        Err(queue_unsupported())
     }
 
-    /// Adds to the replay counts of records; ids without a record are passed over.
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError>;
+    /// Adds to the replay counts of records, ignoring IDs that do not exist.
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError>;
 
-    /// Keeps what `owner` has counted in shadow mode: a total that is larger than the one that is there takes its place. A store
-    /// may make what it needs for that at the first call, also at one without counts. What is older than
-    /// [`SHADOW_DAYS`](crate::shadow::SHADOW_DAYS) goes. A store without this keeps no counts: no route of its may be in shadow.
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+    /// Saves the shadow mode totals of `owner`. A total replaces the stored one only if it is
+    /// larger. Counts older than [`SHADOW_RETENTION_DAYS`](crate::shadow::SHADOW_RETENTION_DAYS)
+    /// are deleted.
+    ///
+    /// The first call may create the required schema, even if `counts` is empty. Shadow mode
+    /// requires this method.
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
         let _ = (owner, counts);
-        Err(StoreError::Misconfigured("this store keeps no counts for `mode = \"shadow\"`".into()))
+        Err(StoreError::Misconfigured("this store does not support `mode = \"shadow\"`".into()))
     }
 
-    /// What all owners have counted in shadow mode in a namespace since a day, that day included, added up; in any order.
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+    /// Returns a namespace's shadow counts from day `since` (inclusive), summed over all owners, in
+    /// any order.
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
         let _ = (namespace, since);
-        Err(StoreError::Misconfigured("this store keeps no counts for `mode = \"shadow\"`".into()))
+        Err(StoreError::Misconfigured("this store does not support `mode = \"shadow\"`".into()))
     }
 
-    /// Lists records that match, newest governing claim first, at most `limit`, from `cursor` on. Reported as stored;
-    /// the filter's state is compared with what a record counts as ([`oncekey_core::standing`]).
+    /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
+    ///
+    /// Records are returned as stored, but the state filter uses the effective state
+    /// ([`oncekey_core::standing`]).
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
 
-    /// Carries out an order on up to [`TOGETHER`](crate::TOGETHER) different records in one transaction, together with the
-    /// lines of the trail that it leaves, and says of each, in the order of `ids`, what became of it. What can't be done to one
-    /// record doesn't keep it from the others. More of them are refused, as `NotApplied`.
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError>;
-
-    /// Adds to the trail that an operator had a sweep made, and what it did.
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError>;
-
-    /// Lists the trail, newest line first, at most `limit`, from `cursor` on. Sweeping shortens it to [`AUDIT_LINES`] and
-    /// [`AUDIT_AGE`].
+    /// Applies a command to distinct records and writes its audit entries in one transaction.
     ///
-    /// [`AUDIT_LINES`]: crate::AUDIT_LINES
-    /// [`AUDIT_AGE`]: crate::AUDIT_AGE
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError>;
+    /// Returns one result per ID, in order. A record that cannot be changed does not affect the
+    /// others. Fails with `NotApplied` for more than [`MAX_ADMIN_BATCH`](crate::MAX_ADMIN_BATCH)
+    /// IDs.
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError>;
 
-    /// Replaces how a record is kept, not what it says: seals it, or seals it anew under another key. Does nothing unless
-    /// the record still bears `seen`'s token and state, which settle what its fingerprint and its response say. Durable
-    /// when it returns `true`; `false`: the record has changed, or is gone.
-    async fn reseal(&self, id: RecordId, reseal: Reseal) -> Result<bool, StoreError> {
-        let _ = (id, reseal);
-        Err(StoreError::Misconfigured("this store can't replace what it keeps of a record".into()))
+    /// Adds a manual sweep to the audit log.
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError>;
+
+    /// Lists up to `limit` audit entries from `cursor`, newest first. Sweeps enforce
+    /// [`MAX_AUDIT_ENTRIES`](crate::MAX_AUDIT_ENTRIES) and
+    /// [`AUDIT_RETENTION`](crate::AUDIT_RETENTION).
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError>;
+
+    /// Replaces a record's fingerprint and response with newly encrypted equivalents.
+    ///
+    /// The write requires the expected token and state, which together determine the plaintext.
+    /// Returns `true` once it is durable, and `false` if the record has changed or no longer
+    /// exists.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        let _ = (id, update);
+        Err(StoreError::Misconfigured("this store does not support reencryption".into()))
     }
 
-    /// A verdict on a record that is, or counts as, `unknown`, that no operator answers for: what the upstream says of it (E7).
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<Resolved, StoreError> {
-        match alone(&self.operate(&[id], &Order::unsigned(Deed::Resolve(resolution))).await?) {
-            Acted::Done => Ok(Resolved::Done),
-            Acted::NotUnknown(state) => Ok(Resolved::NotUnknown(state)),
-            Acted::NotFound | Acted::Live | Acted::Sealed | Acted::Unmatched => Ok(Resolved::NotFound),
+    /// Resolves an effectively `unknown` record without an audit entry. Used for probe results.
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        match single_result(&self.apply(&[id], &AdminCommand::unaudited(AdminAction::Resolve(resolution))).await?) {
+            ActionResult::Done => Ok(ResolveResult::Done),
+            ActionResult::NotUnknown(state) => Ok(ResolveResult::NotUnknown(state)),
+            ActionResult::NotFound | ActionResult::Live | ActionResult::Encrypted | ActionResult::Unmatched => {
+                Ok(ResolveResult::NotFound)
+            }
         }
     }
 
-    /// Deletes a record unless it is `processing` under a live claim, and leaves no line in the trail.
-    async fn purge(&self, id: RecordId) -> Result<Purged, StoreError> {
-        match alone(&self.operate(&[id], &Order::unsigned(Deed::Purge)).await?) {
-            Acted::Done => Ok(Purged::Done),
-            Acted::Live => Ok(Purged::Live),
-            Acted::NotFound | Acted::NotUnknown(_) | Acted::Sealed | Acted::Unmatched => Ok(Purged::NotFound),
+    /// Deletes a record unless it is `processing` under a live claim. Writes no audit entry.
+    async fn purge(&self, id: RecordId) -> Result<PurgeResult, StoreError> {
+        match single_result(&self.apply(&[id], &AdminCommand::unaudited(AdminAction::Purge)).await?) {
+            ActionResult::Done => Ok(PurgeResult::Done),
+            ActionResult::Live => Ok(PurgeResult::Live),
+            ActionResult::NotFound
+            | ActionResult::NotUnknown(_)
+            | ActionResult::Encrypted
+            | ActionResult::Unmatched => Ok(PurgeResult::NotFound),
         }
     }
 
-    /// Counts and sizes. A lapsed claim counts as `unknown`, swept or not; an expired record counts until it is swept. May scan.
+    /// Returns record counts and the storage size, possibly by a full scan. Expired claims count as
+    /// `unknown`, and expired records count until they are swept.
     async fn stats(&self) -> Result<Stats, StoreError>;
 
-    /// The figures that are watched all the time. Bounded, however much is stored: it may be asked every few seconds, by every
-    /// node. Where counting would not be bounded, the counts are estimates.
+    /// Returns values for monitoring. Every node may call this every few seconds, so the cost must
+    /// not grow with the store. Counts may be estimates.
     async fn gauges(&self) -> Result<Gauges, StoreError>;
 
-    /// What the store can promise under its present settings (G1), worked out anew at each call.
-    async fn promise(&self) -> Result<Promise, StoreError>;
+    /// Determines the guarantee level from the store's current settings. The result is not cached.
+    async fn guarantee(&self) -> Result<Guarantee, StoreError>;
 
-    /// What this store is, for people: kind and place, without credentials.
+    /// Returns the store's type and location for display, without credentials.
     fn describe(&self) -> String;
 }
 
-fn keeps_no_requests() -> StoreError {
-    StoreError::Misconfigured("this store keeps no accepted work: no route of its may have `async`".into())
+fn queue_unsupported() -> StoreError {
+    StoreError::Misconfigured(
+        "this store does not support queued operations; remove `async` from the route or use another store".into(),
+    )
 }
 
-/// What became of the only record of an order.
-fn alone(acted: &[Acted]) -> Acted {
-    acted.first().copied().unwrap_or(Acted::NotFound)
+fn single_result(results: &[ActionResult]) -> ActionResult {
+    results.first().copied().unwrap_or(ActionResult::NotFound)
 }
 
-/// A claim to be made. The token is chosen before the first try and stays the same when the call is repeated.
+/// A request to claim a record. Retries of the call must use the same token.
 #[derive(Clone, Debug)]
 pub struct Claim {
     /// Namespace, scope and key.
@@ -186,112 +222,112 @@ pub struct Claim {
     pub owner: OwnerId,
     /// The request's fingerprint.
     pub fingerprint: Fingerprint,
-    /// The request, as operators see it.
+    /// Request details shown to operators.
     pub origin: Origin,
-    /// Fixed in the record; the deadline is the store's now plus `run`.
+    /// The lifetimes to store in the record. The deadline is the store's time plus `run`.
     pub lifetimes: Lifetimes,
-    /// The record that this claim may replace, as the claimant saw and judged it.
-    pub replaces: Option<Replaces>,
+    /// The existing record that this claim may replace.
+    pub replaces: Option<ExpectedRecord>,
 }
 
-/// What a claimant saw of the record it means to replace.
+/// The record that a claim expects to replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Replaces {
-    /// The token it bore.
+pub struct ExpectedRecord {
+    /// The expected token.
     pub token: Token,
-    /// The state it was in.
+    /// The expected state.
     pub state: State,
-    /// True when it had expired: the new record starts afresh (created now, first attempt, no replays). False for another
-    /// attempt at the same operation: `created`, `attempts`, `replays` and the fingerprint with its recipe (F9) go on.
+    /// Whether the record had expired, in which case the claim starts a new operation. Otherwise
+    /// `created`, `attempts`, `replays` and the fingerprint with its recipe carry over.
     pub expired: bool,
 }
 
-/// Another form of what a record keeps.
+/// Newly encrypted contents for a record.
 #[derive(Clone, Debug)]
-pub struct Reseal {
-    /// The token it bore when it was read.
+pub struct Reencryption {
+    /// The token that the record had when it was read.
     pub token: Token,
-    /// The state it was in.
+    /// The state that the record had when it was read.
     pub state: State,
-    /// The fingerprint, in its new form.
+    /// The encrypted fingerprint.
     pub fingerprint: Fingerprint,
-    /// The response, in its new form; `None`: it has none, or keeps the one it has.
+    /// The encrypted response. `None` leaves the response unchanged.
     pub response: Option<Arc<RecordedResponse>>,
 }
 
 /// The result of a claim.
 #[derive(Clone, Debug)]
-pub enum Claimed {
+pub enum ClaimResult {
     /// The caller owns the record.
     Granted {
-        /// Executions granted so far, this one included.
+        /// The attempt number, starting at 1.
         attempt: u32,
         /// The store's time of the claim.
         now: Timestamp,
     },
-    /// Someone else's record is in the way.
-    Held(Box<Found>),
+    /// An existing record prevents the claim.
+    Exists(Box<RecordSnapshot>),
 }
 
-/// A record as it was found.
+/// A record and its owner's status at one point in time.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct RecordSnapshot {
     /// The record as stored.
     pub record: Record,
-    /// Its response, if it has one and the call reads it. Shared, since many waiters may get it.
+    /// The response, if there is one and the call loads it. Shared between waiters.
     pub response: Option<Arc<RecordedResponse>>,
-    /// Whether the owner's heartbeat was valid at `now`.
+    /// Whether the owner's lease was valid at `now`.
     pub owner_alive: bool,
-    /// The store's time of the reading.
+    /// The store's time of the read.
     pub now: Timestamp,
 }
 
-impl Found {
-    /// Whether nobody can read it here: it is sealed, and what was to open it has no key for it or found it damaged. It is
-    /// there all the same, and never counts as absent before it expires (`record-unreadable`).
-    pub fn is_sealed(&self) -> bool {
-        self.record.fingerprint.as_sealed().is_some()
-            || self.response.as_ref().is_some_and(|response| response.is_sealed())
+impl RecordSnapshot {
+    /// Returns whether the record is still encrypted because its key is missing or its data is
+    /// corrupt (`record-unreadable`). It must not be treated as absent before it expires.
+    pub fn is_encrypted(&self) -> bool {
+        self.record.fingerprint.ciphertext().is_some()
+            || self.response.as_ref().is_some_and(|response| response.is_encrypted())
     }
 }
 
-/// What an owner writes at the end of a claim.
+/// The outcome that an owner records to finish its claim.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// [`Event::Complete`], [`Event::Fail`] or [`Event::WriteOff`]; no other event ends a claim.
+    /// One of [`Event::Complete`], [`Event::Fail`] and [`Event::MarkUnknown`].
     pub event: Event,
-    /// The answer, if there is one: always with `Complete`, with `Fail` for an answer after which a retry may run.
+    /// The response. Always present with `Complete`, and present with `Fail` for a retryable response.
     pub response: Option<Arc<RecordedResponse>>,
 }
 
 /// The result of writing an outcome.
 #[derive(Clone, Debug)]
-pub enum Recorded {
-    /// It stands, now or since an earlier try.
+pub enum WriteResult {
+    /// This or an earlier call wrote the outcome.
     Written {
         /// When the record expires.
         expires: Timestamp,
         /// The store's time of the write.
         now: Timestamp,
     },
-    /// Refused: the record bears another token or a state that doesn't allow it, or is gone.
-    Fenced(Option<Box<Found>>),
+    /// The write was rejected because the record is missing or has another token or an incompatible state.
+    Fenced(Option<Box<RecordSnapshot>>),
 }
 
-/// What one step of sweeping did.
+/// The result of a sweep batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Swept {
-    /// Expired records deleted.
+pub struct SweepStats {
+    /// The number of expired records deleted.
     pub deleted: u64,
-    /// Lapsed claims marked `unknown`.
-    pub lapsed: u64,
-    /// Whether a limit was reached, so that another step is worth making at once.
-    pub more: bool,
+    /// The number of expired claims marked `unknown`.
+    pub marked_unknown: u64,
+    /// Whether the batch reached its limit, so another should follow immediately.
+    pub has_more: bool,
 }
 
-/// Which records to list. Empty: all.
+/// A filter for records. The default matches all records.
 ///
-/// `older_than` goes by the governing claim, so that a bulk purge can't meet an operation that was just tried again.
+/// `older_than` uses the latest claim, so a bulk purge skips operations that were just retried.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
     /// Only this namespace.
@@ -300,7 +336,7 @@ pub struct Filter {
     pub scope: Option<String>,
     /// Only this key.
     pub key: Option<String>,
-    /// Only records that count as this state now.
+    /// Only records with this effective state.
     pub state: Option<State>,
     /// Only this route.
     pub route: Option<String>,
@@ -309,74 +345,73 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// Whether a record matches at `now`; what has expired by then counts as no state at all.
+    /// Returns whether a record matches at `now`. Expired records match no state.
     pub fn matches(&self, record: &Record, owner_alive: bool, now: Timestamp) -> bool {
-        let is = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
-        is(&self.namespace, record.identity.namespace().as_str())
-            && is(&self.scope, record.identity.scope().value())
-            && is(&self.key, record.identity.key().as_str())
-            && is(&self.route, &record.origin.route)
+        let accepts = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
+        accepts(&self.namespace, record.identity.namespace().as_str())
+            && accepts(&self.scope, record.identity.scope().value())
+            && accepts(&self.key, record.identity.key().as_str())
+            && accepts(&self.route, &record.origin.route)
             && self.older_than.is_none_or(|age| record.times.started.after(age) <= now)
-            && self.state.is_none_or(|state| change::counts_as(record, owner_alive, now) == Some(state))
+            && self.state.is_none_or(|state| change::current_state(record, owner_alive, now) == Some(state))
     }
 }
 
-/// Where a listing goes on. Opaque to callers; stores write and read it.
+/// An opaque, store-specific pagination cursor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cursor(pub String);
 
-/// A part of a listing.
+/// A page of records.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// The records of this part.
-    pub records: Vec<Listed>,
-    /// Where the next part begins; `None` at the end.
+    /// The records, most recently claimed first.
+    pub records: Vec<ListedRecord>,
+    /// The cursor for the next page, or `None` on the last page.
     pub next: Option<Cursor>,
 }
 
 /// A record in a listing.
 #[derive(Clone, Debug)]
-pub struct Listed {
+pub struct ListedRecord {
     /// The record as stored.
     pub record: Record,
-    /// Whether the owner's heartbeat was valid at `now`.
+    /// Whether the owner's lease was valid at `now`.
     pub owner_alive: bool,
     /// The store's time of the listing.
     pub now: Timestamp,
 }
 
-/// Counts and sizes.
+/// Record counts and storage size.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
-    /// Records by state; every state is there.
+    /// Record counts by state, including states with no records.
     pub records: BTreeMap<&'static str, u64>,
-    /// Bytes that the store takes.
+    /// The storage size in bytes.
     pub bytes: u64,
 }
 
-/// What is watched of a store, as of one moment.
+/// A snapshot of a store's monitoring values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gauges {
-    /// Counts and sizes as in [`Store::stats`], as far as a bounded look can tell.
+    /// The values of [`Store::stats`], possibly estimated.
     pub stats: Stats,
-    /// How long the oldest claim has been running that is still valid; `None` if none was seen. What waits to be executed
-    /// doesn't run.
+    /// The age of the oldest valid claim found, excluding queued operations.
     pub oldest_processing: Option<Duration>,
-    /// How long ago the record expired that has been waiting longest to be swept; `None` if there is none.
+    /// The time since the oldest unswept record expired.
     pub oldest_expired: Option<Duration>,
-    /// How many accepted operations haven't ended: those that wait, and those that are executed.
+    /// The number of unfinished queued operations, including running ones.
     pub backlog: u64,
-    /// How long ago the operation was accepted, or put back, whose turn is next; `None` if none waits.
-    pub oldest_waiting: Option<Duration>,
+    /// The time since the operation at the head of the queue was enqueued or requeued.
+    pub oldest_queued: Option<Duration>,
 }
 
-/// What a store can promise.
+/// The guarantee that a store provides.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Promise {
-    /// The class.
-    pub class: PromiseClass,
-    /// Each setting that keeps the class from being `at_most_once`, as a sentence; empty if none does.
-    pub shortfalls: Vec<String>,
-    /// Settings and values that the class rests on though they were declared and not read (G4).
+pub struct Guarantee {
+    /// The guarantee level.
+    pub level: GuaranteeLevel,
+    /// One sentence for each setting that lowers the level below `at_most_once`.
+    pub limits: Vec<String>,
+    /// Settings that the level depends on and that were declared instead of read from the store.
     pub declared: BTreeMap<&'static str, &'static str>,
 }

@@ -1,5 +1,4 @@
-//! Claims that are held open in a transaction in which the handler works too, so that its rows and the record commit together
-//! or not at all (G3).
+//! Transactional mode, in which the handler's rows and the record commit atomically (protocol rule G3).
 
 use std::any::Any;
 use std::sync::Arc;
@@ -10,109 +9,118 @@ use http::Response;
 use oncekey_core::Timestamp;
 use parking_lot::Mutex;
 
-use crate::{Claim, Found, Outcome, StoreError};
+use crate::{Claim, Outcome, RecordSnapshot, StoreError};
 
-/// Opens transactions that hold a claim. They are on the database that the records are kept in, so that a record which one
-/// of them committed is found by the [`Store`](crate::Store) beside it.
+/// Opens transactions that hold a claim. They must use the same database as the
+/// [`Store`](crate::Store), so that it sees their committed records.
 #[async_trait]
-pub trait Transactions: Send + Sync + 'static {
-    /// Opens a transaction and makes the claim in it, or reports what is in its way; then nothing is held open. Never waits for
-    /// another's open transaction (W3), but may wait, within bounds, for a connection of its own. As with
-    /// [`claim`](crate::Store::claim), a record that bears the token and state of [`Claim::replaces`] is replaced.
+pub trait TransactionalStore: Send + Sync + 'static {
+    /// Opens a transaction and makes the claim in it. If the claim is not granted, no transaction
+    /// stays open. [`Claim::replaces`] works as in [`claim`](crate::Store::claim).
     ///
-    /// Nothing is committed, so an error means that nothing was applied, and dropping the future undoes what was begun.
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError>;
+    /// Never waits for another open transaction, but may wait a limited time for a connection. An
+    /// error means that nothing was applied. Dropping the future rolls the transaction back.
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError>;
 }
 
-impl std::fmt::Debug for dyn Transactions {
+impl std::fmt::Debug for dyn TransactionalStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Transactions").finish_non_exhaustive()
+        f.debug_struct("TransactionalStore").finish_non_exhaustive()
     }
 }
 
-/// What came of beginning.
-pub enum Begun {
-    /// The claim stands as long as the transaction is open.
+/// The result of [`TransactionalStore::begin`].
+pub enum BeginResult {
+    /// The claim is valid while the transaction is open.
     Open {
-        /// Executions granted so far, this one included.
+        /// The attempt number, starting at 1.
         attempt: u32,
         /// The transaction.
         transaction: Box<dyn Transaction>,
     },
-    /// A committed record is in the way.
-    Held(Box<Found>),
-    /// Another open transaction has claimed the record, on this node or another. What becomes of it is known when it ends.
+    /// A committed record prevents the claim.
+    Exists(Box<RecordSnapshot>),
+    /// Another open transaction, on any node, holds the claim.
     Busy,
 }
 
-/// An open transaction that holds a claim. Dropping it rolls everything back, soon.
+/// An open transaction that holds a claim. Dropping it triggers an asynchronous rollback.
 #[async_trait]
 pub trait Transaction: Send {
-    /// What the handler works with: a type of the store's own, which its extractor finds in the request's extensions. Whoever
-    /// keeps it longer than the handler runs gets an error from it, and the transaction is rolled back.
+    /// Returns the store-specific handle that the handler's extractor reads from the request
+    /// extensions. If the handle outlives the handler, it returns errors and the transaction is
+    /// rolled back.
     fn handle(&self) -> Arc<dyn Any + Send + Sync>;
 
-    /// Ends the transaction. An error means that nothing was applied, or that nobody can tell
-    /// ([`StoreError::MayHaveBeenApplied`]): an unclear commit is settled first by reading the record back by its token. Of
-    /// [`Ending::RollBack`] it says that only where the handler may have committed by itself; a rollback of which nothing
-    /// was heard is none of it, for without its connection a transaction ends so too. Dropping the future doesn't stop an
-    /// end that has begun.
-    async fn end(self: Box<Self>, ending: Ending) -> Result<Closed, StoreError>;
+    /// Commits or rolls back the transaction. Once started, this continues even if the future is dropped.
+    ///
+    /// An ambiguous commit is first checked by reading the record and comparing tokens. If it
+    /// remains ambiguous, the error is [`StoreError::MayHaveBeenApplied`]. Any other error means
+    /// that nothing was applied.
+    ///
+    /// [`TransactionAction::RollBack`] is ambiguous only if the handler may have committed by
+    /// itself. An unacknowledged rollback is not, because losing the connection also rolls back.
+    async fn finish(self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError>;
 }
 
-/// How a transaction is to end.
-pub enum Ending {
-    /// With the handler's rows and the record.
+/// How to finish a transaction.
+pub enum TransactionAction {
+    /// Commit the handler's rows and the record.
     Commit(Outcome),
-    /// With the record alone: the handler's rows are rolled back to the savepoint before them.
+    /// Roll back the handler's rows to the savepoint and commit only the record.
     CommitRecord(Outcome),
-    /// With nothing: no rows and no record.
+    /// Roll back both the rows and the record.
     RollBack,
-    /// As it turns out: the handler left work to be done in the transaction. Only for stores whose handles say so.
-    Last(Last),
+    /// Run a callback in the transaction and apply the action it returns. Only for stores whose
+    /// handles support deferred work.
+    BeforeCommit(BeforeCommit),
 }
 
-/// Work in a transaction that isn't the handler's own task's: it gets the store's connection, and says how to end; never by
-/// [`Ending::Last`] again. Called at most once; not at all if the claim turns out to be lost. A panic in it rolls back.
-pub type Last = Box<dyn FnOnce(&dyn Any) -> Ending + Send>;
+/// A callback that runs on the store's connection, outside the handler's task. It must not return
+/// [`TransactionAction::BeforeCommit`].
+///
+/// It is called at most once, and never if the claim was lost. A panic rolls the transaction back.
+pub type BeforeCommit = Box<dyn FnOnce(&dyn Any) -> TransactionAction + Send>;
 
 /// How a transaction ended.
 #[derive(Debug)]
-pub enum Closed {
-    /// The record is committed, and with it what was asked for.
+pub enum TransactionResult {
+    /// The requested commit succeeded.
     Recorded {
         /// When the record expires.
         expires: Timestamp,
         /// The store's time of the write.
         now: Timestamp,
     },
-    /// All was rolled back.
+    /// The transaction was rolled back.
     RolledBack,
-    /// All was rolled back since it met another transaction (a serialization failure, a deadlock): worth running again.
-    Again,
-    /// All was rolled back, for another's record was committed since the beginning.
-    Met(Box<Found>),
+    /// The transaction was rolled back after a serialization failure or deadlock and can be retried.
+    RetryableConflict,
+    /// The transaction was rolled back because another record was committed after it began.
+    RecordExists(Box<RecordSnapshot>),
 }
 
-/// What the handler works with, in the extensions of its request. Extractors of the SQL stores look for their own type in it.
+/// A request extension that holds the handler's transaction. The SQL stores' extractors downcast it
+/// to their own type.
 #[derive(Clone)]
 pub struct TransactionHandle(pub Arc<dyn Any + Send + Sync>);
 
-/// Makes a handler's answer in the transaction, from the store's connection.
-pub type Answering = Box<dyn FnOnce(&dyn Any) -> Response<Bytes> + Send>;
+/// A callback that produces the response inside the transaction, given the store's connection.
+pub type ResponseFn = Box<dyn FnOnce(&dyn Any) -> Response<Bytes> + Send>;
 
-/// In the extensions of a response: the answer isn't this one, but is made in the transaction ([`Ending::Last`]).
+/// A response extension that marks the response as a placeholder. Its callback produces the real
+/// response in the transaction ([`TransactionAction::BeforeCommit`]).
 #[derive(Clone)]
-pub struct Deferred(Arc<Mutex<Option<Answering>>>);
+pub struct DeferredHandler(Arc<Mutex<Option<ResponseFn>>>);
 
-impl Deferred {
-    /// An answer that is made so.
-    pub fn new(answering: Answering) -> Self {
-        Self(Arc::new(Mutex::new(Some(answering))))
+impl DeferredHandler {
+    /// Wraps the callback.
+    pub fn new(respond: ResponseFn) -> Self {
+        Self(Arc::new(Mutex::new(Some(respond))))
     }
 
-    /// Takes it; `None` the second time.
-    pub fn take(&self) -> Option<Answering> {
+    /// Takes the callback. Later calls return `None`.
+    pub fn take(&self) -> Option<ResponseFn> {
         self.0.lock().take()
     }
 }

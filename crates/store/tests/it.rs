@@ -1,10 +1,10 @@
-//! The memory store against the suite of all stores.
+//! Runs the store conformance suite against the memory store.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, PromiseClass};
+use oncekey_core::{Event, GuaranteeLevel};
 use oncekey_store::{MemoryStore, Outcome};
 use oncekey_store_test::{Fixture, samples, suite, written};
 
@@ -15,23 +15,22 @@ fn memory() -> Fixture {
 suite!(memory);
 
 #[tokio::test]
-async fn memory_promises_best_effort_and_says_why() {
-    let promise = memory().store.promise().await.expect("a promise");
-    assert_eq!(promise.class, PromiseClass::BestEffort);
-    assert!(promise.shortfalls[0].contains("`memory:`"), "{promise:?}");
+async fn reports_best_effort_with_reason() {
+    let guarantee = memory().store.guarantee().await.expect("a guarantee");
+    assert_eq!(guarantee.level, GuaranteeLevel::BestEffort);
+    assert!(guarantee.limits[0].contains("`memory:`"), "{guarantee:?}");
 }
 
-/// What is kept takes the memory of its bytes, not of those among which they came.
 #[tokio::test]
-async fn a_kept_answer_holds_no_read_buffer() {
+async fn stored_response_releases_read_buffer() {
     let f = memory();
     let claim = f.claimed("acc-1", "k").await;
     let buffer = Bytes::from(vec![b'x'; 8192]);
     let mut response = (*samples::response("done")).clone();
     response.headers.insert("x-request", HeaderValue::from_maybe_shared(buffer.slice(..4)).expect("a value"));
     let outcome = Outcome { event: Event::Complete, response: Some(Arc::new(response)) };
-    written(&f.store.record(claim.identity.id(), claim.token, outcome).await);
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     assert!(buffer.is_unique());
-    let found = f.read(&claim.identity).await.expect("there");
-    assert_eq!(found.response.expect("a response").headers["x-request"], "xxxx");
+    let snapshot = f.get(&claim.identity).await.expect("record exists");
+    assert_eq!(snapshot.response.expect("a response").headers["x-request"], "xxxx");
 }

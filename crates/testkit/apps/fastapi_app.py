@@ -1,4 +1,4 @@
-"""An orders API as a user of FastAPI would write it, which counts how often it ran for each key."""
+"""A typical FastAPI orders API that counts executions per key."""
 
 from collections import Counter
 
@@ -12,7 +12,7 @@ executions = Counter()
 async def create_order(request: Request, idempotency_key: str = Header(""), x_account_id: str = Header("")):
     executions[idempotency_key] += 1
     order = await request.json()
-    # The number of the run is in the answer, so that two runs never look alike.
+    # A unique order ID makes duplicate executions visible.
     return {"order_id": executions.total(), "account_id": x_account_id, "amount": order.get("amount"), "status": "created"}
 
 

@@ -1,4 +1,4 @@
-"""A client of HTTP/2 as Python programs are: httpx with prior knowledge. Prints what it was answered, as JSON."""
+"""Sends requests with httpx over HTTP/2 (prior knowledge) and prints the responses as JSON."""
 
 import asyncio
 import json
@@ -9,24 +9,24 @@ import httpx
 BASE = sys.argv[1]
 
 
-async def order(client, key, **more):
-    headers = {"X-Account-Id": "acc-1", "Idempotency-Key": key, **more}
-    answer = await client.post(f"{BASE}/orders", headers=headers, json={"amount": 1200})
+async def order(client, key, **extra_headers):
+    headers = {"X-Account-Id": "acc-1", "Idempotency-Key": key, **extra_headers}
+    response = await client.post(f"{BASE}/orders", headers=headers, json={"amount": 1200})
     return {
-        "version": answer.http_version,
-        "status": answer.status_code,
-        "replayed": answer.headers.get("Idempotent-Replayed"),
-        "body": answer.text,
+        "version": response.http_version,
+        "status": response.status_code,
+        "replayed": response.headers.get("Idempotent-Replayed"),
+        "body": response.text,
     }
 
 
 async def main():
     async with httpx.AsyncClient(http1=False, http2=True, timeout=50) as client:
         many = await asyncio.gather(*(order(client, "many", **{"X-Test-Delay-Ms": "300"}) for _ in range(20)))
-        # Given up while it runs, which resets its stream; asked again until it is done.
+        # Cancel a running request, which resets its stream, and then retry it.
         try:
             await asyncio.wait_for(order(client, "left", **{"X-Test-Delay-Ms": "4000"}), 2)
-            raise SystemExit("it was answered before it could be left")
+            raise SystemExit("the response arrived before the request was cancelled")
         except asyncio.TimeoutError:
             pass
         left = await order(client, "left", **{"X-Test-Delay-Ms": "4000"})

@@ -1,4 +1,4 @@
-// An orders API as a user of Express would write it, which counts how often it ran for each key.
+// A typical Express orders API that counts executions per key.
 "use strict";
 
 const express = require("express");
@@ -12,7 +12,7 @@ app.use(express.json());
 app.post("/orders", (request, response) => {
   const key = request.get("Idempotency-Key") ?? "";
   executions.set(key, (executions.get(key) ?? 0) + 1);
-  // The number of the run is in the answer, so that two runs never look alike.
+  // A unique order ID makes duplicate executions visible.
   orders += 1;
   const { amount } = request.body;
   response.status(201).json({ order_id: orders, account_id: request.get("X-Account-Id"), amount, status: "created" });
@@ -25,5 +25,5 @@ app.get("/count", (request, response) => {
 const server = app.listen(0, "127.0.0.1", () => {
   console.log(`running on http://127.0.0.1:${server.address().port}`);
 });
-// The usual idle limit of a Node server: the gateway must not take a connection that is about to close.
+// The Node.js default. The gateway must not reuse a connection that is about to close.
 server.keepAliveTimeout = 5000;

@@ -1,4 +1,4 @@
-// The orders API of node_app.js on Node's own HTTP/2 server, without TLS: it speaks nothing but HTTP/2.
+// The orders API of node_app.js, served only over plaintext HTTP/2.
 "use strict";
 
 const http2 = require("node:http2");
@@ -6,7 +6,7 @@ const http2 = require("node:http2");
 const executions = new Map();
 let orders = 0;
 
-function answer(stream, status, value) {
+function respond(stream, status, value) {
   stream.respond({ ":status": status, "content-type": "application/json" });
   stream.end(JSON.stringify(value));
 }
@@ -14,14 +14,14 @@ function answer(stream, status, value) {
 function createOrder(stream, headers) {
   const key = headers["idempotency-key"] ?? "";
   executions.set(key, (executions.get(key) ?? 0) + 1);
-  // The number of the run is in the answer, so that two runs never look alike.
+  // A unique order ID makes duplicate executions visible.
   orders += 1;
   const number = orders;
-  const pieces = [];
-  stream.on("data", (piece) => pieces.push(piece));
+  const chunks = [];
+  stream.on("data", (chunk) => chunks.push(chunk));
   stream.on("end", () => {
-    const { amount } = JSON.parse(Buffer.concat(pieces).toString());
-    answer(stream, 201, { order_id: number, account_id: headers["x-account-id"], amount, status: "created" });
+    const { amount } = JSON.parse(Buffer.concat(chunks).toString());
+    respond(stream, 201, { order_id: number, account_id: headers["x-account-id"], amount, status: "created" });
   });
 }
 
@@ -32,11 +32,11 @@ server.on("stream", (stream, headers) => {
   if (headers[":method"] === "POST" && url.pathname === "/orders") {
     createOrder(stream, headers);
   } else {
-    answer(stream, 200, { count: executions.get(url.searchParams.get("key")) ?? 0 });
+    respond(stream, 200, { count: executions.get(url.searchParams.get("key")) ?? 0 });
   }
 });
 
-// A session that was idle for five seconds ends, as node_app.js's connections do.
+// Close idle sessions after five seconds, like node_app.js.
 server.on("session", (session) => session.setTimeout(5000, () => session.close()));
 
 server.listen(0, "127.0.0.1", () => {

@@ -1,18 +1,16 @@
-//! Real applications as upstreams: FastAPI under uvicorn and, for HTTP/2, under Hypercorn; Express on Node and, for HTTP/2,
-//! Node's own server. All count executions per key and close a connection that was idle for five seconds, as they do where
-//! they are deployed.
+//! Upstreams built on common frameworks: FastAPI (uvicorn or Hypercorn), Express and `node:http2`.
 //!
-//! `cargo xtask setup` installs their dependencies.
+//! Each counts executions per key and closes connections after five idle seconds, as in a typical
+//! deployment. `cargo xtask setup` installs their dependencies.
 
 use std::io;
 use std::net::SocketAddr;
 use std::process::Command;
 
 use crate::tools::{node, python};
-use crate::{Call, Client, PATIENCE, Process};
+use crate::{Client, Process, TEST_TIMEOUT, TestRequest};
 
-/// Where the applications are.
-const APPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/apps");
+const APPS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/apps");
 
 /// Starts the FastAPI application.
 #[derive(Debug)]
@@ -22,15 +20,15 @@ pub struct PythonUpstream;
 #[derive(Debug)]
 pub struct NodeUpstream;
 
-/// Starts the FastAPI application where HTTP/2 is spoken, and HTTP/1.1 to who asks for that.
+/// Starts the FastAPI application with both HTTP/2 and HTTP/1.1.
 #[derive(Debug)]
 pub struct PythonHttp2Upstream;
 
-/// Starts the application on Node where nothing but HTTP/2 is spoken.
+/// Starts the Node.js application that supports only HTTP/2.
 #[derive(Debug)]
 pub struct NodeHttp2Upstream;
 
-/// A running application with `POST /orders` and `GET /count?key=`. Dropping it kills it.
+/// A running application that serves `POST /orders` and `GET /count?key=`. Killed on drop.
 #[derive(Debug)]
 pub struct AppUpstream {
     process: Process,
@@ -41,7 +39,7 @@ impl PythonUpstream {
     /// Starts `fastapi_app.py` under uvicorn on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
         let mut command = Command::new(python()?);
-        command.args(["-m", "uvicorn", "fastapi_app:app", "--app-dir", APPS, "--host", "127.0.0.1", "--port", "0"]);
+        command.args(["-m", "uvicorn", "fastapi_app:app", "--app-dir", APPS_DIR, "--host", "127.0.0.1", "--port", "0"]);
         command.args(["--timeout-keep-alive", "5"]).env("PYTHONDONTWRITEBYTECODE", "1");
         let process = Process::start(&mut command)?;
         let line = process.stderr().wait_for("running on http://127.0.0.1:").await?;
@@ -53,7 +51,7 @@ impl NodeUpstream {
     /// Starts `node_app.js` on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
         let mut command = node()?;
-        command.arg(format!("{APPS}/node_app.js"));
+        command.arg(format!("{APPS_DIR}/node_app.js"));
         let process = Process::start(&mut command)?;
         let line = process.stdout().wait_for("running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)
@@ -64,7 +62,7 @@ impl PythonHttp2Upstream {
     /// Starts `fastapi_app.py` under Hypercorn on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
         let mut command = Command::new(python()?);
-        // No workers: their process would outlive the one that is killed.
+        // A worker process would outlive the killed parent.
         command.args([
             "-m",
             "hypercorn",
@@ -76,7 +74,7 @@ impl PythonHttp2Upstream {
             "--workers",
             "0",
         ]);
-        command.current_dir(APPS).env("PYTHONDONTWRITEBYTECODE", "1");
+        command.current_dir(APPS_DIR).env("PYTHONDONTWRITEBYTECODE", "1");
         let process = Process::start(&mut command)?;
         let line = process.stderr().wait_for("Running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)
@@ -84,10 +82,10 @@ impl PythonHttp2Upstream {
 }
 
 impl NodeHttp2Upstream {
-    /// Starts `node_http2_app.js` on a free port and waits until it listens. Its [`AppUpstream::count`] can't be asked, since
-    /// that is a request in HTTP/1.1.
+    /// Starts `node_http2_app.js` on a free port and waits until it listens. [`AppUpstream::count`]
+    /// uses HTTP/1.1 and does not work with this application.
     pub async fn start() -> io::Result<AppUpstream> {
-        let process = Process::start(node()?.arg(format!("{APPS}/node_http2_app.js")))?;
+        let process = Process::start(node()?.arg(format!("{APPS_DIR}/node_http2_app.js")))?;
         let line = process.stdout().wait_for("running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)
     }
@@ -101,34 +99,34 @@ impl AppUpstream {
         Ok(Self { process, address })
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// `http://ADDRESS`, as `--upstream` takes it.
+    /// Returns `http://ADDRESS`, for use with `--upstream`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// The process, for its output and signals.
+    /// Returns the application's process.
     pub fn process(&mut self) -> &mut Process {
         &mut self.process
     }
 
-    /// How often `POST /orders` was executed with this key, which must need no escaping in a query.
+    /// Returns the number of `POST /orders` executions for `key`, which must be URL-safe.
     pub async fn count(&self, key: &str) -> io::Result<u64> {
-        let answer = Client::new(self.address).call(&Call::get(format!("/count?key={key}"))).await?;
-        answer.json()["count"].as_u64().ok_or_else(|| io::Error::other("the application gave no count"))
+        let response = Client::new(self.address).call(&TestRequest::get(format!("/count?key={key}"))).await?;
+        response.json()["count"].as_u64().ok_or_else(|| io::Error::other("the response has no count"))
     }
 }
 
-/// Runs one of the Python programs among the applications to its end, and gives what it prints. Dropping the future kills it.
-/// Fails when it says that it failed, or after [`PATIENCE`].
+/// Runs a Python script from `apps` and returns its stdout. Fails on a nonzero exit status or after
+/// [`TEST_TIMEOUT`]. Dropping the future kills the script.
 pub async fn run_python(program: &str, arguments: &[&str]) -> io::Result<String> {
     let mut command = tokio::process::Command::new(python()?);
-    command.arg(format!("{APPS}/{program}")).args(arguments).env("PYTHONDONTWRITEBYTECODE", "1").kill_on_drop(true);
-    let output = tokio::time::timeout(PATIENCE, command.output()).await.map_err(|_| io::ErrorKind::TimedOut)??;
+    command.arg(format!("{APPS_DIR}/{program}")).args(arguments).env("PYTHONDONTWRITEBYTECODE", "1").kill_on_drop(true);
+    let output = tokio::time::timeout(TEST_TIMEOUT, command.output()).await.map_err(|_| io::ErrorKind::TimedOut)??;
     if output.status.success() {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     } else {

@@ -1,4 +1,4 @@
-//! A client for requests that should work: HTTP/1.1 on one kept-alive connection.
+//! An HTTP/1.1 client for valid requests.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,63 +13,63 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use crate::PATIENCE;
+use crate::TEST_TIMEOUT;
 
-/// A request to be sent, any number of times.
+/// A request that can be sent repeatedly.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct TestRequest {
     pub(crate) method: Method,
     pub(crate) path: String,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
 }
 
-impl Call {
-    /// A request with any method and no body.
+impl TestRequest {
+    /// Creates a request with an empty body.
     pub fn new(method: Method, path: impl Into<String>) -> Self {
         Self { method, path: path.into(), headers: HeaderMap::new(), body: Bytes::new() }
     }
 
-    /// A GET.
+    /// Creates a GET request.
     pub fn get(path: impl Into<String>) -> Self {
         Self::new(Method::GET, path)
     }
 
-    /// A POST.
+    /// Creates a POST request.
     pub fn post(path: impl Into<String>) -> Self {
         Self::new(Method::POST, path)
     }
 
-    /// With `X-Account-Id`.
+    /// Adds an `X-Account-Id` header.
     #[must_use]
     pub fn scope(self, scope: &str) -> Self {
         self.header("x-account-id", scope)
     }
 
-    /// With `Idempotency-Key`.
+    /// Adds an `Idempotency-Key` header.
     #[must_use]
     pub fn key(self, key: &str) -> Self {
         self.header("idempotency-key", key)
     }
 
-    /// With one more field line.
+    /// Appends a header.
     ///
     /// # Panics
-    /// When it is no valid field line; [`RawClient`](crate::RawClient) can send those.
+    /// If the name or value is invalid. Use [`RawClient`](crate::RawClient) to send invalid headers.
     #[must_use]
     pub fn header(mut self, name: &str, value: &str) -> Self {
-        let name = HeaderName::from_bytes(name.as_bytes()).expect("the test gives a valid field name");
-        self.headers.append(name, HeaderValue::from_str(value).expect("the test gives a valid field value"));
+        let name = HeaderName::from_bytes(name.as_bytes()).expect("header name should be valid");
+        self.headers.append(name, HeaderValue::from_str(value).expect("header value should be valid"));
         self
     }
 
-    /// With a JSON body.
+    /// Sets the body and a JSON content type.
     #[must_use]
     pub fn json(self, body: impl Into<Bytes>) -> Self {
         self.header("content-type", "application/json").body(body)
     }
 
-    /// With a body.
+    /// Sets the body.
     #[must_use]
     pub fn body(mut self, body: impl Into<Bytes>) -> Self {
         self.body = body.into();
@@ -77,52 +77,52 @@ impl Call {
     }
 }
 
-/// A whole answer.
+/// A fully buffered response.
 #[derive(Clone, Debug)]
-pub struct Answer {
-    /// The status.
+pub struct TestResponse {
+    /// The status code.
     pub status: StatusCode,
-    /// The header fields; those of one name in their order.
+    /// The headers. Repeated headers keep their order.
     pub headers: HeaderMap,
-    /// The body, unframed.
+    /// The body, without transfer encoding.
     pub body: Bytes,
-    /// The trailers; empty when there were none.
+    /// The trailers, if any.
     pub trailers: HeaderMap,
 }
 
-impl Answer {
-    /// The first value of a header field, if there is one and it is text.
+impl TestResponse {
+    /// Returns the first value of a header, if it is present and ASCII.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 
-    /// Whether it says that it is a replay (R2).
+    /// Returns whether the response is marked as a replay.
     pub fn is_replay(&self) -> bool {
         self.header("idempotent-replayed") == Some("true")
     }
 
-    /// The problem's code, when oncekey itself answered (P1).
+    /// Returns the problem code if oncekey generated the response.
     pub fn problem(&self) -> Option<&str> {
         self.header("oncekey-problem")
     }
 
-    /// The body as JSON.
+    /// Parses the body as JSON.
     ///
     /// # Panics
-    /// When it is none.
+    /// If the body is not valid JSON.
     pub fn json(&self) -> serde_json::Value {
         let parsed = serde_json::from_slice(&self.body);
         parsed.unwrap_or_else(|error| panic!("{error} in {:?}", String::from_utf8_lossy(&self.body)))
     }
 }
 
-/// One client with one connection, opened when it is first needed, kept alive as long as the server keeps it. Requests
-/// are never repeated: an error is the test's to judge. For clients at the same time, make several.
+/// A client with one lazily opened keep-alive connection. It never retries a request. Create
+/// several clients to simulate concurrent users.
 #[derive(Debug)]
 pub struct Client {
     address: SocketAddr,
     #[cfg(feature = "tls")]
-    tls: Option<crate::tls::Trust>,
+    tls: Option<crate::tls::TestConnector>,
     connection: Mutex<Option<Connection>>,
 }
 
@@ -133,7 +133,7 @@ struct Connection {
 }
 
 impl Client {
-    /// A client of the server at this address.
+    /// Creates a plaintext client.
     pub fn new(address: SocketAddr) -> Self {
         Self {
             address,
@@ -143,20 +143,20 @@ impl Client {
         }
     }
 
-    /// A client that speaks TLS with the server at this address.
+    /// Creates a TLS client.
     #[cfg(feature = "tls")]
-    pub fn over_tls(address: SocketAddr, tls: crate::tls::Trust) -> Self {
+    pub fn over_tls(address: SocketAddr, tls: crate::tls::TestConnector) -> Self {
         Self { address, tls: Some(tls), connection: Mutex::default() }
     }
 
-    /// A POST with scope, key and a JSON body.
-    pub async fn post(&self, path: &str, scope: &str, key: &str, body: impl Into<Bytes>) -> io::Result<Answer> {
-        self.call(&Call::post(path).scope(scope).key(key).json(body)).await
+    /// Sends a POST with a scope, a key and a JSON body.
+    pub async fn post(&self, path: &str, scope: &str, key: &str, body: impl Into<Bytes>) -> io::Result<TestResponse> {
+        self.call(&TestRequest::post(path).scope(scope).key(key).json(body)).await
     }
 
-    /// Sends a request and reads the answer whole. Fails when the connection can't be opened or ends early, when the
-    /// answer is no HTTP, or after [`PATIENCE`]. Dropping the future closes the connection, as a client that gives up.
-    pub async fn call(&self, call: &Call) -> io::Result<Answer> {
+    /// Sends a request and reads the full response. Fails on a connection or protocol error, or
+    /// after [`TEST_TIMEOUT`]. Dropping the future closes the connection.
+    pub async fn call(&self, call: &TestRequest) -> io::Result<TestResponse> {
         let exchange = async {
             let mut connection = self.connect().await?;
             let response = connection.sender.send_request(self.request(call)).await.map_err(io::Error::other)?;
@@ -164,15 +164,15 @@ impl Client {
             let body = body.collect().await.map_err(io::Error::other)?;
             let trailers = body.trailers().cloned().unwrap_or_default();
             *self.connection.lock() = Some(connection);
-            Ok(Answer { status: head.status, headers: head.headers, body: body.to_bytes(), trailers })
+            Ok(TestResponse { status: head.status, headers: head.headers, body: body.to_bytes(), trailers })
         };
-        tokio::time::timeout(PATIENCE, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        tokio::time::timeout(TEST_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// The kept connection if the server still keeps it, else a new one. While a call uses it, it is the call's.
+    /// Takes the cached connection if it is still open, or opens a new one.
     async fn connect(&self) -> io::Result<Connection> {
-        let kept = self.connection.lock().take();
-        if let Some(mut connection) = kept
+        let cached = self.connection.lock().take();
+        if let Some(mut connection) = cached
             && connection.sender.ready().await.is_ok()
         {
             return Ok(connection);
@@ -182,24 +182,24 @@ impl Client {
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.tls {
             let stream = Box::pin(tls.connect(stream)).await?;
-            return Self::speak(Box::new(stream)).await;
+            return Self::handshake(Box::new(stream)).await;
         }
-        Self::speak(stream).await
+        Self::handshake(stream).await
     }
 
-    async fn speak(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> io::Result<Connection> {
+    async fn handshake(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> io::Result<Connection> {
         let (sender, driver) = http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
         let mut tasks = JoinSet::new();
         tasks.spawn(driver);
         Ok(Connection { sender, _driver: tasks })
     }
 
-    fn request(&self, call: &Call) -> Request<Full<Bytes>> {
-        let mut request = Request::new(Full::new(call.body.clone()));
-        *request.method_mut() = call.method.clone();
-        *request.uri_mut() = call.path.parse().expect("the test gives a valid request target");
-        *request.headers_mut() = call.headers.clone();
-        let host = HeaderValue::from_str(&self.address.to_string()).expect("an address is a valid field value");
+    fn request(&self, spec: &TestRequest) -> Request<Full<Bytes>> {
+        let mut request = Request::new(Full::new(spec.body.clone()));
+        *request.method_mut() = spec.method.clone();
+        *request.uri_mut() = spec.path.parse().expect("request target should be valid");
+        *request.headers_mut() = spec.headers.clone();
+        let host = HeaderValue::from_str(&self.address.to_string()).expect("an address is a valid header value");
         request.headers_mut().entry(http::header::HOST).or_insert(host);
         request
     }

@@ -1,5 +1,4 @@
-//! A client that is one HTTP/2 connection: it sends the frames that the test gives, right or wrong, and reads frames as they
-//! come.
+//! A raw HTTP/2 client that can send arbitrary frames, including invalid ones.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,10 +6,10 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::PATIENCE;
+use crate::TEST_TIMEOUT;
 
-/// The kinds of frames (RFC 9113, section 6).
-#[expect(missing_docs, reason = "the names are the standard's")]
+/// Frame types (RFC 9113, section 6).
+#[expect(missing_docs, reason = "named as in RFC 9113")]
 pub mod kind {
     pub const DATA: u8 = 0;
     pub const HEADERS: u8 = 1;
@@ -22,8 +21,8 @@ pub mod kind {
     pub const CONTINUATION: u8 = 9;
 }
 
-/// The flags that tests set.
-#[expect(missing_docs, reason = "the names are the standard's")]
+/// Frame flags.
+#[expect(missing_docs, reason = "named as in RFC 9113")]
 pub mod flag {
     pub const END_STREAM: u8 = 1;
     pub const ACK: u8 = 1;
@@ -32,50 +31,50 @@ pub mod flag {
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// A frame as it stood on the wire.
+/// A received frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
     /// See [`kind`].
     pub kind: u8,
     /// See [`flag`].
     pub flags: u8,
-    /// The stream's number; 0 is the connection.
+    /// The stream ID, or 0 for the connection.
     pub stream: u32,
-    /// What it holds.
+    /// The frame payload.
     pub payload: Vec<u8>,
 }
 
-/// What became of a stream.
+/// How a stream ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// It was answered whole, with this status.
-    Answered(u16),
-    /// It was reset, with this error code.
+pub enum StreamOutcome {
+    /// The server sent a complete response with this status.
+    Response(u16),
+    /// The server reset the stream with this error code.
     Reset(u32),
-    /// The connection was ended, with the error code of its GOAWAY if it had one.
+    /// The connection closed. Holds the GOAWAY error code, if any.
     Closed(Option<u32>),
 }
 
-/// A connection of HTTP/2. Every wait ends after [`PATIENCE`] with `TimedOut`.
+/// A raw HTTP/2 connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`].
 #[derive(Debug)]
 pub struct FrameClient {
     stream: TcpStream,
     goaway: Option<u32>,
 }
 
-/// A field line in HPACK: a literal that no table learns, uncompressed, so that it may hold any bytes.
-pub fn field(name: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Vec<u8> {
+/// Encodes a header as an unindexed, uncompressed HPACK literal. Any bytes are allowed.
+pub fn encode_header(name: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Vec<u8> {
     let mut block = vec![0];
     for text in [name.as_ref(), value.as_ref()] {
-        length(&mut block, text.len());
+        encode_length(&mut block, text.len());
         block.extend_from_slice(text);
     }
     block
 }
 
-/// An integer of HPACK with a prefix of 7 bits (RFC 7541, section 5.1).
-fn length(block: &mut Vec<u8>, mut length: usize) {
-    let byte = |value: usize| u8::try_from(value).expect("a byte");
+/// Encodes an HPACK integer with a 7-bit prefix (RFC 7541, section 5.1).
+fn encode_length(block: &mut Vec<u8>, mut length: usize) {
+    let byte = |value: usize| u8::try_from(value).expect("value fits in a byte");
     if length < 127 {
         block.push(byte(length));
         return;
@@ -89,13 +88,13 @@ fn length(block: &mut Vec<u8>, mut length: usize) {
     block.push(byte(length));
 }
 
-/// A header block.
-pub fn block(fields: &[(&str, &str)]) -> Vec<u8> {
-    fields.iter().flat_map(|(name, value)| field(name, value)).collect()
+/// Encodes a header block.
+pub fn encode_headers(headers: &[(&str, &str)]) -> Vec<u8> {
+    headers.iter().flat_map(|(name, value)| encode_header(name, value)).collect()
 }
 
 impl FrameClient {
-    /// Connects and says the preface, with settings of no table and no push.
+    /// Connects and sends the preface, disabling the dynamic table and server push.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
@@ -105,25 +104,25 @@ impl FrameClient {
         Ok(client)
     }
 
-    /// Sends bytes as they are.
+    /// Sends raw bytes.
     pub async fn write(&mut self, bytes: impl AsRef<[u8]>) -> io::Result<()> {
-        within(self.stream.write_all(bytes.as_ref())).await
+        with_timeout(self.stream.write_all(bytes.as_ref())).await
     }
 
     /// Sends a frame.
     pub async fn send(&mut self, kind: u8, flags: u8, stream: u32, payload: impl AsRef<[u8]>) -> io::Result<()> {
-        self.write(encoded(kind, flags, stream, payload.as_ref())).await
+        self.write(encode_frame(kind, flags, stream, payload.as_ref())).await
     }
 
-    /// Sends a request's head in one frame; `ended` if no body follows.
-    pub async fn head(&mut self, stream: u32, block: impl AsRef<[u8]>, ended: bool) -> io::Result<()> {
-        let flags = flag::END_HEADERS | if ended { flag::END_STREAM } else { 0 };
+    /// Sends a complete header block in one HEADERS frame.
+    pub async fn head(&mut self, stream: u32, block: impl AsRef<[u8]>, end_stream: bool) -> io::Result<()> {
+        let flags = flag::END_HEADERS | if end_stream { flag::END_STREAM } else { 0 };
         self.send(kind::HEADERS, flags, stream, block).await
     }
 
-    /// Sends a piece of a body; `ended` if it is the last.
-    pub async fn data(&mut self, stream: u32, data: impl AsRef<[u8]>, ended: bool) -> io::Result<()> {
-        self.send(kind::DATA, u8::from(ended), stream, data).await
+    /// Sends a DATA frame.
+    pub async fn data(&mut self, stream: u32, data: impl AsRef<[u8]>, end_stream: bool) -> io::Result<()> {
+        self.send(kind::DATA, u8::from(end_stream), stream, data).await
     }
 
     /// Resets a stream with CANCEL.
@@ -131,112 +130,114 @@ impl FrameClient {
         self.send(kind::RST_STREAM, 0, stream, 8_u32.to_be_bytes()).await
     }
 
-    /// Reads the next frame; `None` at the end of the connection, be it in order or not. Settings and pings are answered.
+    /// Reads the next frame, acknowledging SETTINGS and PING. Returns `None` on EOF or reset.
     pub async fn read(&mut self) -> io::Result<Option<Frame>> {
         let mut head = [0; 9];
-        match within(self.stream.read_exact(&mut head)).await {
+        match with_timeout(self.stream.read_exact(&mut head)).await {
             Ok(_) => {}
             Err(error) if error.kind() == io::ErrorKind::TimedOut => return Err(error),
             Err(_) => return Ok(None),
         }
         let [a, b, c, kind, flags, s1, s2, s3, s4] = head;
         let mut payload = vec![0; u32::from_be_bytes([0, a, b, c]) as usize];
-        if within(self.stream.read_exact(&mut payload)).await.is_err() {
+        if with_timeout(self.stream.read_exact(&mut payload)).await.is_err() {
             return Ok(None);
         }
         let frame = Frame { kind, flags, stream: u32::from_be_bytes([s1, s2, s3, s4]), payload };
         if [kind::SETTINGS, kind::PING].contains(&kind) && flags & flag::ACK == 0 {
             let echo = if kind == kind::PING { &frame.payload[..] } else { &[] };
-            // It fails if the server has closed, which the next read will say.
+            // If the server has disconnected, the next read reports it.
             let _ = self.send(kind, flag::ACK, 0, echo).await;
         }
         if kind == kind::GOAWAY {
-            self.goaway = Some(code(&frame.payload[4..]));
+            self.goaway = Some(error_code(&frame.payload[4..]));
         }
         Ok(Some(frame))
     }
 
-    /// Waits until the server has read all that was sent so far: a PING is answered in its turn.
+    /// Sends a PING and waits for its acknowledgement, which shows that the server has read all
+    /// earlier frames.
     ///
     /// # Panics
-    /// When it isn't answered.
-    pub async fn heard(&mut self) {
-        self.send(kind::PING, 0, 0, [7; 8]).await.expect("sent");
+    /// If the PING is not acknowledged.
+    pub async fn ping(&mut self) {
+        self.send(kind::PING, 0, 0, [7; 8]).await.expect("write should succeed");
         loop {
-            let frame = self.read().await.expect("frames").expect("no end before the answer");
+            let frame = self.read().await.expect("read should succeed").expect("connection should stay open");
             if frame.kind == kind::PING && frame.flags & flag::ACK != 0 && frame.payload == [7; 8] {
                 return;
             }
         }
     }
 
-    /// Reads until a stream is answered whole or reset, or until the connection ends. What other streams get is dropped.
-    pub async fn outcome(&mut self, stream: u32) -> io::Result<Outcome> {
+    /// Reads until `stream` ends or the connection closes. Discards frames of other streams.
+    pub async fn outcome(&mut self, stream: u32) -> io::Result<StreamOutcome> {
         let mut status = None;
         while let Some(frame) = self.read().await? {
             if frame.stream != stream {
                 continue;
             }
             match frame.kind {
-                kind::HEADERS if status.is_none() => status = Some(status_of(&frame.payload)?),
-                kind::RST_STREAM => return Ok(Outcome::Reset(code(&frame.payload))),
+                kind::HEADERS if status.is_none() => status = Some(decode_status(&frame.payload)?),
+                kind::RST_STREAM => return Ok(StreamOutcome::Reset(error_code(&frame.payload))),
                 _ => {}
             }
             if let Some(status) = status
                 && [kind::HEADERS, kind::DATA].contains(&frame.kind)
                 && frame.flags & flag::END_STREAM != 0
             {
-                return Ok(Outcome::Answered(status));
+                return Ok(StreamOutcome::Response(status));
             }
         }
-        Ok(Outcome::Closed(self.goaway))
+        Ok(StreamOutcome::Closed(self.goaway))
     }
 
-    /// Reads until a stream is reset; the error code, or `None` if the connection ends first.
+    /// Reads until `stream` is reset and returns the error code, or `None` if the connection closes first.
     pub async fn reset_code(&mut self, stream: u32) -> io::Result<Option<u32>> {
         while let Some(frame) = self.read().await? {
             if frame.kind == kind::RST_STREAM && frame.stream == stream {
-                return Ok(Some(code(&frame.payload)));
+                return Ok(Some(error_code(&frame.payload)));
             }
         }
         Ok(None)
     }
 }
 
-/// A frame as bytes.
+/// Encodes a frame.
 ///
 /// # Panics
-/// When the payload is longer than a frame can be.
-pub fn encoded(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(payload.len()).expect("a frame's length has 24 bits").to_be_bytes();
+/// If the payload length does not fit in 32 bits.
+pub fn encode_frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(payload.len()).expect("payload should fit in a frame").to_be_bytes();
     let mut frame = vec![length[1], length[2], length[3], kind, flags];
     frame.extend(stream.to_be_bytes());
     frame.extend(payload);
     frame
 }
 
-fn code(bytes: &[u8]) -> u32 {
-    bytes.get(..4).map_or(u32::MAX, |code| u32::from_be_bytes(code.try_into().expect("four bytes")))
+fn error_code(bytes: &[u8]) -> u32 {
+    bytes.get(..4).map_or(u32::MAX, |code| u32::from_be_bytes(code.try_into().expect("the slice has four bytes")))
 }
 
-/// The status of an answer, which is its first field: from the static table, or three digits, plain or by Huffman's code.
-fn status_of(block: &[u8]) -> io::Result<u16> {
-    let unreadable = || io::Error::new(io::ErrorKind::InvalidData, format!("no status in {block:02x?}"));
-    // A change of the table's size may stand before it.
-    let at = block.iter().position(|byte| byte & 0xe0 != 0x20).ok_or_else(unreadable)?;
+/// Decodes `:status`, the first header of a response. It is a static table index or a literal,
+/// optionally Huffman-coded.
+fn decode_status(block: &[u8]) -> io::Result<u16> {
+    let invalid = || io::Error::new(io::ErrorKind::InvalidData, format!("no status in {block:02x?}"));
+    // Skip dynamic table size updates.
+    let at = block.iter().position(|byte| byte & 0xe0 != 0x20).ok_or_else(invalid)?;
     let block = &block[at..];
-    let first = *block.first().ok_or_else(unreadable)?;
+    let first = *block.first().ok_or_else(invalid)?;
     if first & 0x80 != 0 {
-        let known = [200, 204, 206, 304, 400, 404, 500];
-        return known.get(usize::from(first & 0x7f).wrapping_sub(8)).copied().ok_or_else(unreadable);
+        let static_table = [200, 204, 206, 304, 400, 404, 500];
+        return static_table.get(usize::from(first & 0x7f).wrapping_sub(8)).copied().ok_or_else(invalid);
     }
-    let text = block.get(1).ok_or_else(unreadable)?;
-    let bytes = block.get(2..2 + usize::from(text & 0x7f)).ok_or_else(unreadable)?;
+    let text = block.get(1).ok_or_else(invalid)?;
+    let bytes = block.get(2..2 + usize::from(text & 0x7f)).ok_or_else(invalid)?;
     let digits = if text & 0x80 == 0 { bytes.to_vec() } else { huffman_digits(bytes) };
-    String::from_utf8(digits).ok().and_then(|digits| digits.parse().ok()).ok_or_else(unreadable)
+    String::from_utf8(digits).ok().and_then(|digits| digits.parse().ok()).ok_or_else(invalid)
 }
 
-/// Digits out of Huffman's code (RFC 7541, appendix B): 0 to 2 have five bits, the others six.
+/// Decodes Huffman-coded digits (RFC 7541, appendix B). Digits 0 to 2 use five bits, and the rest use six.
 fn huffman_digits(bytes: &[u8]) -> Vec<u8> {
     let bits: Vec<u8> = bytes.iter().flat_map(|byte| (0..8).rev().map(move |at| byte >> at & 1)).collect();
     let (mut rest, mut digits) = (&bits[..], Vec::new());
@@ -256,8 +257,8 @@ fn huffman_digits(bytes: &[u8]) -> Vec<u8> {
     digits
 }
 
-async fn within<T>(work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    tokio::time::timeout(PATIENCE, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    tokio::time::timeout(TEST_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 #[cfg(test)]
@@ -265,17 +266,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_status_is_read_in_each_of_its_spellings() {
-        assert_eq!(status_of(&[0x88]).unwrap(), 200);
-        assert_eq!(status_of(&[0x20, 0x8c]).unwrap(), 400);
-        assert_eq!(status_of(&[0x48, 3, b'4', b'3', b'1']).unwrap(), 431);
+    fn decodes_every_status_encoding() {
+        assert_eq!(decode_status(&[0x88]).unwrap(), 200);
+        assert_eq!(decode_status(&[0x20, 0x8c]).unwrap(), 400);
+        assert_eq!(decode_status(&[0x48, 3, b'4', b'3', b'1']).unwrap(), 431);
         // RFC 7541, C.6.1: 302.
-        assert_eq!(status_of(&[0x48, 0x82, 0x64, 0x02]).unwrap(), 302);
-        assert!(status_of(&[0x41, 0]).is_err());
+        assert_eq!(decode_status(&[0x48, 0x82, 0x64, 0x02]).unwrap(), 302);
+        assert!(decode_status(&[0x41, 0]).is_err());
     }
 
     #[test]
-    fn long_texts_have_long_lengths() {
-        assert_eq!(field("a", vec![b'x'; 1337 + 127 - 31])[3..6], [127, 0x9a, 0x0a]);
+    fn encodes_multibyte_lengths() {
+        assert_eq!(encode_header("a", vec![b'x'; 1337 + 127 - 31])[3..6], [127, 0x9a, 0x0a]);
     }
 }

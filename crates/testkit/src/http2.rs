@@ -1,5 +1,4 @@
-//! A client of HTTP/2 with prior knowledge: many requests at a time on one connection, each of which may be left unfinished
-//! or reset.
+//! An HTTP/2 client with concurrent streams that tests can reset or leave unfinished.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,10 +11,10 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use crate::PATIENCE;
-use crate::client::{Answer, Call};
+use crate::TEST_TIMEOUT;
+use crate::client::{TestRequest, TestResponse};
 
-/// One connection of HTTP/2. It is never opened again: when it is over, requests fail. Dropping it closes it.
+/// A single HTTP/2 connection that closes on drop. It never reconnects.
 #[derive(Debug)]
 pub struct Http2Client {
     sender: SendRequest<Bytes>,
@@ -25,29 +24,29 @@ pub struct Http2Client {
 }
 
 impl Http2Client {
-    /// Connects, with room for everything that comes.
+    /// Connects with prior knowledge and a 16 MiB stream window.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
         Self::with_window(address, 16 * 1024 * 1024).await
     }
 
-    /// Connects, and takes at most `window` bytes of each answer until they are read.
+    /// Connects with a stream window of `window` bytes.
     pub async fn with_window(address: SocketAddr, window: u32) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Self::speak(stream, address, "http", window).await
+        Self::handshake(stream, address, "http", window).await
     }
 
-    /// Connects through TLS, in which it offers HTTP/2 only.
+    /// Connects over TLS, offering only HTTP/2.
     #[cfg(feature = "tls")]
-    pub async fn over_tls(address: SocketAddr, tls: &crate::tls::Trust) -> io::Result<Self> {
+    pub async fn over_tls(address: SocketAddr, tls: &crate::tls::TestConnector) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let tls = tls.clone().offering(&[b"h2"]);
+        let tls = tls.clone().with_alpn(&[b"h2"]);
         let stream = Box::pin(tls.connect(stream)).await?;
-        Self::speak(Box::new(stream), address, "https", 16 * 1024 * 1024).await
+        Self::handshake(Box::new(stream), address, "https", 16 * 1024 * 1024).await
     }
 
-    async fn speak(
+    async fn handshake(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
         address: SocketAddr,
         scheme: &'static str,
@@ -61,54 +60,55 @@ impl Http2Client {
         Ok(Self { sender, address, scheme, driver })
     }
 
-    /// Sends a request and reads its answer whole. Fails when the stream is reset, the connection ends, or after
-    /// [`PATIENCE`]. Dropping the future resets the stream.
-    pub async fn call(&self, call: &Call) -> io::Result<Answer> {
+    /// Sends a request and reads the full response. Fails on a reset or connection error, or after
+    /// [`TEST_TIMEOUT`]. Dropping the future resets the stream.
+    pub async fn call(&self, call: &TestRequest) -> io::Result<TestResponse> {
         let exchange = async {
             let (response, mut body) = self.open(call, call.body.is_empty()).await?;
             if !call.body.is_empty() {
                 body.send_data(call.body.clone(), true).map_err(io::Error::other)?;
             }
-            whole(response.await.map_err(io::Error::other)?).await
+            collect_response(response.await.map_err(io::Error::other)?).await
         };
-        tokio::time::timeout(PATIENCE, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        tokio::time::timeout(TEST_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// Sends a request's head; its body, if it isn't ended here, is the caller's to send.
-    pub async fn open(&self, call: &Call, ended: bool) -> io::Result<(ResponseFuture, SendStream<Bytes>)> {
+    /// Sends only the request head. The caller sends the body unless `end_stream` is set.
+    pub async fn open(&self, call: &TestRequest, end_stream: bool) -> io::Result<(ResponseFuture, SendStream<Bytes>)> {
         let mut sender = self.sender.clone().ready().await.map_err(io::Error::other)?;
-        sender.send_request(self.request(call), ended).map_err(io::Error::other)
+        sender.send_request(self.request(call), end_stream).map_err(io::Error::other)
     }
 
-    /// Waits until the connection is over; the error that ended it, if one did.
+    /// Waits for the connection to close and returns its error, if any.
     ///
     /// # Panics
-    /// When it isn't within [`PATIENCE`].
-    pub async fn over(mut self) -> Option<h2::Error> {
-        let joined = tokio::time::timeout(PATIENCE, self.driver.join_next()).await.expect("the connection ends");
-        joined.expect("there is a driver").expect("it doesn't panic").err()
+    /// If the connection is still open after [`TEST_TIMEOUT`].
+    pub async fn wait_for_close(mut self) -> Option<h2::Error> {
+        let joined =
+            tokio::time::timeout(TEST_TIMEOUT, self.driver.join_next()).await.expect("connection should close");
+        joined.expect("the driver was spawned").expect("driver should not panic").err()
     }
 
-    fn request(&self, call: &Call) -> Request<()> {
+    fn request(&self, spec: &TestRequest) -> Request<()> {
         let mut request = Request::new(());
         *request.version_mut() = Version::HTTP_2;
-        *request.method_mut() = call.method.clone();
-        let target = format!("{}://{}{}", self.scheme, self.address, call.path);
-        *request.uri_mut() = target.parse().expect("the test gives a valid request target");
-        *request.headers_mut() = call.headers.clone();
+        *request.method_mut() = spec.method.clone();
+        let target = format!("{}://{}{}", self.scheme, self.address, spec.path);
+        *request.uri_mut() = target.parse().expect("request target should be valid");
+        *request.headers_mut() = spec.headers.clone();
         request
     }
 }
 
-/// Reads an answer to its end.
-pub async fn whole(response: Response<RecvStream>) -> io::Result<Answer> {
+/// Reads an HTTP/2 response, including its trailers.
+pub async fn collect_response(response: Response<RecvStream>) -> io::Result<TestResponse> {
     let (head, mut body) = response.into_parts();
-    let mut read = Vec::new();
+    let mut bytes = Vec::new();
     while let Some(data) = body.data().await {
         let data = data.map_err(io::Error::other)?;
         body.flow_control().release_capacity(data.len()).map_err(io::Error::other)?;
-        read.extend_from_slice(&data);
+        bytes.extend_from_slice(&data);
     }
     let trailers = body.trailers().await.map_err(io::Error::other)?.unwrap_or_else(HeaderMap::new);
-    Ok(Answer { status: head.status, headers: head.headers, body: read.into(), trailers })
+    Ok(TestResponse { status: head.status, headers: head.headers, body: bytes.into(), trailers })
 }

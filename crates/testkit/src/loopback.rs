@@ -1,4 +1,4 @@
-//! Ground to stand on: ports and directories that no other test uses, and files enough for many connections.
+//! Unique ports and directories, and the open file limit.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -9,16 +9,16 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
-/// A loopback address on which nothing listens, and which nobody else gets while this process runs: for programs that are told
-/// where to listen, again after each restart, and for tests that need a refused connection.
+/// Reserves a loopback address for the life of this process. Use it for a server that restarts on
+/// the same port, or to get a refused connection.
 ///
-/// The port stays bound, without listening. The system gives such a port to no server and no client of its own accord, but whoever
-/// asks for it by number may listen on it, if both allow its reuse, as all usual servers do.
+/// The port stays bound without listening, so the kernel never assigns it automatically. A server
+/// can still bind it explicitly with `SO_REUSEADDR`, which most servers set.
 pub fn free_address() -> io::Result<SocketAddr> {
     static RESERVED: Mutex<Vec<TcpSocket>> = Mutex::new(Vec::new());
-    // A run of tests starts more programs than many systems let a process have files at first.
-    static ROOM: LazyLock<io::Result<Option<u64>>> = LazyLock::new(raise_open_files);
-    let _ = &*ROOM;
+    // Each reservation holds a descriptor, and a test run can exceed the default soft limit.
+    static FILE_LIMIT: LazyLock<io::Result<Option<u64>>> = LazyLock::new(raise_open_files);
+    let _ = &*FILE_LIMIT;
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;
     socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
@@ -27,13 +27,13 @@ pub fn free_address() -> io::Result<SocketAddr> {
     Ok(address)
 }
 
-/// A directory of the test's own, deleted with everything in it when dropped.
+/// Creates a temporary directory that is deleted on drop.
 pub fn scratch_dir() -> io::Result<TempDir> {
     tempfile::Builder::new().prefix("oncekey-test-").tempdir()
 }
 
-/// Raises how many files and sockets this process, and each that it starts from now on, may have open to the most that
-/// the system allows, and gives that number (`None`: no limit). For tests with thousands of connections.
+/// Raises the open file limit of this process and its future children to the hard limit. Returns
+/// the new limit, or `None` if unlimited.
 pub fn raise_open_files() -> io::Result<Option<u64>> {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;

@@ -3,10 +3,10 @@
 //! [`PostgresServer`] owns a server process. [`Postgres`] only connects to one, so tests can share it.
 
 mod client;
-mod cutter;
+mod commit_proxy;
+mod environment;
+mod legacy;
 mod pooler;
-mod seed;
-mod surroundings;
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -21,17 +21,17 @@ use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tempfile::TempDir;
 
 use crate::process::usage;
-use crate::watch::Watched;
+use crate::watchdog::Watchdog;
 use crate::{by_tier, free_address, tools};
-use surroundings::Surroundings;
-pub(crate) use surroundings::libfaketime;
+use environment::Environment;
+pub(crate) use environment::libfaketime;
 
 pub use client::Postgres;
-pub use cutter::{CommitCutter, CutAt};
+pub use commit_proxy::{CommitFaultProxy, CutPoint};
+pub use legacy::LEGACY_TABLE;
 pub use pooler::Pooler;
-pub use seed::SEED_TABLE;
 
-/// Whom servers run as, where the tests run as root: PostgreSQL refuses to. `nobody` and `nogroup`.
+/// The ID of `nobody` and `nogroup`. Used when tests run as root, which PostgreSQL does not allow.
 const NOBODY: u32 = 65534;
 
 /// A major release of PostgreSQL.
@@ -64,9 +64,9 @@ impl Release {
 #[derive(Debug)]
 pub struct PostgresServer {
     client: Postgres,
-    programs: PathBuf,
-    watched: Watched,
-    surroundings: Surroundings,
+    bin_dir: PathBuf,
+    watchdog: Watchdog,
+    environment: Environment,
 }
 
 impl Deref for PostgresServer {
@@ -77,7 +77,7 @@ impl Deref for PostgresServer {
     }
 }
 
-/// What makes a server fast and roomy. Without fsync it still survives every crash but the machine's own.
+/// Settings for speed and many connections. Without fsync, data still survives a process crash.
 const SETTINGS: &str = "fsync = off\nmax_connections = 400\nshared_buffers = 64MB\nlisten_addresses = '127.0.0.1'\n\
     log_line_prefix = '%m [%p] %d '\n";
 
@@ -89,127 +89,128 @@ impl PostgresServer {
         Self::start_with(release, "", &[])
     }
 
-    /// The same with further settings (lines of `postgresql.conf`) and files in its data directory, which only the server can
-    /// read.
+    /// Like [`start`](Self::start), with extra `postgresql.conf` lines and extra files in the data
+    /// directory. Only the server can read the files.
     pub fn start_with(release: Release, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
-        Self::start_in(release, settings, files, |_| Ok(Surroundings::default()))
+        Self::start_in(release, settings, files, |_| Ok(Environment::default()))
     }
 
-    /// One that has a small file system of its own beside its data, for so many bytes. Databases are made on it
-    /// ([`PostgresServer::database_on_small_disk`]), the log isn't there: a full one fails what is written and crashes nothing. Needs the right
-    /// to mount, as root or in a user namespace. It goes when the server is ended, even for a restart. Blocks.
+    /// Starts a server with a separate file system of size `bytes` for
+    /// [`PostgresServer::database_on_small_disk`]. Blocks.
+    ///
+    /// The WAL is stored elsewhere, so a full disk fails writes without crashing the server. The
+    /// file system does not survive a restart. Mounting it requires root or user namespaces.
     pub fn start_on_small_disk(release: Release, bytes: u64) -> io::Result<Self> {
-        Self::start_in(release, "", &[], |directory| Surroundings::small_disk(directory.join("disk"), bytes))
+        Self::start_in(release, "", &[], |directory| Environment::small_disk(directory.join("disk"), bytes))
     }
 
-    /// One whose clock can be set ([`PostgresServer::set_clock`]). Needs Debian's `faketime`. Blocks.
+    /// Starts a server that supports [`PostgresServer::set_clock`]. Requires Debian's `faketime`. Blocks.
     pub fn start_with_clock(release: Release) -> io::Result<Self> {
-        Self::start_in(release, "", &[], |directory| Surroundings::clock(directory.join("clock")))
+        Self::start_in(release, "", &[], |directory| Environment::clock(directory.join("clock")))
     }
 
     fn start_in(
         release: Release,
         settings: &str,
         files: &[(&str, &[u8])],
-        surroundings: impl FnOnce(&Path) -> io::Result<Surroundings>,
+        environment: impl FnOnce(&Path) -> io::Result<Environment>,
     ) -> io::Result<Self> {
         let directory = crate::scratch_dir()?;
-        give(directory.path())?;
+        chown_to_server(directory.path())?;
         let data = directory.path().join("data");
         run(Command::new("cp").arg("-a").arg(empty_cluster(release)?).arg(&data))?;
         for (name, content) in files {
             let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(data.join(name))?;
             file.write_all(content)?;
-            give(&data.join(name))?;
+            chown_to_server(&data.join(name))?;
         }
-        let surroundings = surroundings(directory.path())?;
-        if let Some(disk) = surroundings.disk() {
-            give(disk)?;
+        let environment = environment(directory.path())?;
+        if let Some(disk) = environment.disk() {
+            chown_to_server(disk)?;
         }
-        Self::run(release, directory, settings, surroundings)
+        Self::run(release, directory, settings, environment)
     }
 
-    /// Makes a standby of this server, which streams from it under the name `name`, and waits until it takes connections.
-    /// Its settings are this server's of the moment. This server is stopped for it and started again, so that its files can
-    /// be copied. Blocks.
+    /// Starts a streaming standby called `name` and blocks until it accepts connections. This
+    /// server is restarted so that its data and current settings can be copied.
     pub fn standby(&self, name: &str) -> io::Result<Self> {
         let directory = crate::scratch_dir()?;
-        give(directory.path())?;
+        chown_to_server(directory.path())?;
         let data = directory.path().join("data");
         self.stop()?;
-        let copied = run(Command::new("cp").arg("-a").arg(self.watched.directory().join("data")).arg(&data));
+        let copied = run(Command::new("cp").arg("-a").arg(self.watchdog.directory().join("data")).arg(&data));
         self.restart()?;
         copied?;
         fs::write(data.join("standby.signal"), "")?;
-        give(&data.join("standby.signal"))?;
-        let from = format!("host=127.0.0.1 port={} user=postgres application_name={name}", self.address().port());
-        let settings = format!("primary_conninfo = '{from}'");
-        Self::run(self.client.release, directory, &settings, Surroundings::default())
+        chown_to_server(&data.join("standby.signal"))?;
+        let conninfo = format!("host=127.0.0.1 port={} user=postgres application_name={name}", self.address().port());
+        let settings = format!("primary_conninfo = '{conninfo}'");
+        Self::run(self.client.release, directory, &settings, Environment::default())
     }
 
     /// Starts the cluster in `directory/data`.
-    fn run(release: Release, directory: TempDir, settings: &str, surroundings: Surroundings) -> io::Result<Self> {
-        let watched = Watched::postgres(directory)?;
+    fn run(release: Release, directory: TempDir, settings: &str, environment: Environment) -> io::Result<Self> {
+        let watchdog = Watchdog::postgres(directory)?;
         let client = Postgres::new(free_address()?, release);
-        let server = Self { client, programs: release.bin_dir()?, watched, surroundings };
+        let server = Self { client, bin_dir: release.bin_dir()?, watchdog, environment };
         server.configure(settings)?;
-        server.control(&["start"])?;
+        server.pg_ctl(&["start"])?;
         Ok(server)
     }
 
-    /// Says where it listens, and what else is set. Of several lines about one setting the last counts.
+    /// Appends the listen address and `settings` to `postgresql.conf`. Later lines override earlier ones.
     fn configure(&self, settings: &str) -> io::Result<()> {
-        let directory = self.watched.directory();
-        let place = format!("port = {}\nunix_socket_directories = '{}'\n", self.address().port(), directory.display());
+        let directory = self.watchdog.directory();
+        let listen = format!("port = {}\nunix_socket_directories = '{}'\n", self.address().port(), directory.display());
         let mut file = fs::OpenOptions::new().append(true).open(directory.join("data/postgresql.conf"))?;
-        write!(file, "\n{SETTINGS}{place}{settings}\n")
+        write!(file, "\n{SETTINGS}{listen}{settings}\n")
     }
 
     /// Returns the path of one of this release's programs, such as `pgbench`.
     pub fn program(&self, name: &str) -> PathBuf {
-        self.programs.join(name)
+        self.bin_dir.join(name)
     }
 
     pub(crate) fn log_file(&self) -> PathBuf {
-        self.watched.log_file()
+        self.watchdog.log_file()
     }
 
-    /// The URL of a database, for who connects by some other address: a pooler's, a proxy's.
-    pub fn url_by(address: SocketAddr, database: &str) -> String {
+    /// Returns the URL of a database at another address, such as a pooler or proxy.
+    pub fn url_at(address: SocketAddr, database: &str) -> String {
         format!("postgres://postgres@{address}/{database}")
     }
 
     /// Creates a database on the small disk and returns its name. Fails if called twice.
     pub async fn database_on_small_disk(&self) -> io::Result<String> {
-        let disk = self.surroundings.disk().ok_or_else(|| io::Error::other("the server has no small disk"))?;
+        let disk = self.environment.disk().ok_or_else(|| io::Error::other("the server has no small disk"))?;
         self.execute("postgres", &format!("CREATE TABLESPACE small LOCATION '{}'", disk.display())).await?;
         self.create_database("TABLESPACE small").await
     }
 
-    /// Fills the small disk up to its last byte, or makes room on it again.
+    /// Fills the small disk completely, or frees the space if `full` is false.
     pub async fn fill_disk(&self, full: bool) -> io::Result<()> {
-        let disk = self.surroundings.disk().ok_or_else(|| io::Error::other("it has no disk of its own"))?;
+        let disk = self.environment.disk().ok_or_else(|| io::Error::other("the server has no small disk"))?;
         let filler = disk.join("filler");
         let filler = filler.display();
-        // The server's own process sees the disk; `cat` ends with an error when it is full.
+        // Only the server's processes can see the mount. `cat` fails once the disk is full.
         let program = if full { format!("cat /dev/zero > {filler} || true") } else { format!("rm -f {filler}") };
         self.execute("postgres", &format!("COPY (SELECT) TO PROGRAM '{program}'")).await
     }
 
-    /// Sets the server's clock so many seconds off the machine's.
+    /// Offsets the server's clock from the system clock by `seconds`.
     pub fn set_clock(&self, seconds: i64) -> io::Result<()> {
-        self.surroundings.set_clock(seconds)
+        self.environment.set_clock(seconds)
     }
 
-    /// Pauses all its processes, as a host does that hangs, or lets them go on.
+    /// Pauses or resumes all server processes to simulate a hung host.
     pub fn pause(&self, paused: bool) -> io::Result<()> {
         let signal = if paused { Signal::STOP } else { Signal::CONT };
         let server = self.pid()?;
-        // First the one that could make new ones.
+        // Signal the postmaster first so that it cannot fork more children.
         kill_process(server, signal)?;
         for process in usage::children(server.as_raw_nonzero().get())? {
             match kill_process(process, signal) {
-                // It has ended meanwhile.
+                // The process may have exited since it was listed.
                 Ok(()) | Err(rustix::io::Errno::SRCH) => {}
                 Err(error) => return Err(error.into()),
             }
@@ -218,45 +219,45 @@ impl PostgresServer {
     }
 
     fn pid(&self) -> io::Result<Pid> {
-        let pid_file = fs::read_to_string(self.watched.directory().join("data/postmaster.pid"))?;
+        let pid_file = fs::read_to_string(self.watchdog.directory().join("data/postmaster.pid"))?;
         let pid = pid_file.lines().next().and_then(|line| line.trim().parse().ok()).and_then(Pid::from_raw);
         pid.ok_or_else(|| io::Error::other("the server has no pid"))
     }
 
-    /// Crashes it and starts it again: no connection is ended in order, and nothing is written that wasn't. Blocks.
+    /// Crashes and restarts the server, without closing connections or flushing data. Blocks.
     pub fn crash(&self) -> io::Result<()> {
-        self.control(&["restart", "-m", "immediate"])
+        self.pg_ctl(&["restart", "-m", "immediate"])
     }
 
-    /// Ends it in order; connections are cut. Blocks.
+    /// Shuts the server down cleanly and disconnects its clients. Blocks.
     pub fn stop(&self) -> io::Result<()> {
-        self.control(&["stop", "-m", "fast"])
+        self.pg_ctl(&["stop", "-m", "fast"])
     }
 
-    /// Crashes it for good. Blocks.
+    /// Crashes the server without restarting it. Blocks.
     pub fn kill(&self) -> io::Result<()> {
-        self.control(&["stop", "-m", "immediate"])
+        self.pg_ctl(&["stop", "-m", "immediate"])
     }
 
-    /// Lets a standby become a server of its own, as a failover does. Blocks.
+    /// Promotes a standby to primary. Blocks.
     pub fn promote(&self) -> io::Result<()> {
-        self.control(&["promote"])
+        self.pg_ctl(&["promote"])
     }
 
-    /// Starts it again after it was ended. Blocks.
+    /// Starts a stopped server. Blocks.
     pub fn restart(&self) -> io::Result<()> {
-        self.control(&["start"])
+        self.pg_ctl(&["start"])
     }
 
-    /// CPU time that the server's processes have used: those that live, and those that have ended.
+    /// Returns the CPU time of all server processes, including those that have exited.
     pub fn cpu_time(&self) -> io::Result<Duration> {
-        usage::family_cpu_time(self.pid()?.as_raw_nonzero().get())
+        usage::cpu_time_with_children(self.pid()?.as_raw_nonzero().get())
     }
 
-    fn control(&self, what: &[&str]) -> io::Result<()> {
-        let (data, log) = (self.watched.directory().join("data"), self.log_file());
-        let mut command = self.surroundings.program(&self.programs.join("pg_ctl"))?;
-        run(command.arg("-D").arg(data).arg("-l").arg(log).args(["-w", "-t", "60", "-s"]).args(what))
+    fn pg_ctl(&self, args: &[&str]) -> io::Result<()> {
+        let (data, log) = (self.watchdog.directory().join("data"), self.log_file());
+        let mut command = self.environment.command(&self.bin_dir.join("pg_ctl"))?;
+        run(command.arg("-D").arg(data).arg("-l").arg(log).args(["-w", "-t", "60", "-s"]).args(args))
     }
 }
 
@@ -264,26 +265,25 @@ impl PostgresServer {
 ///
 /// It is cached with the release's programs, so reinstalling them discards it.
 fn empty_cluster(release: Release) -> io::Result<PathBuf> {
-    let programs = release.bin_dir()?;
-    let cached = programs.with_file_name("empty-cluster");
+    let bin_dir = release.bin_dir()?;
+    let cached = bin_dir.with_file_name("empty-cluster");
     let lock = fs::File::create(cached.with_extension("lock"))?;
     lock.lock()?;
     if !cached.exists() {
-        let partial = TempDir::new_in(programs.join(".."))?;
-        give(partial.path())?;
+        let partial = TempDir::new_in(bin_dir.join(".."))?;
+        chown_to_server(partial.path())?;
         let options = ["--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C"];
-        run(unprivileged(&programs.join("initdb")).args(options).arg(partial.path()))?;
+        run(unprivileged(&bin_dir.join("initdb")).args(options).arg(partial.path()))?;
         fs::rename(partial.keep(), &cached)?;
     }
     Ok(cached)
 }
 
-/// Makes a file or directory the server's own.
-fn give(path: &Path) -> io::Result<()> {
+fn chown_to_server(path: &Path) -> io::Result<()> {
     if geteuid().is_root() { chown(path, Some(NOBODY), Some(NOBODY)) } else { Ok(()) }
 }
 
-/// A program that must not run as root.
+/// Builds a command that runs as `nobody` if the tests run as root.
 fn unprivileged(program: &Path) -> Command {
     if !geteuid().is_root() {
         return Command::new(program);
@@ -293,8 +293,8 @@ fn unprivileged(program: &Path) -> Command {
     command
 }
 
-/// Runs a program to its end. Its output goes into the error: a server that it starts must not inherit a pipe, whose end would
-/// then never come.
+/// Runs a command and includes its output in any error. Output goes to a file because a daemon
+/// would inherit a pipe and keep it open.
 fn run(command: &mut Command) -> io::Result<()> {
     let output = tempfile::tempfile()?;
     let status = command
@@ -307,9 +307,9 @@ fn run(command: &mut Command) -> io::Result<()> {
     if status.success() {
         return Ok(());
     }
-    let mut said = String::new();
+    let mut message = String::new();
     let mut output = output;
     io::Seek::rewind(&mut output)?;
-    io::Read::read_to_string(&mut output, &mut said)?;
-    Err(io::Error::other(format!("{}: {status}: {said}", command.get_program().display())))
+    io::Read::read_to_string(&mut output, &mut message)?;
+    Err(io::Error::other(format!("{}: {status}: {message}", command.get_program().display())))
 }

@@ -1,4 +1,4 @@
-//! A program under test, from its start to its end: what it says, what it is sent, what it costs.
+//! Child processes with captured output, signals and resource usage.
 
 mod lines;
 pub(crate) mod usage;
@@ -13,15 +13,15 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
-use crate::{Call, Client, PATIENCE};
+use crate::{Client, TEST_TIMEOUT, TestRequest};
 
 pub use self::lines::Lines;
-pub use self::usage::{Memory, children};
+pub use self::usage::{MemoryUsage, children};
 
-/// How often a program is asked whether it is ready. It has no event to wait for: the question is the protocol.
-const ASK_AGAIN: Duration = Duration::from_millis(20);
+/// Interval between readiness checks.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// A running program. Dropping it kills it (SIGKILL, by its pid), stopped or not.
+/// A running program. Dropping it sends SIGKILL, which also ends a paused process.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -32,14 +32,11 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a program with no input and with its output captured.
-    ///
-    /// The command is the standard library's, so that its arguments, environment and directory are given as everywhere:
-    /// `Process::start(Command::new(env!("CARGO_BIN_EXE_oncekey")).arg("serve"))`. It is used up: a second start needs a
-    /// new one.
+    /// Starts a program with no stdin and captures its output. This consumes the contents of
+    /// `command`, so it cannot be reused.
     ///
     /// # Panics
-    /// Outside a Tokio runtime.
+    /// If called outside a Tokio runtime.
     pub fn start(command: &mut std::process::Command) -> io::Result<Self> {
         let program = std::mem::replace(command, std::process::Command::new(""));
         let name = Path::new(program.get_program()).file_name().unwrap_or_default().to_owned();
@@ -55,49 +52,49 @@ impl Process {
         Ok(Self { child, pid, stdout, stderr, _readers: readers })
     }
 
-    /// Its process id. After its end the number may be another's.
+    /// Returns the PID, which may be reused after the process exits.
     pub fn id(&self) -> i32 {
         self.pid.as_raw_nonzero().get()
     }
 
-    /// What it has written to stdout.
+    /// Returns the captured stdout.
     pub fn stdout(&self) -> &Lines {
         &self.stdout
     }
 
-    /// What it has written to stderr.
+    /// Returns the captured stderr.
     pub fn stderr(&self) -> &Lines {
         &self.stderr
     }
 
-    /// Waits until `GET path` at an address is answered with 200 (`/readyz` on the admin listener, say). Fails when the
-    /// program ends first, or after [`PATIENCE`], with what it wrote to stderr.
-    pub async fn ready(&mut self, address: SocketAddr, path: &str) -> io::Result<()> {
+    /// Waits until `GET path` returns 200. Fails if the process exits or after [`TEST_TIMEOUT`].
+    /// The error includes its stderr.
+    pub async fn wait_until_ready(&mut self, address: SocketAddr, path: &str) -> io::Result<()> {
         let client = Client::new(address);
-        let asking = async {
+        let poll = async {
             loop {
-                let answer = client.call(&Call::get(path)).await;
-                if answer.is_ok_and(|answer| answer.status == 200) {
+                let response = client.call(&TestRequest::get(path)).await;
+                if response.is_ok_and(|response| response.status == 200) {
                     return Ok(());
                 }
                 if let Some(status) = self.child.try_wait()? {
-                    return Err(io::Error::other(format!("ended with {status} before it was ready")));
+                    return Err(io::Error::other(format!("exited with {status} before it was ready")));
                 }
-                tokio::time::sleep(ASK_AGAIN).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
-        let asked = tokio::time::timeout(PATIENCE, asking).await;
-        let outcome = asked.unwrap_or_else(|_| Err(io::Error::other(format!("not ready after {PATIENCE:?}"))));
-        outcome.map_err(|error| io::Error::other(format!("{error}; its stderr:\n{}", self.stderr.all().join("\n"))))
+        let result = tokio::time::timeout(TEST_TIMEOUT, poll).await;
+        let outcome = result.unwrap_or_else(|_| Err(io::Error::other(format!("not ready after {TEST_TIMEOUT:?}"))));
+        outcome.map_err(|error| io::Error::other(format!("{error}; stderr:\n{}", self.stderr.all().join("\n"))))
     }
 
-    /// Kills it with SIGKILL and waits until it is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub async fn kill9(&mut self) -> io::Result<ExitStatus> {
         self.signal(Signal::KILL)?;
-        self.exited(PATIENCE).await
+        self.wait_for_exit(TEST_TIMEOUT).await
     }
 
-    /// Sends SIGTERM; [`exited`](Self::exited) waits for what comes of it.
+    /// Sends SIGTERM. Use [`wait_for_exit`](Self::wait_for_exit) to get the exit status.
     pub fn terminate(&mut self) -> io::Result<()> {
         self.signal(Signal::TERM)
     }
@@ -107,41 +104,41 @@ impl Process {
         self.signal(Signal::HUP)
     }
 
-    /// Stops it with SIGSTOP. When this returns, no thread of it runs any more.
-    pub fn stop(&mut self) -> io::Result<()> {
+    /// Sends SIGSTOP and blocks until all threads have stopped.
+    pub fn pause(&mut self) -> io::Result<()> {
         self.signal(Signal::STOP)?;
-        // Stopping is asynchronous; the kernel reports it to the parent. NOWAIT leaves the exit status for `exited`.
+        // SIGSTOP is asynchronous, so wait for it. NOWAIT preserves the status for `wait_for_exit`.
         waitid(WaitId::Pid(self.pid), WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT)?;
         Ok(())
     }
 
-    /// Lets a stopped program go on, with SIGCONT.
-    pub fn cont(&mut self) -> io::Result<()> {
+    /// Sends SIGCONT.
+    pub fn resume(&mut self) -> io::Result<()> {
         self.signal(Signal::CONT)
     }
 
-    /// Waits for its end. Fails with `TimedOut` when it still runs after `within`; it may be waited for again.
-    pub async fn exited(&mut self, within: Duration) -> io::Result<ExitStatus> {
-        match tokio::time::timeout(within, self.child.wait()).await {
-            Ok(ended) => ended,
-            Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, format!("still running after {within:?}"))),
+    /// Waits for the process to exit. Fails with `TimedOut` after `timeout`, and may then be called again.
+    pub async fn wait_for_exit(&mut self, timeout: Duration) -> io::Result<ExitStatus> {
+        match tokio::time::timeout(timeout, self.child.wait()).await {
+            Ok(status) => status,
+            Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, format!("still running after {timeout:?}"))),
         }
     }
 
-    /// Its memory at this moment.
-    pub fn memory(&self) -> io::Result<Memory> {
+    /// Returns the current memory usage.
+    pub fn memory(&self) -> io::Result<MemoryUsage> {
         usage::memory(self.id())
     }
 
-    /// The CPU time it has used since its start, in user and system mode, all threads; in steps of a clock tick (10 ms).
+    /// Returns the user and system CPU time of all threads, with a resolution of 10 ms.
     pub fn cpu_time(&self) -> io::Result<Duration> {
         usage::cpu_time(self.id())
     }
 
     fn signal(&mut self, signal: Signal) -> io::Result<()> {
-        // Once its end was seen, the pid may be another's.
+        // The PID of a reaped process may have been reused.
         if let Some(status) = self.child.try_wait()? {
-            return Err(io::Error::new(io::ErrorKind::NotFound, format!("already ended with {status}")));
+            return Err(io::Error::new(io::ErrorKind::NotFound, format!("already exited with {status}")));
         }
         Ok(kill_process(self.pid, signal)?)
     }

@@ -1,7 +1,6 @@
-//! A TCP proxy that breaks on command, between any two programs.
+//! A protocol-agnostic TCP proxy for fault injection.
 //!
-//! It knows nothing of HTTP. It passes a FIN on as a FIN and a reset as a reset, so that in its quiet state it can't be
-//! told from a cable.
+//! It forwards FINs and resets unchanged, so it is transparent until a fault is enabled.
 
 use std::convert::Infallible;
 use std::io;
@@ -14,42 +13,42 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::{Cut, PATIENCE};
+use crate::{CloseMode, TEST_TIMEOUT};
 
-/// A way through a [`FaultProxy`].
+/// A direction of traffic through a [`FaultProxy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
-    /// From who connected to the target.
+    /// From the client to the target.
     Up,
-    /// From the target to who connected.
+    /// From the target to the client.
     Down,
 }
 
-/// A TCP proxy on loopback. Dropping it ends everything that passes through it.
+/// A TCP proxy on loopback. Dropping it closes all its connections.
 #[derive(Debug)]
 pub struct FaultProxy {
     address: SocketAddr,
-    controls: Arc<Controls>,
+    shared: Arc<Shared>,
     _server: JoinSet<Infallible>,
 }
 
 #[derive(Debug)]
-struct Controls {
+struct Shared {
     target: SocketAddr,
     mode: watch::Sender<Mode>,
-    /// Counts cuts, so that each concerns the connections of its moment.
-    cuts: watch::Sender<(u64, Cut)>,
-    up: Counted,
-    down: Counted,
+    /// The number and mode of the latest cut. A cut affects only connections that already exist.
+    cuts: watch::Sender<(u64, CloseMode)>,
+    up: Counters,
+    down: Counters,
     connections: watch::Sender<u32>,
 }
 
-/// What has happened in one direction.
+/// Statistics for one direction.
 #[derive(Debug, Default)]
-struct Counted {
-    /// Bytes that were passed on.
+struct Counters {
+    /// Bytes forwarded.
     bytes: watch::Sender<u64>,
-    /// How often something came to a connection that is held.
+    /// Number of times that input arrived on a held connection.
     held: watch::Sender<u64>,
 }
 
@@ -57,102 +56,102 @@ struct Counted {
 enum Mode {
     Forward,
     Hold,
-    /// Only what comes from the target is held.
-    HoldAnswers,
+    HoldResponses,
     Blackhole,
 }
 
 impl FaultProxy {
-    /// Starts one on a free port in front of `target`.
+    /// Starts a proxy to `target` on a free port.
     ///
     /// # Panics
-    /// When loopback can't be listened on.
+    /// If binding a loopback port fails.
     pub async fn start(target: SocketAddr) -> Self {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a loopback port can be had");
+        let listener =
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("binding a loopback port should succeed");
         let address = listener.local_addr().expect("a bound socket has an address");
-        let controls = Arc::new(Controls {
+        let shared = Arc::new(Shared {
             target,
             mode: watch::Sender::new(Mode::Forward),
-            cuts: watch::Sender::new((0, Cut::Fin)),
-            up: Counted::default(),
-            down: Counted::default(),
+            cuts: watch::Sender::new((0, CloseMode::Fin)),
+            up: Counters::default(),
+            down: Counters::default(),
             connections: watch::Sender::new(0),
         });
         let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&controls)));
-        Self { address, controls, _server: server }
+        server.spawn(accept(listener, Arc::clone(&shared)));
+        Self { address, shared, _server: server }
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// `http://ADDRESS`, for a target that speaks HTTP.
+    /// Returns `http://ADDRESS`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// Ends all connections counted so far by [`connections`](Self::connections), on both sides. New ones are accepted as
-    /// before.
-    pub fn cut(&self, how: Cut) {
-        self.controls.cuts.send_modify(|(number, last)| (*number, *last) = (*number + 1, how));
+    /// Closes both sides of every connection counted by [`connections`](Self::connections). New
+    /// connections are still accepted.
+    pub fn cut(&self, mode: CloseMode) {
+        self.shared.cuts.send_modify(|(number, last)| (*number, *last) = (*number + 1, mode));
     }
 
-    /// From now on everything that arrives is taken and lost, on present and on new connections; nobody is told.
+    /// Silently discards all traffic on existing and new connections.
     pub fn blackhole(&self) {
-        self.controls.mode.send_replace(Mode::Blackhole);
+        self.shared.mode.send_replace(Mode::Blackhole);
     }
 
-    /// From now on nothing passes, and nothing is lost: it waits in the sockets for [`release`](Self::release).
+    /// Stops forwarding. Data stays in the socket buffers until [`release`](Self::release).
     pub fn hold(&self) {
-        self.controls.mode.send_replace(Mode::Hold);
+        self.shared.mode.send_replace(Mode::Hold);
     }
 
-    /// The same of what comes from the target alone: requests get there, and their answers wait.
-    pub fn hold_answers(&self) {
-        self.controls.mode.send_replace(Mode::HoldAnswers);
+    /// Holds traffic from the target only. Requests are still forwarded.
+    pub fn hold_responses(&self) {
+        self.shared.mode.send_replace(Mode::HoldResponses);
     }
 
-    /// Passes things on again, what was held first. What went into a blackhole stays lost.
+    /// Resumes forwarding, starting with any held data. Discarded data is not recovered.
     pub fn release(&self) {
-        self.controls.mode.send_replace(Mode::Forward);
+        self.shared.mode.send_replace(Mode::Forward);
     }
 
-    /// How many bytes have been passed on in a direction since the start.
+    /// Returns the total number of bytes forwarded in `direction`.
     pub fn bytes(&self, direction: Direction) -> u64 {
-        *self.controls.counted(direction).bytes.borrow()
+        *self.shared.counters(direction).bytes.borrow()
     }
 
-    /// How many connections were accepted since the start.
+    /// Returns the total number of accepted connections.
     pub fn connections(&self) -> u32 {
-        *self.controls.connections.borrow()
+        *self.shared.connections.borrow()
     }
 
-    /// Waits until at least this many bytes have been passed on in a direction since the start.
+    /// Waits until a total of at least `bytes` have been forwarded in `direction`.
     ///
     /// # Panics
-    /// When they aren't within [`PATIENCE`].
-    pub async fn passed(&self, direction: Direction, bytes: u64) {
-        reached(&self.controls.counted(direction).bytes, bytes, direction).await;
+    /// After [`TEST_TIMEOUT`].
+    pub async fn wait_for_bytes(&self, direction: Direction, bytes: u64) {
+        wait_for_count(&self.shared.counters(direction).bytes, bytes, direction).await;
     }
 
-    /// How many connections were [held](Self::hold) with bytes, or an end, that had come in a direction.
+    /// Returns how many times a [held](Self::hold) connection had data or EOF pending in `direction`.
     pub fn holds(&self, direction: Direction) -> u64 {
-        *self.controls.counted(direction).held.borrow()
+        *self.shared.counters(direction).held.borrow()
     }
 
-    /// Waits until they are so many since the start.
+    /// Waits until [`holds`](Self::holds) reaches `times`.
     ///
     /// # Panics
-    /// When they haven't within [`PATIENCE`].
-    pub async fn held(&self, direction: Direction, times: u64) {
-        reached(&self.controls.counted(direction).held, times, direction).await;
+    /// After [`TEST_TIMEOUT`].
+    pub async fn wait_for_holds(&self, direction: Direction, times: u64) {
+        wait_for_count(&self.shared.counters(direction).held, times, direction).await;
     }
 }
 
-impl Controls {
-    fn counted(&self, direction: Direction) -> &Counted {
+impl Shared {
+    fn counters(&self, direction: Direction) -> &Counters {
         match direction {
             Direction::Up => &self.up,
             Direction::Down => &self.down,
@@ -160,110 +159,107 @@ impl Controls {
     }
 }
 
-async fn reached(counter: &watch::Sender<u64>, count: u64, direction: Direction) {
-    let mut counting = counter.subscribe();
-    let reached = tokio::time::timeout(PATIENCE, counting.wait_for(|seen| *seen >= count)).await.is_ok();
-    assert!(reached, "waited {PATIENCE:?} for {count} {direction:?}, saw {}", *counter.borrow());
+async fn wait_for_count(counter: &watch::Sender<u64>, count: u64, direction: Direction) {
+    let mut receiver = counter.subscribe();
+    let reached = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|seen| *seen >= count)).await.is_ok();
+    assert!(reached, "waited {TEST_TIMEOUT:?} for {count} {direction:?}, saw {}", *counter.borrow());
 }
 
-/// Takes connections for as long as it isn't dropped.
-async fn accept(listener: TcpListener, controls: Arc<Controls>) -> Infallible {
+async fn accept(listener: TcpListener, shared: Arc<Shared>) -> Infallible {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             Ok((client, _)) = listener.accept() => {
-                // Who is counted can be cut: the subscription comes first.
-                let cuts = controls.cuts.subscribe();
-                controls.connections.send_modify(|connections| *connections += 1);
-                connections.spawn(connect(client, Arc::clone(&controls), cuts));
+                // Subscribe first so that every counted connection can be cut.
+                let cuts = shared.cuts.subscribe();
+                shared.connections.send_modify(|connections| *connections += 1);
+                connections.spawn(connect(client, Arc::clone(&shared), cuts));
             }
             Some(_) = connections.join_next() => {}
         }
     }
 }
 
-/// One connection through the proxy, to its end.
-async fn connect(mut client: TcpStream, controls: Arc<Controls>, mut cuts: watch::Receiver<(u64, Cut)>) {
-    let Ok(mut target) = TcpStream::connect(controls.target).await else {
-        // The nearest thing to a refusal that can be said on an accepted connection.
+async fn connect(mut client: TcpStream, shared: Arc<Shared>, mut cuts: watch::Receiver<(u64, CloseMode)>) {
+    let Ok(mut target) = TcpStream::connect(shared.target).await else {
+        // A reset is the closest equivalent of "connection refused" after accepting.
         let _ = client.set_zero_linger();
         return;
     };
     for stream in [&client, &target] {
         let _ = stream.set_nodelay(true);
     }
-    let ending = tokio::select! {
-        passed = pass(&mut client, &mut target, &controls) => if passed.is_ok() { None } else { Some(Cut::Rst) },
+    let close_mode = tokio::select! {
+        result = relay(&mut client, &mut target, &shared) => if result.is_ok() { None } else { Some(CloseMode::Rst) },
         Ok(()) = cuts.changed() => Some(cuts.borrow().1),
     };
-    match ending {
-        // Both sides have ended their half: nothing is left to say.
+    match close_mode {
+        // Both sides have already closed.
         None => {}
-        Some(Cut::Rst) => {
+        Some(CloseMode::Rst) => {
             for stream in [&client, &target] {
                 let _ = stream.set_zero_linger();
             }
         }
-        Some(Cut::Fin) => {
-            let _ = tokio::join!(finish(client), finish(target));
+        Some(CloseMode::Fin) => {
+            let _ = tokio::join!(close_gracefully(client), close_gracefully(target));
         }
     }
 }
 
-/// Ends a stream in order. What still arrives is read and lost: closing a socket with unread bytes would be a reset.
-async fn finish(mut stream: TcpStream) -> io::Result<()> {
+/// Sends FIN and discards further input, since closing with unread data would send a reset.
+async fn close_gracefully(mut stream: TcpStream) -> io::Result<()> {
     stream.shutdown().await?;
     tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
     Ok(())
 }
 
-/// Passes both directions on until both have ended; an error is a reset from either side.
-async fn pass(client: &mut TcpStream, target: &mut TcpStream, controls: &Controls) -> io::Result<()> {
+/// Relays both directions until EOF. Fails if either side resets.
+async fn relay(client: &mut TcpStream, target: &mut TcpStream, shared: &Shared) -> io::Result<()> {
     let (from_client, to_client) = client.split();
     let (from_target, to_target) = target.split();
     tokio::try_join!(
-        pass_one_way(from_client, to_target, controls, Direction::Up),
-        pass_one_way(from_target, to_client, controls, Direction::Down),
+        relay_one_way(from_client, to_target, shared, Direction::Up),
+        relay_one_way(from_target, to_client, shared, Direction::Down),
     )?;
     Ok(())
 }
 
-async fn pass_one_way(
+async fn relay_one_way(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
-    controls: &Controls,
+    shared: &Shared,
     direction: Direction,
 ) -> io::Result<()> {
-    let mut mode = controls.mode.subscribe();
-    let counted = controls.counted(direction);
+    let mut mode = shared.mode.subscribe();
+    let counters = shared.counters(direction);
     let mut buffer = vec![0; 64 * 1024];
-    // Whether the present hold is counted.
-    let mut waits = false;
+    let mut hold_counted = false;
     loop {
-        let now = *mode.borrow_and_update();
-        if now == Mode::Hold || (now == Mode::HoldAnswers && direction == Direction::Down) {
+        let current = *mode.borrow_and_update();
+        if current == Mode::Hold || (current == Mode::HoldResponses && direction == Direction::Down) {
             tokio::select! {
                 _ = mode.changed() => {}
-                there = from.readable(), if !waits => {
-                    there?;
-                    waits = true;
-                    counted.held.send_modify(|held| *held += 1);
+                readable = from.readable(), if !hold_counted => {
+                    readable?;
+                    hold_counted = true;
+                    counters.held.send_modify(|held| *held += 1);
                 }
             }
             continue;
         }
-        waits = false;
+        hold_counted = false;
         tokio::select! {
             biased;
-            // Reading again under the new mode; nothing was taken from the socket under the old one.
+            // Cancelling the read loses no data. The next iteration applies the new mode.
             _ = mode.changed() => {}
-            read = from.read(&mut buffer) => match (read?, now) {
+            read = from.read(&mut buffer) => match (read?, current) {
                 (0, Mode::Blackhole) => std::future::pending().await,
                 (0, _) => return to.shutdown().await,
                 (_, Mode::Blackhole) => {}
                 (length, _) => {
                     to.write_all(&buffer[..length]).await?;
-                    counted.bytes.send_modify(|count| *count += length as u64);
+                    counters.bytes.send_modify(|count| *count += length as u64);
                 }
             },
         }

@@ -1,5 +1,4 @@
-//! A client that is one TCP connection: it sends the bytes the test gives, right or wrong, and reads answers as they
-//! stand on the wire.
+//! A raw HTTP/1 client that can send arbitrary bytes, including invalid requests.
 
 mod framing;
 
@@ -10,58 +9,58 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use self::framing::{Framing, Head};
-use crate::PATIENCE;
+use crate::TEST_TIMEOUT;
 
-/// An answer as it stood on the wire.
+/// A response with its headers exactly as received.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RawAnswer {
-    /// The status.
+pub struct RawResponse {
+    /// The status code.
     pub status: u16,
-    /// All field lines in order, names spelled as sent.
+    /// The headers, in their original order and case.
     pub headers: Vec<(String, String)>,
-    /// The body, unframed.
+    /// The body, without transfer encoding.
     pub body: Vec<u8>,
     /// The trailer lines of a chunked body.
     pub trailers: Vec<(String, String)>,
 }
 
-impl RawAnswer {
-    /// All values under a name, in order; the name in any case.
+impl RawResponse {
+    /// Returns all values of a header in order. The name is case-insensitive.
     pub fn values(&self, name: &str) -> Vec<&str> {
-        let named = self.headers.iter().filter(|(other, _)| other.eq_ignore_ascii_case(name));
-        named.map(|(_, value)| value.as_str()).collect()
+        let matching = self.headers.iter().filter(|(other, _)| other.eq_ignore_ascii_case(name));
+        matching.map(|(_, value)| value.as_str()).collect()
     }
 }
 
-/// What a connection runs on.
-trait Wire: AsyncRead + AsyncWrite + Send + Unpin + std::fmt::Debug {
+/// A plaintext or TLS stream.
+trait Transport: AsyncRead + AsyncWrite + Send + Unpin + std::fmt::Debug {
     fn tcp(&self) -> &TcpStream;
 }
 
-impl Wire for TcpStream {
+impl Transport for TcpStream {
     fn tcp(&self) -> &TcpStream {
         self
     }
 }
 
 #[cfg(feature = "tls")]
-impl Wire for tokio_rustls::client::TlsStream<TcpStream> {
+impl Transport for tokio_rustls::client::TlsStream<TcpStream> {
     fn tcp(&self) -> &TcpStream {
         self.get_ref().0
     }
 }
 
-/// A TCP connection to a server. Every wait ends after [`PATIENCE`] with `TimedOut`. Dropping a reading future loses what
-/// it has taken from the connection.
+/// A single connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`]. Reads are not
+/// cancel safe and may lose data if dropped.
 #[derive(Debug)]
 pub struct RawClient {
-    stream: Box<dyn Wire>,
-    /// Read from the socket and not yet asked for.
+    stream: Box<dyn Transport>,
+    /// Buffered input.
     unread: Vec<u8>,
 }
 
 impl RawClient {
-    /// Connects.
+    /// Connects without TLS.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
@@ -70,56 +69,56 @@ impl RawClient {
 
     /// Connects and establishes TLS.
     #[cfg(feature = "tls")]
-    pub async fn connect_tls(address: SocketAddr, tls: &crate::tls::Trust) -> io::Result<Self> {
+    pub async fn connect_tls(address: SocketAddr, tls: &crate::tls::TestConnector) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream: Box::new(within(tls.connect(stream)).await?), unread: Vec::new() })
+        Ok(Self { stream: Box::new(with_timeout(tls.connect(stream)).await?), unread: Vec::new() })
     }
 
-    /// Sends bytes as they are.
+    /// Sends raw bytes.
     pub async fn write(&mut self, bytes: impl AsRef<[u8]>) -> io::Result<()> {
-        within(self.stream.write_all(bytes.as_ref())).await
+        with_timeout(self.stream.write_all(bytes.as_ref())).await
     }
 
-    /// Ends the sending side (FIN, through TLS after a close_notify); answers can still be read.
+    /// Shuts down the write half, after a close_notify if using TLS. Responses can still be read.
     pub async fn finish(&mut self) -> io::Result<()> {
-        within(self.stream.shutdown()).await
+        with_timeout(self.stream.shutdown()).await
     }
 
-    /// Ends the connection with a reset.
+    /// Closes the connection with a TCP reset.
     pub fn reset(self) -> io::Result<()> {
         self.stream.tcp().set_zero_linger()
     }
 
-    /// Reads one answer by its framing. An interim answer (1xx) is an answer of its own. Fails with `UnexpectedEof` when
-    /// the connection ends before the answer does, with `InvalidData` when it is no answer or framed ambiguously.
-    pub async fn read_answer(&mut self) -> io::Result<RawAnswer> {
-        within(self.answer(false)).await
+    /// Reads one response, which may be a 1xx. Fails with `UnexpectedEof` if it is truncated, and
+    /// with `InvalidData` if it is malformed or ambiguously framed.
+    pub async fn read_response(&mut self) -> io::Result<RawResponse> {
+        with_timeout(self.parse_response(false)).await
     }
 
-    /// Reads the answer to a HEAD: it has no body, whatever its framing fields say.
-    pub async fn read_answer_to_head(&mut self) -> io::Result<RawAnswer> {
-        within(self.answer(true)).await
+    /// Reads the response to a HEAD request, which has no body regardless of its headers.
+    pub async fn read_head_response(&mut self) -> io::Result<RawResponse> {
+        with_timeout(self.parse_response(true)).await
     }
 
-    /// Reads bytes as they are until they contain `end`, and gives them up to there. What follows stays to be read.
-    pub async fn read_until(&mut self, end: impl AsRef<[u8]>) -> io::Result<Vec<u8>> {
-        within(self.take_until(end.as_ref())).await
+    /// Reads raw bytes up to and including `delimiter`.
+    pub async fn read_until(&mut self, delimiter: impl AsRef<[u8]>) -> io::Result<Vec<u8>> {
+        with_timeout(self.take_until(delimiter.as_ref())).await
     }
 
-    /// Reads bytes as they are until the server ends the connection in order. A reset is an error.
+    /// Reads raw bytes until EOF. Fails if the connection is reset.
     pub async fn read_to_end(&mut self) -> io::Result<Vec<u8>> {
-        within(async {
+        with_timeout(async {
             while self.fill().await? {}
             Ok(std::mem::take(&mut self.unread))
         })
         .await
     }
 
-    async fn answer(&mut self, to_head: bool) -> io::Result<RawAnswer> {
+    async fn parse_response(&mut self, is_head: bool) -> io::Result<RawResponse> {
         let Head { status, headers } = Head::parse(&self.take_until(b"\r\n\r\n").await?)?;
         let mut trailers = Vec::new();
-        let framing = if to_head { Framing::Length(0) } else { Framing::of(status, &headers)? };
+        let framing = if is_head { Framing::Length(0) } else { Framing::detect(status, &headers)? };
         let body = match framing {
             Framing::Length(length) => self.take(length).await?,
             Framing::Chunked => self.take_chunks(&mut trailers).await?,
@@ -128,7 +127,7 @@ impl RawClient {
                 std::mem::take(&mut self.unread)
             }
         };
-        Ok(RawAnswer { status, headers, body, trailers })
+        Ok(RawResponse { status, headers, body, trailers })
     }
 
     async fn take_chunks(&mut self, trailers: &mut Vec<(String, String)>) -> io::Result<Vec<u8>> {
@@ -140,7 +139,7 @@ impl RawClient {
             }
             body.extend(self.take(length).await?);
             if self.take(2).await? != b"\r\n" {
-                return Err(framing::invalid("a chunk doesn't end where its length says"));
+                return Err(framing::invalid("chunk does not match its declared size"));
             }
         }
         loop {
@@ -148,17 +147,17 @@ impl RawClient {
             if line == b"\r\n" {
                 return Ok(body);
             }
-            trailers.push(framing::field_line(&line)?);
+            trailers.push(framing::parse_header(&line)?);
         }
     }
 
-    async fn take_until(&mut self, end: &[u8]) -> io::Result<Vec<u8>> {
+    async fn take_until(&mut self, delimiter: &[u8]) -> io::Result<Vec<u8>> {
         let mut searched = 0;
         loop {
-            if let Some(at) = memchr::memmem::find(&self.unread[searched..], end) {
-                return self.take(searched + at + end.len()).await;
+            if let Some(at) = memchr::memmem::find(&self.unread[searched..], delimiter) {
+                return self.take(searched + at + delimiter.len()).await;
             }
-            searched = (self.unread.len() + 1).saturating_sub(end.len());
+            searched = (self.unread.len() + 1).saturating_sub(delimiter.len());
             self.fill_or_fail().await?;
         }
     }
@@ -179,13 +178,13 @@ impl RawClient {
         Err(io::Error::new(io::ErrorKind::UnexpectedEof, format!("the connection ended after {unread:?}")))
     }
 
-    /// Reads once from the socket; false at the end of the stream.
+    /// Reads once from the socket. Returns `false` at EOF.
     async fn fill(&mut self) -> io::Result<bool> {
         self.unread.reserve(64 * 1024);
         Ok(self.stream.read_buf(&mut self.unread).await? > 0)
     }
 }
 
-async fn within<T>(work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    tokio::time::timeout(PATIENCE, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    tokio::time::timeout(TEST_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }

@@ -19,7 +19,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::postgres::libfaketime;
 use crate::process::usage;
-use crate::watch::Watched;
+use crate::watchdog::Watchdog;
 use crate::{block_until, free_address, tools};
 
 pub use client::Redis;
@@ -52,99 +52,99 @@ pub struct RedisServer {
     client: Redis,
     program: PathBuf,
     child: Mutex<Option<Child>>,
-    watched: Watched,
-    /// How far its clock is ahead of the machine's.
-    ahead: Duration,
+    watchdog: Watchdog,
+    /// How far the server's clock is ahead of the system clock.
+    clock_offset: Duration,
 }
 
-/// What makes a server fast. Nothing is written to disk unless a test says so.
+/// Settings for speed. Persistence is off unless a test enables it.
 const SETTINGS: &str = "save \"\"\nappendonly no\ndatabases 1\nbind 127.0.0.1\nprotected-mode no\nrepl-diskless-sync-delay 0\n\
     repl-ping-replica-period 1\n";
 
 impl RedisServer {
-    /// Starts one and waits until it answers. Blocks.
+    /// Starts a server and blocks until it accepts commands.
     pub fn start(release: RedisRelease) -> io::Result<Self> {
         Self::start_with(release, "", &[])
     }
 
-    /// A Valkey whose clock is ahead of the machine's. Needs `faketime`. Blocks.
-    pub fn start_ahead(ahead: Duration) -> io::Result<Self> {
+    /// Starts a Valkey server whose clock runs ahead by `clock_offset`. Requires `faketime`. Blocks.
+    pub fn start_with_clock_offset(clock_offset: Duration) -> io::Result<Self> {
         let mut server = Self::prepare(RedisRelease::Valkey9.program()?, "", "", &[])?;
-        server.ahead = ahead;
-        server.started()
+        server.clock_offset = clock_offset;
+        server.launch()
     }
 
-    /// The same with further settings (lines of `redis.conf`; `DIR` in them is the server's directory) and files in its
-    /// directory. Of several lines about one setting the last counts.
+    /// Like [`start`](Self::start), with extra `redis.conf` lines and extra files in the server's
+    /// directory. `DIR` and `PORT` in `settings` are substituted, and later lines override earlier
+    /// ones.
     pub fn start_with(release: RedisRelease, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
         Self::start_as(release.program()?, "", settings, files)
     }
 
     fn start_as(program: PathBuf, argument: &str, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
-        Self::prepare(program, argument, settings, files)?.started()
+        Self::prepare(program, argument, settings, files)?.launch()
     }
 
     fn prepare(program: PathBuf, argument: &str, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
-        let watched = Watched::over(crate::scratch_dir()?, "pid")?;
+        let watchdog = Watchdog::new(crate::scratch_dir()?, "pid")?;
         for (name, content) in files {
-            fs::write(watched.directory().join(name), content)?;
+            fs::write(watchdog.directory().join(name), content)?;
         }
         let (client, child) = (Redis::new(free_address()?), Mutex::new(None));
-        let server = Self { client, program, child, watched, ahead: Duration::ZERO };
+        let server = Self { client, program, child, watchdog, clock_offset: Duration::ZERO };
         server.configure(argument, settings)?;
         Ok(server)
     }
 
-    fn started(self) -> io::Result<Self> {
+    fn launch(self) -> io::Result<Self> {
         self.restart().map_err(|error| {
             let log = fs::read_to_string(self.log_file()).unwrap_or_default();
-            io::Error::other(format!("{} doesn't start: {error}: {log}", self.program.display()))
+            io::Error::other(format!("cannot start {}: {error}: {log}", self.program.display()))
         })?;
         Ok(self)
     }
 
     fn configure(&self, argument: &str, settings: &str) -> io::Result<()> {
-        let directory = self.watched.directory().display().to_string();
+        let directory = self.watchdog.directory().display().to_string();
         let port = self.address().port();
-        let place = format!("dir {directory}\npidfile {directory}/pid\nlogfile {directory}/log\n");
+        let paths = format!("dir {directory}\npidfile {directory}/pid\nlogfile {directory}/log\n");
         let (mode, base) = if argument == "--sentinel" { ("sentinel", "") } else { ("server", SETTINGS) };
         let settings = settings.replace("DIR", &directory).replace("PORT", &port.to_string());
         let listen = if settings.contains("tls-port") { "port 0".to_owned() } else { format!("port {port}") };
-        fs::write(self.watched.directory().join("mode"), mode)?;
-        fs::write(self.watched.directory().join("conf"), format!("{base}{listen}\n{place}{settings}\n"))
+        fs::write(self.watchdog.directory().join("mode"), mode)?;
+        fs::write(self.watchdog.directory().join("conf"), format!("{base}{listen}\n{paths}{settings}\n"))
     }
 
     pub(crate) fn log_file(&self) -> PathBuf {
-        self.watched.log_file()
+        self.watchdog.log_file()
     }
 
-    /// Its directory.
+    /// Returns the server's working directory.
     pub fn directory(&self) -> &Path {
-        self.watched.directory()
+        self.watchdog.directory()
     }
 
-    /// Starts it again after it was ended, and waits until it answers. Blocks.
+    /// Starts a stopped server and blocks until it accepts commands.
     pub fn restart(&self) -> io::Result<()> {
-        let directory = self.watched.directory();
+        let directory = self.watchdog.directory();
         let mut command = Command::new(&self.program);
         command.arg(directory.join("conf")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         if fs::read(directory.join("mode"))? == b"sentinel" {
             command.arg("--sentinel");
         }
-        if !self.ahead.is_zero() {
-            command.env("LD_PRELOAD", libfaketime()?).env("FAKETIME", format!("+{}s", self.ahead.as_secs()));
+        if !self.clock_offset.is_zero() {
+            command.env("LD_PRELOAD", libfaketime()?).env("FAKETIME", format!("+{}s", self.clock_offset.as_secs()));
             command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
         }
         let child = command.current_dir(directory).spawn()?;
         fs::write(directory.join("pid"), format!("{}\n", child.id()))?;
         *self.child() = Some(child);
-        let has_ended = || self.child().as_mut().is_none_or(|child| !matches!(child.try_wait(), Ok(None)));
-        block_until("it to answer", || self.is_up() || has_ended())?;
-        if has_ended() { Err(io::Error::other("it ended before it answered")) } else { Ok(()) }
+        let has_exited = || self.child().as_mut().is_none_or(|child| !matches!(child.try_wait(), Ok(None)));
+        block_until("the server to start", || self.is_up() || has_exited())?;
+        if has_exited() { Err(io::Error::other("the server exited during startup")) } else { Ok(()) }
     }
 
-    /// Whether it takes commands. A server that is still loading doesn't, and of one that wants TLS no more is known than that it
-    /// listens.
+    /// Returns whether the server has finished loading. For a TLS server, only checks that it listens.
     fn is_up(&self) -> bool {
         let is_tls = fs::read_to_string(self.directory().join("conf")).is_ok_and(|conf| conf.contains("tls-port"));
         if is_tls {
@@ -160,12 +160,12 @@ impl RedisServer {
         self.child.lock()
     }
 
-    /// Waits until a section of INFO says this. Blocks.
+    /// Blocks until an INFO section contains `text`.
     pub fn wait_for(&self, section: &str, text: &str) -> io::Result<()> {
         block_until(text, || self.command(&["INFO", section]).is_ok_and(|info| info.contains(text)))
     }
 
-    /// Kills it, as `kill -9` does. Blocks.
+    /// Sends SIGKILL and blocks until the server exits.
     pub fn kill(&self) -> io::Result<()> {
         if let Some(mut child) = self.child().take() {
             child.kill()?;
@@ -176,17 +176,17 @@ impl RedisServer {
         Ok(())
     }
 
-    /// Pauses it, as a host does that hangs, or lets it go on.
+    /// Pauses or resumes the server to simulate a hung host.
     pub fn pause(&self, paused: bool) -> io::Result<()> {
         let signal = if paused { Signal::STOP } else { Signal::CONT };
         let id = self.child().as_ref().and_then(|child| i32::try_from(child.id()).ok()).and_then(Pid::from_raw);
-        Ok(kill_process(id.ok_or_else(|| io::Error::other("it doesn't run"))?, signal)?)
+        Ok(kill_process(id.ok_or_else(|| io::Error::other("the server is not running"))?, signal)?)
     }
 
-    /// CPU time that it has used.
+    /// Returns the CPU time that the server has used.
     pub fn cpu_time(&self) -> io::Result<Duration> {
         let id = self.child().as_ref().and_then(|child| i32::try_from(child.id()).ok());
-        usage::family_cpu_time(id.ok_or_else(|| io::Error::other("it doesn't run"))?)
+        usage::cpu_time_with_children(id.ok_or_else(|| io::Error::other("the server is not running"))?)
     }
 }
 
@@ -199,7 +199,7 @@ impl Deref for RedisServer {
 }
 
 impl Drop for RedisServer {
-    /// Before the watcher is let go: it waits until the process is gone, which is ours to wait for.
+    /// Reaps the child first. Otherwise the watchdog would wait forever for the zombie to disappear.
     fn drop(&mut self) {
         let _ = self.kill();
     }

@@ -51,13 +51,13 @@ pub static REDIS_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("REDIS
 pub static VALKEY_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("VALKEY_CLUSTER", RedisRelease::Valkey9));
 
 /// A server, or a group of servers, that this process started.
-struct Started {
+struct StartedServer {
     name: &'static str,
     location: String,
     logs: Vec<PathBuf>,
 }
 
-static STARTED: Mutex<Vec<Started>> = Mutex::new(Vec::new());
+static STARTED: Mutex<Vec<StartedServer>> = Mutex::new(Vec::new());
 
 /// Returns a Redis key prefix that no other test uses: `test-` and 16 hexadecimal digits.
 pub fn key_prefix() -> String {
@@ -125,9 +125,9 @@ fn find_or_start<S>(
     }
     let server = start().unwrap_or_else(|error| panic!("cannot start the shared server {name}: {error}"));
     let (location, logs) = describe(&server);
-    // A watchdog stops the server and removes its files when this process exits (see `watch`).
+    // A watchdog stops the server and removes its files when this process exits.
     mem::forget(server);
-    STARTED.lock().push(Started { name, location: location.clone(), logs });
+    STARTED.lock().push(StartedServer { name, location: location.clone(), logs });
     location
 }
 

@@ -1,7 +1,6 @@
-//! Certificates, and both ends of TLS: an authority of the test's own, what it issues, whom a client trusts, and a server
-//! in front of any plain one.
+//! Test certificates, TLS configurations and a TLS-terminating proxy.
 
-mod front;
+mod proxy;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,7 +18,7 @@ use tokio_rustls::client::TlsStream;
 pub use rcgen;
 pub use rustls;
 
-pub use self::front::TlsFront;
+pub use self::proxy::TlsProxy;
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
@@ -27,61 +26,61 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
-/// An authority that nobody knows but the test.
+/// A self-signed certificate authority.
 #[derive(Debug)]
-pub struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct TestCa(CertifiedIssuer<'static, KeyPair>);
 
 /// A certificate and its private key, in PEM.
 #[derive(Clone, Debug)]
-pub struct Issued {
-    /// The certificate, and what is put behind it.
+pub struct IssuedCert {
+    /// The certificate, optionally followed by its chain.
     pub cert: String,
-    /// Its key.
+    /// The private key.
     pub key: String,
 }
 
-impl Authority {
-    /// Makes one with a key of its own.
+impl TestCa {
+    /// Creates a CA with a new key.
     ///
     /// # Panics
-    /// When no key can be made.
+    /// If key generation fails.
     pub fn new(name: &str) -> Self {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.distinguished_name.push(DnType::CommonName, name);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let key = KeyPair::generate().expect("a key can be made");
-        Self(CertifiedIssuer::self_signed(params, key).expect("the parameters are right"))
+        let key = KeyPair::generate().expect("key generation should succeed");
+        Self(CertifiedIssuer::self_signed(params, key).expect("certificate parameters should be valid"))
     }
 
-    /// Its own certificate, in PEM.
+    /// Returns the CA certificate in PEM format.
     pub fn pem(&self) -> String {
         self.0.pem()
     }
 
-    /// A certificate for these names, DNS names and IP addresses, good for servers and clients.
-    pub fn issue(&self, names: &[&str]) -> Issued {
+    /// Issues a server or client certificate for the given DNS names and IP addresses.
+    pub fn issue(&self, names: &[&str]) -> IssuedCert {
         self.issue_with(names, |_| {})
     }
 
-    /// A certificate that is otherwise as the test wants it.
+    /// Issues a certificate with custom parameters.
     ///
     /// # Panics
-    /// When it can't be made so.
-    pub fn issue_with(&self, names: &[&str], change: impl FnOnce(&mut CertificateParams)) -> Issued {
+    /// If the names or parameters are invalid.
+    pub fn issue_with(&self, names: &[&str], configure: impl FnOnce(&mut CertificateParams)) -> IssuedCert {
         let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
-        let mut params = CertificateParams::new(names).expect("the test gives valid names");
+        let mut params = CertificateParams::new(names).expect("names should be valid");
         params.distinguished_name = rcgen::DistinguishedName::new();
-        // Strict clients, newer Pythons among them, want to be told whose it is.
+        // Strict clients, including recent Python versions, require this extension.
         params.use_authority_key_identifier_extension = true;
-        change(&mut params);
-        let key = KeyPair::generate().expect("a key can be made");
-        let cert = params.signed_by(&key, &self.0).expect("the parameters are right");
-        Issued { cert: cert.pem(), key: key.serialize_pem() }
+        configure(&mut params);
+        let key = KeyPair::generate().expect("key generation should succeed");
+        let cert = params.signed_by(&key, &self.0).expect("certificate parameters should be valid");
+        IssuedCert { cert: cert.pem(), key: key.serialize_pem() }
     }
 
-    /// An expired certificate.
-    pub fn issue_expired(&self, names: &[&str]) -> Issued {
+    /// Issues an expired certificate.
+    pub fn issue_expired(&self, names: &[&str]) -> IssuedCert {
         self.issue_with(names, |params| {
             params.not_before = rcgen::date_time_ymd(2020, 1, 1);
             params.not_after = rcgen::date_time_ymd(2021, 1, 1);
@@ -90,63 +89,63 @@ impl Authority {
 
     fn roots(&self) -> RootCertStore {
         let mut roots = RootCertStore::empty();
-        roots.add(self.0.der().clone()).expect("its certificate is an authority's");
+        roots.add(self.0.der().clone()).expect("the CA certificate is a valid trust anchor");
         roots
     }
 
-    /// A server's configuration that shows `issued`. With `clients`, only clients with a certificate of that authority are
-    /// served.
+    /// Builds a server configuration that presents `issued`. If `client_ca` is set, clients must
+    /// present a certificate from that CA.
     ///
     /// # Panics
-    /// When certificate and key don't belong together.
-    pub fn server(issued: &Issued, clients: Option<&Self>) -> ServerConfig {
+    /// If the key does not match the certificate.
+    pub fn server_config(issued: &IssuedCert, client_ca: Option<&Self>) -> ServerConfig {
         let builder = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
-            .expect("the provider has both versions");
-        let builder = match clients {
+            .expect("the provider supports TLS 1.2 and 1.3");
+        let builder = match client_ca {
             None => builder.with_no_client_auth(),
-            Some(clients) => {
-                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(clients.roots()), provider());
-                builder.with_client_cert_verifier(verifier.build().expect("there is an authority"))
+            Some(client_ca) => {
+                let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(client_ca.roots()), provider());
+                builder.with_client_cert_verifier(verifier.build().expect("the root store is not empty"))
             }
         };
-        builder.with_single_cert(issued.chain(), issued.private_key()).expect("they belong together")
+        builder.with_single_cert(issued.chain(), issued.private_key()).expect("key should match the certificate")
     }
 
-    /// A client that trusts this authority, for a server of that name.
+    /// Returns a connector that trusts this CA and expects the server name `name`.
     ///
     /// # Panics
-    /// When it is no name.
-    pub fn trusted_for(&self, name: &str) -> Trust {
-        self.trust(name, None)
+    /// If `name` is invalid.
+    pub fn connector(&self, name: &str) -> TestConnector {
+        self.build_connector(name, None)
     }
 
-    /// A client that trusts this authority, and shows a certificate.
+    /// Like [`connector`](Self::connector), but also presents a client certificate.
     ///
     /// # Panics
-    /// When it is no name, or certificate and key don't belong together.
-    pub fn trusted_by(&self, client: &Issued, name: &str) -> Trust {
-        self.trust(name, Some(client))
+    /// If `name` is invalid or the key does not match the certificate.
+    pub fn connector_with_cert(&self, client: &IssuedCert, name: &str) -> TestConnector {
+        self.build_connector(name, Some(client))
     }
 
-    fn trust(&self, name: &str, client: Option<&Issued>) -> Trust {
+    fn build_connector(&self, name: &str, client: Option<&IssuedCert>) -> TestConnector {
         let builder = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
-            .expect("the provider has both versions")
+            .expect("the provider supports TLS 1.2 and 1.3")
             .with_root_certificates(self.roots());
         let config = match client {
             None => builder.with_no_client_auth(),
-            Some(client) => {
-                builder.with_client_auth_cert(client.chain(), client.private_key()).expect("they belong together")
-            }
+            Some(client) => builder
+                .with_client_auth_cert(client.chain(), client.private_key())
+                .expect("key should match the certificate"),
         };
-        let name = ServerName::try_from(name.to_owned()).expect("the test gives a valid name");
-        Trust { config: Arc::new(config), name }
+        let name = ServerName::try_from(name.to_owned()).expect("server name should be valid");
+        TestConnector { config: Arc::new(config), name }
     }
 }
 
-impl Issued {
-    /// Writes `NAME.pem` and `NAME.key` into a directory, each at once, and gives their paths.
+impl IssuedCert {
+    /// Writes `NAME.pem` and `NAME.key` to `directory` and returns their paths.
     pub fn write(&self, directory: &Path, name: &str) -> io::Result<(PathBuf, PathBuf)> {
         let (cert, key) = (directory.join(format!("{name}.pem")), directory.join(format!("{name}.key")));
         std::fs::write(&cert, &self.cert)?;
@@ -154,39 +153,39 @@ impl Issued {
         Ok((cert, key))
     }
 
-    /// The certificate and what stands behind it.
+    /// Parses the certificate chain.
     ///
     /// # Panics
-    /// When the test has put something else there.
+    /// If `cert` is not valid PEM.
     pub fn chain(&self) -> Vec<CertificateDer<'static>> {
         let chain: Result<_, _> = CertificateDer::pem_slice_iter(self.cert.as_bytes()).collect();
-        chain.expect("certificates in PEM")
+        chain.expect("chain should be valid PEM")
     }
 
     fn private_key(&self) -> PrivateKeyDer<'static> {
-        PrivateKeyDer::from_pem_slice(self.key.as_bytes()).expect("a key in PEM")
+        PrivateKeyDer::from_pem_slice(self.key.as_bytes()).expect("key should be valid PEM")
     }
 }
 
-/// Whom a client trusts, and what it shows. Each connection of it is a handshake of its own or resumes an earlier one.
+/// A TLS client configuration and the expected server name. Sessions are resumed by default.
 #[derive(Clone, Debug)]
-pub struct Trust {
+pub struct TestConnector {
     config: Arc<ClientConfig>,
     name: ServerName<'static>,
 }
 
-impl Trust {
-    /// With these protocols offered by ALPN.
+impl TestConnector {
+    /// Sets the ALPN protocols to offer.
     #[must_use]
-    pub fn offering(self, protocols: &[&[u8]]) -> Self {
+    pub fn with_alpn(self, protocols: &[&[u8]]) -> Self {
         let mut config = ClientConfig::clone(&self.config);
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         Self { config: Arc::new(config), ..self }
     }
 
-    /// With a full handshake for each connection.
+    /// Forces a full handshake for every connection.
     #[must_use]
-    pub fn never_resuming(self) -> Self {
+    pub fn without_resumption(self) -> Self {
         let mut config = ClientConfig::clone(&self.config);
         config.resumption = rustls::client::Resumption::disabled();
         Self { config: Arc::new(config), ..self }

@@ -1,13 +1,12 @@
-//! The counting upstream: a real server, of HTTP/1.1 or HTTP/2, that knows how often each operation was executed, and
-//! misbehaves on request.
+//! An HTTP server that counts executions and injects faults on request.
 
-mod answer;
-mod book;
 mod content;
+mod handler;
 mod http2;
 mod raw;
 mod script;
 mod socket;
+mod state;
 
 use std::convert::Infallible;
 use std::io;
@@ -23,24 +22,24 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-pub use self::book::Arrival;
 pub use self::content::payload;
+pub use self::state::RecordedRequest;
 
-use self::book::Book;
 use self::socket::SharedSocket;
+use self::state::State;
 
-/// What a [`CountingUpstream`] can be told at its start.
+/// Options for a [`CountingUpstream`].
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The request header that holds the scope.
     pub scope_header: String,
     /// The request header that holds the key.
     pub key_header: String,
-    /// A file to which a line of JSON is appended per execution, before anything of the answer is sent.
+    /// A file that gets one JSON line per execution, appended before the response starts.
     pub ledger: Option<PathBuf>,
-    /// Speaks HTTP/2 by prior knowledge instead of HTTP/1.1.
+    /// Use HTTP/2 with prior knowledge instead of HTTP/1.1.
     pub http2: bool,
-    /// Whether it is idempotent itself: a scope and key have one effect, and every execution of them gets its answer.
+    /// Apply only one effect per scope and key, and return the same response for every execution.
     pub idempotent: bool,
 }
 
@@ -51,182 +50,185 @@ impl Default for Options {
     }
 }
 
-/// A server on loopback, of HTTP/1.1 or HTTP/2, that counts executions and is scripted by the requests it gets. Dropping it
-/// closes its listener and all its connections.
+/// An HTTP/1.1 or HTTP/2 server on loopback that counts executions. Dropping it closes the listener
+/// and all connections.
 ///
 /// # Counting
-/// A request counts as executed the moment its head has been read, before its body, any gate and any answer. That is the
-/// strictest reading of "a byte reached the upstream": whatever the gateway sends twice is seen twice. Each execution
-/// has a serial number, which the answer carries in `X-Serial` and in its body, so that two executions never look alike.
+/// A request counts as executed as soon as its head is read, so every duplicate from the gateway is
+/// detected. Each execution gets a unique serial number, returned in `X-Serial` and in the body.
 ///
 /// # Effects
-/// An execution takes effect once its body has been read and its effect gate has opened, whether or not its client is still
-/// there then. `GET /effects/SCOPE/KEY` gives the answer of the first effect, or 404; it counts as no execution, and is
-/// understood over HTTP/1.1 only.
+/// An execution takes effect once its body is read and its effect gate is open, even if the client
+/// has disconnected. The probe endpoint `GET /effects/SCOPE/KEY` returns the response of the first
+/// effect, or 404. Probes require HTTP/1.1 and do not count as executions.
 ///
 /// # Scripting
-/// The test's own request says what happens to it; the headers pass through the gateway like any other:
+/// These request headers control the response. A gate blocks until the test calls
+/// [`open_gate`](Self::open_gate).
 ///
-/// | request header | effect |
+/// | Header | Behavior |
 /// |---|---|
-/// | `X-Test-Status: N` | the status (default 201 for a POST, else 200); 204 and 304 have no body |
-/// | `X-Test-Header: NAME: VALUE` | a further field line of the answer; may be repeated, order kept |
-/// | `X-Test-Body: json` | the default: `{"serial":…,"execution":…,"scope":…,"key":…}` |
-/// | `X-Test-Body: none`, `echo`, `sse` | no body; the request's body; three server-sent events |
-/// | `X-Test-Body-Bytes: N` | [`payload`]: N bytes that hold all of 00–FF, as `application/octet-stream` |
-/// | `X-Test-Framing: length`, `chunked`, `close` | `Content-Length` (default), chunks, or until the connection closes |
-/// | `X-Test-Trailer: NAME: VALUE` | a trailer; needs `chunked` and a request with `TE: trailers` |
-/// | `X-Test-Informational: N` | an interim answer (103, say) before the answer |
-/// | `X-Test-Delay-Ms: N` | the answer begins N milliseconds after the request was read |
-/// | `X-Test-Read-Gate: NAME` | the request's body isn't read before the gate opens |
-/// | `X-Test-Effect-Gate: NAME` | nothing takes effect before the gate opens |
-/// | `X-Test-Gate: NAME` | the answer doesn't begin before the gate opens |
-/// | `X-Test-Body-Gate: NAME` | the answer stops after the first piece of its body until the gate opens |
-/// | `X-Test-Cut: fin`, `rst` | the connection ends so, instead of the answer |
-/// | `X-Test-Cut-After: N` | … after the head and N bytes of the body |
-/// | `Upgrade: echo` | `101 Switching Protocols`, then every byte comes back |
+/// | `X-Test-Status: N` | Sets the status (default: 201 for POST, otherwise 200). 204 and 304 have no body. |
+/// | `X-Test-Header: NAME: VALUE` | Appends a response header. May be repeated. |
+/// | `X-Test-Body: json` | Sends `{"serial":…,"execution":…,"scope":…,"key":…}` (default). |
+/// | `X-Test-Body: none`, `echo`, `sse` | Sends no body, the request body, or three server-sent events. |
+/// | `X-Test-Body-Bytes: N` | Sends N bytes of [`payload`] as `application/octet-stream`. |
+/// | `X-Test-Framing: length`, `chunked`, `close` | Selects the body framing (default: `length`). |
+/// | `X-Test-Trailer: NAME: VALUE` | Adds a trailer. Requires `chunked` and `TE: trailers`. |
+/// | `X-Test-Informational: N` | Sends a 1xx response first. |
+/// | `X-Test-Delay-Ms: N` | Waits N milliseconds after reading the request. |
+/// | `X-Test-Read-Gate: NAME` | Waits for the gate before reading the request body. |
+/// | `X-Test-Effect-Gate: NAME` | Waits for the gate before taking effect. |
+/// | `X-Test-Gate: NAME` | Waits for the gate before responding. |
+/// | `X-Test-Body-Gate: NAME` | Waits for the gate after the first body chunk. |
+/// | `X-Test-Cut: fin`, `rst` | Closes the connection instead of responding. |
+/// | `X-Test-Cut-After: N` | Sends the head and N body bytes before the cut. |
+/// | `Upgrade: echo` | Responds with 101, then echoes all input. |
 ///
-/// Over HTTP/2, where framing is by frames and there is no upgrade, and only there:
+/// HTTP/2 has no framing options or upgrades, but adds these headers:
 ///
-/// | request header | effect |
+/// | Header | Behavior |
 /// |---|---|
-/// | `X-Test-Reset: CODE` | the stream is reset with this code (`CANCEL`, …) instead of the answer |
-/// | `X-Test-Go-Away: yes` | GOAWAY that includes this stream, and the end of the connection, instead of the answer |
-/// | `X-Test-Cut-After: N` | holds for those too |
-/// | `X-Test-Refuse: stream`, `go-away` | the first request with its scope and key is *not* executed nor counted: REFUSED_STREAM, or GOAWAY that ends before this stream and the end of the connection; an `X-Test-Gate` comes first |
+/// | `X-Test-Reset: CODE` | Resets the stream with a code such as `CANCEL` instead of responding. |
+/// | `X-Test-Go-Away: yes` | Sends a GOAWAY that includes this stream and closes without responding. |
+/// | `X-Test-Cut-After: N` | Also applies to the two faults above. |
+/// | `X-Test-Refuse: stream` | Sends REFUSED_STREAM. |
+/// | `X-Test-Refuse: go-away` | Sends a GOAWAY that excludes this stream and closes. |
 ///
-/// A script that can't be read is answered with 500 and a sentence: a typing mistake must not pass for a behaviour.
+/// `X-Test-Refuse` applies only to the first request for a scope and key, after any `X-Test-Gate`.
+/// That request is not executed or counted.
+///
+/// An invalid script gets a 500 response with an explanation, so typos do not go unnoticed.
 #[derive(Debug)]
 pub struct CountingUpstream {
     address: SocketAddr,
-    book: Arc<Book>,
+    state: Arc<State>,
     _server: JoinSet<Infallible>,
 }
 
 impl CountingUpstream {
-    /// Starts one on a free port.
+    /// Starts an HTTP/1.1 server on a free port.
     ///
     /// # Panics
-    /// When loopback can't be listened on.
+    /// If binding a loopback port fails.
     pub async fn start() -> Self {
-        Self::start_with(Options::default()).await.expect("a loopback port can be had")
+        Self::start_with(Options::default()).await.expect("binding a loopback port should succeed")
     }
 
-    /// Starts one with other header names, or with a ledger.
+    /// Starts a server with custom options.
     pub async fn start_with(options: Options) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
-        let book = Arc::new(Book::open(options)?);
+        let state = Arc::new(State::open(options)?);
         let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&book)));
-        Ok(Self { address, book, _server: server })
+        server.spawn(accept(listener, Arc::clone(&state)));
+        Ok(Self { address, state, _server: server })
     }
 
-    /// Starts one that speaks HTTP/2.
+    /// Starts an HTTP/2 server on a free port.
     ///
     /// # Panics
-    /// When loopback can't be listened on.
+    /// If binding a loopback port fails.
     pub async fn start_http2() -> Self {
         let options = Options { http2: true, ..Options::default() };
-        Self::start_with(options).await.expect("a loopback port can be had")
+        Self::start_with(options).await.expect("binding a loopback port should succeed")
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// `http://ADDRESS`, as `--upstream` takes it.
+    /// Returns `http://ADDRESS`, for use with `--upstream`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// How often a request with this scope and key was executed. Both are the fields' values as they arrived; an absent
-    /// field counts as the empty string.
+    /// Returns the number of executions for the raw header values `scope` and `key`. A missing
+    /// header matches the empty string.
     pub fn executions(&self, scope: &str, key: &str) -> u32 {
-        self.book.executions(scope, key)
+        self.state.executions(scope, key)
     }
 
-    /// How often executions with this scope and key took effect.
+    /// Returns the number of effects for a scope and key.
     pub fn effects(&self, scope: &str, key: &str) -> u32 {
-        self.book.effects(scope, key)
+        self.state.effects(scope, key)
     }
 
-    /// How often it was asked about effects.
-    pub fn asked(&self) -> u32 {
-        self.book.asked()
+    /// Returns the number of requests to `/effects`.
+    pub fn probes(&self) -> u32 {
+        self.state.probes()
     }
 
-    /// Waits until there were at least this many effects in all.
+    /// Waits until the total number of effects reaches `effects`.
     ///
     /// # Panics
-    /// When there aren't within [`PATIENCE`](crate::PATIENCE).
-    pub async fn took_effect(&self, effects: u32) {
-        self.book.took_effect(effects).await;
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
+    pub async fn wait_for_effects(&self, effects: u32) {
+        self.state.wait_for_effects(effects).await;
     }
 
-    /// How many requests were executed in all, with and without a key.
+    /// Returns the total number of executions, with or without a key.
     pub fn total(&self) -> u32 {
-        self.book.total()
+        self.state.total()
     }
 
-    /// Everything that arrived, in order.
-    pub fn arrivals(&self) -> Vec<Arrival> {
-        self.arrivals_after(0)
+    /// Returns all executed requests in order of arrival.
+    pub fn requests(&self) -> Vec<RecordedRequest> {
+        self.requests_after(0)
     }
 
     /// Returns the requests that arrived after the first `count`, in order.
-    pub fn arrivals_after(&self, count: u32) -> Vec<Arrival> {
-        self.book.arrivals_after(count)
+    pub fn requests_after(&self, count: u32) -> Vec<RecordedRequest> {
+        self.state.requests_after(count)
     }
 
-    /// Waits until at least this many requests have arrived since the start.
+    /// Waits until a total of `count` requests have arrived.
     ///
     /// # Panics
-    /// When they don't within [`PATIENCE`](crate::PATIENCE).
-    pub async fn arrived(&self, requests: u32) {
-        self.book.arrived(requests).await;
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
+    pub async fn wait_for_requests(&self, count: u32) {
+        self.state.wait_for_requests(count).await;
     }
 
-    /// Waits until at least this many requests have been refused (`X-Test-Refuse`) since the start.
+    /// Waits until `X-Test-Refuse` has rejected a total of `count` requests.
     ///
     /// # Panics
-    /// When they aren't within [`PATIENCE`](crate::PATIENCE).
-    pub async fn refused(&self, requests: u32) {
-        self.book.refused(requests).await;
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
+    pub async fn wait_for_refusals(&self, count: u32) {
+        self.state.wait_for_refusals(count).await;
     }
 
-    /// Waits until the bodies of at least this many requests have been read whole.
+    /// Waits until a total of `count` request bodies have been fully read.
     ///
     /// # Panics
-    /// When they aren't within [`PATIENCE`](crate::PATIENCE).
-    pub async fn received(&self, requests: u32) {
-        self.book.received(requests).await;
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
+    pub async fn wait_for_bodies(&self, count: u32) {
+        self.state.wait_for_bodies(count).await;
     }
 
-    /// How many requests' bodies have been read whole, empty ones included.
+    /// Returns the number of fully read request bodies, including empty ones.
     pub fn bodies(&self) -> u32 {
-        self.book.bodies()
+        self.state.bodies()
     }
 
-    /// Opens a gate, now and for all who come later.
-    pub fn open(&self, gate: &str) {
-        self.book.open_gate(gate);
+    /// Opens a gate for waiting and future requests.
+    pub fn open_gate(&self, gate: &str) {
+        self.state.open_gate(gate);
     }
 }
 
-/// Takes connections for as long as it isn't dropped.
-async fn accept(listener: TcpListener, book: Arc<Book>) -> Infallible {
+async fn accept(listener: TcpListener, state: Arc<State>) -> Infallible {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
-            // A failed accept (a reset in the queue, a moment without descriptors) concerns that client only.
+            // An accept error, such as an early reset, affects only that client.
             Ok((stream, _)) = listener.accept() => {
-                let (socket, book) = (SharedSocket::new(stream), Arc::clone(&book));
-                if book.speaks_http2() {
-                    connections.spawn(http2::serve(socket, book));
+                let (socket, state) = (SharedSocket::new(stream), Arc::clone(&state));
+                if state.is_http2() {
+                    connections.spawn(http2::serve(socket, state));
                 } else {
-                    connections.spawn(serve(socket, book));
+                    connections.spawn(serve(socket, state));
                 }
             }
             Some(_) = connections.join_next() => {}
@@ -234,23 +236,22 @@ async fn accept(listener: TcpListener, book: Arc<Book>) -> Infallible {
     }
 }
 
-/// One connection, as the answers given on it need it.
+/// State shared by the requests of one connection.
 struct Connection {
     socket: SharedSocket,
-    book: Arc<Book>,
+    state: Arc<State>,
     /// Set by the request that switches protocols.
     upgrade: Mutex<Option<OnUpgrade>>,
 }
 
-/// Serves one connection until it ends. How it ended is the client's to see: an error here is a client that hung up or
-/// an answer that was to be cut, and both are what tests are about.
-async fn serve(socket: SharedSocket, book: Arc<Book>) {
+/// Serves one connection. Errors are ignored because tests cause disconnects on purpose.
+async fn serve(socket: SharedSocket, state: Arc<State>) {
     let stream = TokioIo::new(socket.clone());
-    let connection = Arc::new(Connection { socket, book, upgrade: Mutex::default() });
-    let service = service_fn(|request| answer::answer(Arc::clone(&connection), request));
+    let connection = Arc::new(Connection { socket, state, upgrade: Mutex::default() });
+    let service = service_fn(|request| handler::handle(Arc::clone(&connection), request));
     let _ = http1::Builder::new().serve_connection(stream, service).with_upgrades().await;
     let upgrade = connection.upgrade.lock().take();
     if let Some(upgrade) = upgrade {
-        let _ = answer::echo(upgrade).await;
+        let _ = handler::echo(upgrade).await;
     }
 }

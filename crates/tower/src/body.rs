@@ -1,4 +1,4 @@
-//! The bodies that pass through the layer.
+//! Request and response body types.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,20 +9,20 @@ use http::HeaderMap;
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::combinators::UnsyncBoxBody;
 
-/// The most of a whole body that is handed out at once.
-const PIECE: usize = 64 * 1024;
+/// The maximum frame size of a buffered body, in bytes.
+const CHUNK_SIZE: usize = 64 * 1024;
 
-/// Any error of a body.
+/// A type-erased body error.
 pub type BodyError = Box<dyn std::error::Error + Send + Sync>;
 
-/// The body of a request as the inner service gets it: whole for a keyed request, streaming for any other.
+/// The body passed to the inner service: buffered for keyed requests, streaming otherwise.
 pub struct RequestBody(Inner);
 
-/// The body of a response as the layer gives it: whole for a held or replayed one, streaming for any other.
+/// The body returned by the layer: buffered for stored and replayed responses, streaming otherwise.
 pub struct ResponseBody(Inner);
 
 enum Inner {
-    /// What is left of a whole body, with the share of the memory budget that it holds.
+    /// The unsent part of a buffered body, with its memory permit.
     Whole {
         bytes: Bytes,
         /// Never empty.
@@ -33,8 +33,7 @@ enum Inner {
 }
 
 impl RequestBody {
-    /// A body that goes on as it comes.
-    pub(crate) fn passing<B>(body: B) -> Self
+    pub(crate) fn passthrough<B>(body: B) -> Self
     where
         B: Body<Data = Bytes> + Send + 'static,
         B::Error: Into<BodyError>,
@@ -46,17 +45,17 @@ impl RequestBody {
 macro_rules! body {
     ($name:ident) => {
         impl $name {
-            /// A body that is wholly in memory.
+            /// Creates a body from bytes in memory.
             pub fn whole(bytes: Bytes) -> Self {
                 Self(Inner::Whole { bytes, trailers: None, _budget: None })
             }
 
-            /// A whole body that holds a share of a memory budget until it is dropped.
+            /// Creates a buffered body that holds a memory permit until it is dropped.
             pub fn budgeted(bytes: Bytes, budget: Arc<dyn Send + Sync>) -> Self {
                 Self(Inner::Whole { bytes, trailers: None, _budget: Some(budget) })
             }
 
-            /// A body that arrives as it is read.
+            /// Wraps a body without buffering it.
             pub fn streaming<B>(body: B) -> Self
             where
                 B: Body<Data = Bytes> + Send + 'static,
@@ -75,11 +74,10 @@ macro_rules! body {
                     Inner::Whole { bytes, trailers, .. } if bytes.is_empty() => {
                         Poll::Ready(trailers.take().map(|trailers| Ok(Frame::trailers(*trailers))))
                     }
-                    // Piece by piece: whoever writes it out takes the next piece when the last one is gone, and until then the
-                    // rest stays here, with its share of the budget.
+                    // Yield one chunk at a time, so that the permit is held while a slow client reads.
                     Inner::Whole { bytes, .. } => {
-                        let piece = bytes.split_to(bytes.len().min(PIECE));
-                        Poll::Ready(Some(Ok(Frame::data(piece))))
+                        let chunk = bytes.split_to(bytes.len().min(CHUNK_SIZE));
+                        Poll::Ready(Some(Ok(Frame::data(chunk))))
                     }
                     Inner::Streaming(body) => Pin::new(body).poll_frame(cx),
                 }
@@ -94,7 +92,7 @@ macro_rules! body {
 
             fn size_hint(&self) -> SizeHint {
                 match &self.0 {
-                    // HTTP/1.1 has no place for trailers after a body that is framed by its length.
+                    // HTTP/1.1 cannot send trailers with `Content-Length`, so avoid an exact size.
                     Inner::Whole { bytes, trailers: Some(_), .. } => {
                         let mut hint = SizeHint::new();
                         hint.set_lower(bytes.len() as u64);
@@ -112,20 +110,19 @@ body!(RequestBody);
 body!(ResponseBody);
 
 impl ResponseBody {
-    /// Whether all of it is in memory.
     pub(crate) fn is_whole(&self) -> bool {
         matches!(self.0, Inner::Whole { .. })
     }
 
-    /// The same whole body with trailers after it; a streaming one has its own.
-    pub(crate) fn followed_by(mut self, all: HeaderMap) -> Self {
+    /// Sets the trailers of a buffered body. Has no effect on a streaming body.
+    pub(crate) fn with_trailers(mut self, headers: HeaderMap) -> Self {
         if let Inner::Whole { trailers, .. } = &mut self.0 {
-            *trailers = (!all.is_empty()).then(|| Box::new(all));
+            *trailers = (!headers.is_empty()).then(|| Box::new(headers));
         }
         self
     }
 
-    /// What is left of a whole body.
+    /// Returns the unsent bytes of a buffered body.
     pub(crate) fn whole_bytes(&self) -> Option<&Bytes> {
         match &self.0 {
             Inner::Whole { bytes, .. } => Some(bytes),
@@ -133,7 +130,7 @@ impl ResponseBody {
         }
     }
 
-    /// The trailers of a whole body, if it has any.
+    /// Returns the trailers of a buffered body.
     pub(crate) fn trailers(&self) -> Option<&HeaderMap> {
         match &self.0 {
             Inner::Whole { trailers, .. } => trailers.as_deref(),
@@ -148,16 +145,15 @@ mod tests {
 
     use super::*;
 
-    /// So that what a slow client hasn't read yet stays counted.
     #[tokio::test]
-    async fn a_large_body_is_handed_out_in_pieces_and_keeps_its_share_until_the_last() {
-        let share: Arc<dyn Send + Sync> = Arc::new(());
-        let mut body = ResponseBody::budgeted(Bytes::from(vec![7; 3 * PIECE - 1]), Arc::clone(&share));
-        let mut pieces = Vec::new();
+    async fn large_body_holds_permit_until_last_chunk() {
+        let permit: Arc<dyn Send + Sync> = Arc::new(());
+        let mut body = ResponseBody::budgeted(Bytes::from(vec![7; 3 * CHUNK_SIZE - 1]), Arc::clone(&permit));
+        let mut chunks = Vec::new();
         while let Some(frame) = body.frame().await {
-            assert_eq!(Arc::strong_count(&share), 2);
-            pieces.push(frame.unwrap().into_data().unwrap().len());
+            assert_eq!(Arc::strong_count(&permit), 2);
+            chunks.push(frame.unwrap().into_data().unwrap().len());
         }
-        assert_eq!(pieces, [PIECE, PIECE, PIECE - 1]);
+        assert_eq!(chunks, [CHUNK_SIZE, CHUNK_SIZE, CHUNK_SIZE - 1]);
     }
 }

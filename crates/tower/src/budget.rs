@@ -1,4 +1,4 @@
-//! The memory that whole bodies may take (W3).
+//! Memory limits for buffered bodies (protocol rule W3).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -7,139 +7,143 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Bodies up to this size aren't counted: they are part of what a connection takes.
-pub(crate) const UNCOUNTED: u64 = 64 * 1024;
+/// Bodies up to this many bytes count as connection overhead and need no permit.
+pub(crate) const SMALL_BODY_LIMIT: u64 = 64 * 1024;
 
-/// What the bodies of a node may take in memory, shared by all clones. Requests and responses have shares of their own, so
-/// that a request that holds its body can always get room for its answer in the end.
+/// Limits the memory that a node uses for buffered bodies. Clones share the limit.
+///
+/// Requests and responses use separate pools, so a request that holds its body can always
+/// eventually get memory for its response.
 #[derive(Clone, Debug)]
-pub struct Budget {
-    requests: Pool,
-    responses: Pool,
-    /// The copies that shadow mode makes of requests. Beside the others, so that they never keep a guarded request waiting.
-    copies: Pool,
-    /// Places for reading large bodies: one a core, since that is work for a core, and since a decoder takes memory for its
-    /// window that is counted nowhere else.
-    readers: Arc<Semaphore>,
+pub struct MemoryBudget {
+    requests: MemoryPool,
+    responses: MemoryPool,
+    /// Request copies in shadow mode have their own pool so that they never delay protected requests.
+    shadow: MemoryPool,
+    /// Limits fingerprinting of large bodies to one per core. It is CPU-bound, and no pool accounts
+    /// for the memory of decoder windows.
+    fingerprint_permits: Arc<Semaphore>,
 }
 
-/// Room that was taken; given back when the last clone is dropped.
-pub(crate) type Share = Arc<dyn Send + Sync>;
+/// Reserved memory, released when the last clone is dropped.
+pub(crate) type MemoryPermit = Arc<dyn Send + Sync>;
 
-/// A part of the budget, counted in KiB.
+/// One part of the budget. Each semaphore permit represents 1 KiB.
 #[derive(Clone, Debug)]
-pub(crate) struct Pool {
-    room: Arc<Semaphore>,
-    kib: u32,
-    given: Arc<Mutex<Given>>,
+pub(crate) struct MemoryPool {
+    semaphore: Arc<Semaphore>,
+    capacity_kib: u32,
+    bodies: Arc<Mutex<BodyPermits>>,
 }
 
-/// The room of bodies that are being given, by the address of their bytes.
-type Given = HashMap<usize, Weak<dyn Send + Sync>>;
+/// The permits of bodies being sent, keyed by buffer address.
+type BodyPermits = HashMap<usize, Weak<dyn Send + Sync>>;
 
-impl Budget {
-    /// Divides `bytes` between requests (two thirds) and responses (one third). Copies in shadow mode may take an eighth beside.
+impl MemoryBudget {
+    /// Divides `bytes` between requests (two thirds) and responses (one third). Shadow mode may use
+    /// an additional eighth.
     pub fn new(bytes: u64) -> Self {
-        let readers = std::thread::available_parallelism().map_or(1, usize::from);
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
-            requests: Pool::new(bytes / 3 * 2),
-            responses: Pool::new(bytes / 3),
-            copies: Pool::new(bytes / 8),
-            readers: Arc::new(Semaphore::new(readers)),
+            requests: MemoryPool::new(bytes / 3 * 2),
+            responses: MemoryPool::new(bytes / 3),
+            shadow: MemoryPool::new(bytes / 8),
+            fingerprint_permits: Arc::new(Semaphore::new(cores)),
         }
     }
 
-    pub(crate) const fn requests(&self) -> &Pool {
+    pub(crate) const fn requests(&self) -> &MemoryPool {
         &self.requests
     }
 
-    pub(crate) const fn responses(&self) -> &Pool {
+    pub(crate) const fn responses(&self) -> &MemoryPool {
         &self.responses
     }
 
-    pub(crate) const fn copies(&self) -> &Pool {
-        &self.copies
+    pub(crate) const fn shadow(&self) -> &MemoryPool {
+        &self.shadow
     }
 
-    /// A place for reading a large body, in the order of asking.
-    pub(crate) async fn reader(&self) -> OwnedSemaphorePermit {
-        Arc::clone(&self.readers).acquire_owned().await.expect("the semaphore is never closed")
+    /// Waits in FIFO order for permission to fingerprint a large body.
+    pub(crate) async fn acquire_fingerprint_permit(&self) -> OwnedSemaphorePermit {
+        Arc::clone(&self.fingerprint_permits).acquire_owned().await.expect("the semaphore is never closed")
     }
 }
 
-impl Pool {
+impl MemoryPool {
     fn new(bytes: u64) -> Self {
-        // A share is asked for in one piece, and tokio counts a piece in 32 bits.
-        let kib = u32::try_from(bytes / 1024).unwrap_or(u32::MAX).max(1);
-        Self { room: Arc::new(Semaphore::new(kib as usize)), kib, given: Arc::default() }
+        // Each reservation is one `acquire_many` call, which takes a `u32`.
+        let capacity_kib = u32::try_from(bytes / 1024).unwrap_or(u32::MAX).max(1);
+        Self { semaphore: Arc::new(Semaphore::new(capacity_kib as usize)), capacity_kib, bodies: Arc::default() }
     }
 
-    /// Room for `bytes`, in the order of asking. What is larger than the whole pool takes the whole pool.
-    pub(crate) async fn take(&self, bytes: u64) -> Option<Share> {
-        self.take_both([bytes, 0]).await[0].take()
+    /// Reserves `bytes` in FIFO order. An amount above the capacity reserves the entire pool.
+    pub(crate) async fn acquire(&self, bytes: u64) -> Option<MemoryPermit> {
+        self.acquire_pair([bytes, 0]).await[0].take()
     }
 
-    /// Room for two things, taken in one piece and given back apart.
-    pub(crate) async fn take_both(&self, bytes: [u64; 2]) -> [Option<Share>; 2] {
-        let [first, second] = bytes.map(|bytes| if bytes <= UNCOUNTED { 0 } else { self.kib_of(bytes) });
-        let second = second.min(self.kib - first);
+    /// Reserves two amounts atomically and returns a separate permit for each.
+    pub(crate) async fn acquire_pair(&self, bytes: [u64; 2]) -> [Option<MemoryPermit>; 2] {
+        let [first, second] = bytes.map(|bytes| if bytes <= SMALL_BODY_LIMIT { 0 } else { self.required_kib(bytes) });
+        let second = second.min(self.capacity_kib - first);
         if first + second == 0 {
             return [None, None];
         }
-        let permit = Arc::clone(&self.room).acquire_many_owned(first + second).await;
+        let permit = Arc::clone(&self.semaphore).acquire_many_owned(first + second).await;
         let mut permit = permit.expect("the semaphore is never closed");
-        let rest = permit.split(second as usize).expect("it was taken with the first");
-        [(first > 0).then(|| shared(permit)), (second > 0).then(|| shared(rest))]
+        let rest = permit.split(second as usize).expect("the permit covers both amounts");
+        [(first > 0).then(|| into_shared(permit)), (second > 0).then(|| into_shared(rest))]
     }
 
-    /// Room for `bytes`, however few, at once or not at all: for what may outlive its connection.
-    pub(crate) fn try_take(&self, bytes: u64) -> Result<Option<Share>, NoRoom> {
+    /// Reserves `bytes` without waiting. Small amounts count too, because the data may outlive its
+    /// connection.
+    pub(crate) fn try_acquire(&self, bytes: u64) -> Result<Option<MemoryPermit>, BudgetExceeded> {
         if bytes == 0 {
             return Ok(None);
         }
-        let permit = Arc::clone(&self.room).try_acquire_many_owned(self.kib_of(bytes));
-        permit.map(|permit| Some(shared(permit))).map_err(|_| NoRoom)
+        let permit = Arc::clone(&self.semaphore).try_acquire_many_owned(self.required_kib(bytes));
+        permit.map(|permit| Some(into_shared(permit))).map_err(|_| BudgetExceeded)
     }
 
-    /// Room for giving a body, at once or not at all. Answers that give the same bytes take room for them once.
-    pub(crate) fn try_give(&self, body: &Bytes) -> Result<Option<Share>, NoRoom> {
-        if body.len() as u64 <= UNCOUNTED {
+    /// Reserves memory for `body` without waiting. Responses that send the same buffer share a permit.
+    pub(crate) fn try_acquire_shared(&self, body: &Bytes) -> Result<Option<MemoryPermit>, BudgetExceeded> {
+        if body.len() as u64 <= SMALL_BODY_LIMIT {
             return Ok(None);
         }
-        let mut given = self.given.lock();
-        if let Some(share) = given.get(&address(body)).and_then(Weak::upgrade) {
-            return Ok(Some(share));
+        let mut bodies = self.bodies.lock();
+        if let Some(permit) = bodies.get(&address(body)).and_then(Weak::upgrade) {
+            return Ok(Some(permit));
         }
-        let permit = Arc::clone(&self.room).try_acquire_many_owned(self.kib_of(body.len() as u64));
-        permit.map(|permit| Some(give(&mut given, body, shared(permit)))).map_err(|_| NoRoom)
+        let permit = Arc::clone(&self.semaphore).try_acquire_many_owned(self.required_kib(body.len() as u64));
+        permit.map(|permit| Some(register(&mut bodies, body, into_shared(permit)))).map_err(|_| BudgetExceeded)
     }
 
-    /// Lets all further answers that give these bytes share the room that was taken for them.
-    pub(crate) fn give(&self, body: &Bytes, share: Share) -> Share {
-        give(&mut self.given.lock(), body, share)
+    /// Lets later responses that send the same buffer share `permit`.
+    pub(crate) fn register(&self, body: &Bytes, permit: MemoryPermit) -> MemoryPermit {
+        register(&mut self.bodies.lock(), body, permit)
     }
 
-    fn kib_of(&self, bytes: u64) -> u32 {
-        u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(self.kib)
+    fn required_kib(&self, bytes: u64) -> u32 {
+        u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(self.capacity_kib)
     }
 }
 
-/// Too many bytes are in memory already.
+/// The pool has too little free memory.
 #[derive(Debug)]
-pub(crate) struct NoRoom;
+pub(crate) struct BudgetExceeded;
 
 fn address(body: &Bytes) -> usize {
     body.as_ptr() as usize
 }
 
-fn give(given: &mut Given, body: &Bytes, share: Share) -> Share {
-    // The bytes stay as long as their room is taken, so that no other body can come to lie at their address.
-    let share: Share = Arc::new((body.clone(), share));
-    given.retain(|_, share| share.strong_count() > 0);
-    given.insert(address(body), Arc::downgrade(&share));
-    share
+fn register(bodies: &mut BodyPermits, body: &Bytes, permit: MemoryPermit) -> MemoryPermit {
+    // The permit keeps the buffer alive so that no other body can reuse its address.
+    let permit: MemoryPermit = Arc::new((body.clone(), permit));
+    bodies.retain(|_, permit| permit.strong_count() > 0);
+    bodies.insert(address(body), Arc::downgrade(&permit));
+    permit
 }
 
-fn shared(permit: OwnedSemaphorePermit) -> Share {
+fn into_shared(permit: OwnedSemaphorePermit) -> MemoryPermit {
     Arc::new(permit)
 }

@@ -1,71 +1,77 @@
-//! gRPC over the layer: which calls can carry a key, what an answer's status means, and how oncekey's own problems look to a
-//! client that reads nothing but gRPC.
+//! gRPC support: request validation, status classification and error responses.
 //!
-//! A gRPC answer says how it went in `grpc-status`, in its trailers or, where it has no messages, in its head; its HTTP
-//! status is always 200. The layer judges it by the HTTP status that is nearest to it, so that `retry_status` and
-//! `unknown_status` mean the same for both. gRPC-Web is HTTP like any other here: its trailers are part of its body.
+//! A gRPC response has HTTP status 200 and reports its result in `grpc-status`, which is a trailer
+//! or, if there are no messages, a header. The layer maps it to the closest HTTP status so that
+//! `retry_status` and `unknown_status` apply to both protocols. gRPC-Web carries its trailers in
+//! the body and is treated as plain HTTP.
 
 use std::time::Duration;
 
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{Response, StatusCode};
-use oncekey_core::policy::Verdict;
-use oncekey_core::problem::{Code, Problem, Retry, Style};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::problem::{Code, Problem, ProblemFormat, Retry};
 
 use crate::body::ResponseBody;
-use crate::own_answers::{self, OwnAnswers};
+use crate::problem::{self, ResponseOptions};
 
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
-/// The client's deadline. An execution has one of its own and isn't cut by its client's (E3).
+/// The client's deadline. It is not forwarded, because a client must not cancel an execution.
 pub(crate) const TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
-/// How long a client waits before it repeats a call, in milliseconds: what gRPC has for `Retry-After`.
+/// The gRPC equivalent of `Retry-After`, in milliseconds.
 const PUSHBACK: HeaderName = HeaderName::from_static("grpc-retry-pushback-ms");
 const PROBLEM_JSON: HeaderName = HeaderName::from_static("oncekey-problem-json");
 
-/// Whether a message is gRPC.
-pub(crate) fn is_spoken(headers: &HeaderMap) -> bool {
+pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
     let Some(media_type) = headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes) else { return false };
-    let kind = b"application/grpc";
-    media_type.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind))
-        && matches!(media_type.get(kind.len()), None | Some(b'+' | b';' | b' '))
+    let prefix = b"application/grpc";
+    media_type.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix))
+        && matches!(media_type.get(prefix.len()), None | Some(b'+' | b';' | b' '))
 }
 
-/// Why a call can't carry a key: only one that sends a single message is whole before it executes. A message is a byte of
-/// flags, four bytes of length and as many bytes as they say.
-pub(crate) fn refuses(body: &[u8]) -> Option<Problem> {
+/// Returns a problem unless `body` is exactly one message, since a keyed request must be complete
+/// before it executes. A message consists of a flag byte, a four-byte length and the payload.
+pub(crate) fn check_single_message(body: &[u8]) -> Option<Problem> {
     let length = body.get(1..5).and_then(|length| <[u8; 4]>::try_from(length).ok()).map(u32::from_be_bytes);
-    let whole = length.is_some_and(|length| body.len() as u64 - 5 == u64::from(length));
-    let detail = "Send one whole message, or send no key: a call with a key can't stream its request.";
-    (!whole).then(|| Problem::because(Code::RequestInvalid, detail))
+    let is_single = length.is_some_and(|length| body.len() as u64 - 5 == u64::from(length));
+    let detail =
+        "A call with an idempotency key cannot stream its request; send exactly one complete message or omit the key.";
+    (!is_single).then(|| Problem::with_detail(Code::RequestInvalid, detail))
 }
 
-/// Judges an answer, gRPC or not (E7, E8). `trailers` are `None` where they aren't known yet: such an answer is streamed, and
-/// goes by its head (R7). `judge` says what an HTTP status means, with or without a promise that a retry may run.
-pub(crate) fn verdict(
+/// Classifies a gRPC or plain HTTP response.
+///
+/// `trailers` is `None` for a streamed response, which is classified by its head. `classify_status`
+/// receives an HTTP status and whether the server invited a retry.
+pub(crate) fn classify(
     status: StatusCode,
     headers: &HeaderMap,
     trailers: Option<&HeaderMap>,
-    judge: impl Fn(StatusCode, bool) -> Verdict,
-) -> Verdict {
-    let field = |name: &HeaderName| trailers.and_then(|trailers| trailers.get(name)).or_else(|| headers.get(name));
-    // Failed before it became gRPC, or streams and hasn't said how it goes.
-    let by_http = status != StatusCode::OK || !is_spoken(headers) || trailers.is_none() && field(&STATUS).is_none();
-    if by_http {
-        return judge(status, headers.contains_key(RETRY_AFTER));
+    classify_status: impl Fn(StatusCode, bool) -> ResponseClass,
+) -> ResponseClass {
+    let header = |name: &HeaderName| trailers.and_then(|trailers| trailers.get(name)).or_else(|| headers.get(name));
+    // Use the HTTP status if this is not a gRPC response or the stream has no status yet.
+    let use_http_status =
+        status != StatusCode::OK || !is_grpc(headers) || trailers.is_none() && header(&STATUS).is_none();
+    if use_http_status {
+        return classify_status(status, headers.contains_key(RETRY_AFTER));
     }
-    let said = field(&STATUS).and_then(|code| code.to_str().ok()).and_then(|code| code.parse().ok());
-    // Cut off before it said how it went.
-    let Some(nearest) = said.and_then(nearest) else { return Verdict::Unknown };
-    // A negative pushback says: don't repeat it.
-    let pushback = field(&PUSHBACK).is_some_and(|pushback| pushback.as_bytes().first().is_some_and(u8::is_ascii_digit));
-    judge(nearest, pushback || field(&RETRY_AFTER).is_some())
+    let grpc_status = header(&STATUS).and_then(|code| code.to_str().ok()).and_then(|code| code.parse().ok());
+    // Without a valid status, the response may have been truncated.
+    let Some(http_status) = grpc_status.and_then(to_http_status) else { return ResponseClass::Unknown };
+    // A negative pushback means "do not retry".
+    let pushback =
+        header(&PUSHBACK).is_some_and(|pushback| pushback.as_bytes().first().is_some_and(u8::is_ascii_digit));
+    classify_status(http_status, pushback || header(&RETRY_AFTER).is_some())
 }
 
-/// The HTTP status that is nearest to a gRPC one (as google.rpc.Code has it, but for 1: a call that was cancelled while it ran
-/// may have taken effect, as one may whose deadline passed; and for 8: servers give it too when an answer turns out larger than
-/// they may send, after the call was executed, so only a pushback makes it a promise that nothing was).
-fn nearest(code: u16) -> Option<StatusCode> {
+/// Maps a gRPC status to HTTP like `google.rpc.Code`, with two exceptions:
+///
+/// - `CANCELLED` (1) is treated like `DEADLINE_EXCEEDED`, because the call may have taken effect.
+/// - `RESOURCE_EXHAUSTED` (8) is also returned after execution if the response is too large, so it
+///   is only retryable with a pushback.
+fn to_http_status(code: u16) -> Option<StatusCode> {
     Some(match code {
         0 => StatusCode::OK,
         1 | 4 => StatusCode::GATEWAY_TIMEOUT,
@@ -81,8 +87,8 @@ fn nearest(code: u16) -> Option<StatusCode> {
     })
 }
 
-/// The gRPC status of a problem; the only place where it is chosen.
-const fn status_of(problem: &Problem) -> u16 {
+/// Maps a problem to its gRPC status.
+const fn problem_status(problem: &Problem) -> u16 {
     const UNKNOWN: u16 = 2;
     const INVALID_ARGUMENT: u16 = 3;
     const RESOURCE_EXHAUSTED: u16 = 8;
@@ -102,17 +108,27 @@ const fn status_of(problem: &Problem) -> u16 {
     }
 }
 
-/// A problem as a gRPC client reads it: no message, the status in the head, the problem's JSON as metadata.
-pub(crate) fn problem_response(problem: &Problem, own: &OwnAnswers, retry_after: Duration) -> Response<ResponseBody> {
-    // An answer to wait on is a problem here: gRPC knows no 202.
-    let in_progress =
-        if own.style.in_progress == StatusCode::ACCEPTED { StatusCode::CONFLICT } else { own.style.in_progress };
-    let own = OwnAnswers { style: Style { in_progress, ..own.style.clone() }, fields: own.fields.clone() };
-    let (mut head, body) = own_answers::problem_response(problem, &own, Some(retry_after)).into_parts();
+/// Builds a trailers-only gRPC response with the problem's JSON as metadata.
+pub(crate) fn problem_response(
+    problem: &Problem,
+    options: &ResponseOptions,
+    retry_after: Duration,
+) -> Response<ResponseBody> {
+    // gRPC has no 202, so report an operation in progress as an error.
+    let in_progress = if options.style.in_progress == StatusCode::ACCEPTED {
+        StatusCode::CONFLICT
+    } else {
+        options.style.in_progress
+    };
+    let options = ResponseOptions {
+        style: ProblemFormat { in_progress, ..options.style.clone() },
+        headers: options.headers.clone(),
+    };
+    let (mut head, body) = problem::problem_response(problem, &options, Some(retry_after)).into_parts();
     head.status = StatusCode::OK;
     head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    head.headers.insert(STATUS, HeaderValue::from(status_of(problem)));
-    head.headers.insert(MESSAGE, percent_encoded(&problem.detail));
+    head.headers.insert(STATUS, HeaderValue::from(problem_status(problem)));
+    head.headers.insert(MESSAGE, percent_encode(&problem.detail));
     if let Some(json) = body.whole_bytes().and_then(|json| HeaderValue::from_bytes(json).ok()) {
         head.headers.insert(PROBLEM_JSON, json);
     }
@@ -123,95 +139,105 @@ pub(crate) fn problem_response(problem: &Problem, own: &OwnAnswers, retry_after:
     Response::from_parts(head, ResponseBody::whole(bytes::Bytes::new()))
 }
 
-/// Text as `grpc-message` carries it: visible ASCII and spaces as they are, all else as `%` and two digits.
-fn percent_encoded(text: &str) -> HeaderValue {
+/// Encodes `text` for `grpc-message`, escaping `%` and all bytes outside printable ASCII.
+fn percent_encode(text: &str) -> HeaderValue {
     let encoded = text.bytes().fold(String::with_capacity(text.len()), |encoded, byte| match byte {
         b'%' | 0..0x20 | 0x7f.. => encoded + &format!("%{byte:02X}"),
         _ => encoded + char::from(byte).encode_utf8(&mut [0; 4]),
     });
-    HeaderValue::try_from(encoded).expect("visible ASCII and spaces are a field value")
+    HeaderValue::try_from(encoded).expect("printable ASCII is a valid header value")
 }
 
 #[cfg(test)]
 mod tests {
-    use oncekey_core::policy::Recording;
+    use oncekey_core::policy::RecordingPolicy;
 
     use super::*;
 
-    fn by_default(status: StatusCode, may_retry: bool) -> Verdict {
-        Recording::default().verdict(status, may_retry)
+    fn default_class(status: StatusCode, may_retry: bool) -> ResponseClass {
+        RecordingPolicy::default().classify(status, may_retry)
     }
 
-    fn fields(lines: &[(&'static str, &'static str)]) -> HeaderMap {
+    fn header_map(lines: &[(&'static str, &'static str)]) -> HeaderMap {
         lines.iter().map(|&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value))).collect()
     }
 
-    fn judged(headers: &[(&'static str, &'static str)], trailers: &[(&'static str, &'static str)]) -> Verdict {
-        verdict(StatusCode::OK, &fields(headers), Some(&fields(trailers)), by_default)
+    fn classify_ok(
+        headers: &[(&'static str, &'static str)],
+        trailers: &[(&'static str, &'static str)],
+    ) -> ResponseClass {
+        classify(StatusCode::OK, &header_map(headers), Some(&header_map(trailers)), default_class)
     }
 
     #[test]
-    fn every_status_means_what_its_nearest_http_status_means() {
-        let spoken = [("content-type", "application/grpc+proto")];
-        let by_code = |code: &'static str| judged(&spoken, &[("grpc-status", code)]);
+    fn status_is_classified_like_closest_http_status() {
+        let grpc_headers = [("content-type", "application/grpc+proto")];
+        let by_code = |code: &'static str| classify_ok(&grpc_headers, &[("grpc-status", code)]);
         for code in ["0", "2", "3", "5", "6", "9", "10", "11", "12", "13", "15"] {
-            assert_eq!(by_code(code), Verdict::Completed, "{code}");
+            assert_eq!(by_code(code), ResponseClass::Completed, "{code}");
         }
         for code in ["7", "16"] {
-            assert_eq!(by_code(code), Verdict::Failed, "{code}");
+            assert_eq!(by_code(code), ResponseClass::Failed, "{code}");
         }
         for code in ["1", "4", "8", "14", "17", "-1", "", "ok"] {
-            assert_eq!(by_code(code), Verdict::Unknown, "{code}");
+            assert_eq!(by_code(code), ResponseClass::Unknown, "{code}");
         }
-        assert_eq!(judged(&spoken, &[]), Verdict::Unknown, "cut off");
+        assert_eq!(classify_ok(&grpc_headers, &[]), ResponseClass::Unknown, "missing status");
     }
 
     #[test]
-    fn unavailable_with_a_time_to_come_back_is_the_servers_own_word() {
-        let spoken = [("content-type", "application/grpc")];
-        for (field, value, verdict) in [
-            ("grpc-retry-pushback-ms", "0", Verdict::Failed),
-            ("grpc-retry-pushback-ms", "-1", Verdict::Unknown),
-            ("retry-after", "1", Verdict::Failed),
+    fn unavailable_with_retry_hint_is_retryable() {
+        let grpc_headers = [("content-type", "application/grpc")];
+        for (header, value, class) in [
+            ("grpc-retry-pushback-ms", "0", ResponseClass::Failed),
+            ("grpc-retry-pushback-ms", "-1", ResponseClass::Unknown),
+            ("retry-after", "1", ResponseClass::Failed),
         ] {
             for code in ["8", "14"] {
                 assert_eq!(
-                    judged(&spoken, &[("grpc-status", code), (field, value)]),
-                    verdict,
-                    "{code} {field}: {value}"
+                    classify_ok(&grpc_headers, &[("grpc-status", code), (header, value)]),
+                    class,
+                    "{code} {header}: {value}"
                 );
             }
         }
     }
 
     #[test]
-    fn the_head_is_judged_where_no_trailers_come_and_other_answers_by_http() {
-        assert_eq!(judged(&[("content-type", "application/grpc"), ("grpc-status", "7")], &[]), Verdict::Failed);
-        assert_eq!(judged(&[("content-type", "application/grpc-web"), ("grpc-status", "8")], &[]), Verdict::Completed);
-        let said = fields(&[("content-type", "application/grpc"), ("grpc-status", "7")]);
-        let spoken = fields(&[("content-type", "application/grpc")]);
+    fn falls_back_to_headers_and_http_status() {
+        assert_eq!(
+            classify_ok(&[("content-type", "application/grpc"), ("grpc-status", "7")], &[]),
+            ResponseClass::Failed
+        );
+        assert_eq!(
+            classify_ok(&[("content-type", "application/grpc-web"), ("grpc-status", "8")], &[]),
+            ResponseClass::Completed
+        );
+        let with_status = header_map(&[("content-type", "application/grpc"), ("grpc-status", "7")]);
+        let grpc_headers = header_map(&[("content-type", "application/grpc")]);
         for (status, head, expected) in [
-            (StatusCode::UNAUTHORIZED, &spoken, Verdict::Failed),
-            (StatusCode::BAD_GATEWAY, &said, Verdict::Unknown),
-            (StatusCode::OK, &said, Verdict::Failed),
-            (StatusCode::OK, &spoken, Verdict::Completed),
+            (StatusCode::UNAUTHORIZED, &grpc_headers, ResponseClass::Failed),
+            (StatusCode::BAD_GATEWAY, &with_status, ResponseClass::Unknown),
+            (StatusCode::OK, &with_status, ResponseClass::Failed),
+            (StatusCode::OK, &grpc_headers, ResponseClass::Completed),
         ] {
-            assert_eq!(verdict(status, head, None, by_default), expected, "streamed, {status}");
+            assert_eq!(classify(status, head, None, default_class), expected, "streamed, {status}");
         }
     }
 
     #[test]
-    fn one_whole_message_can_carry_a_key() {
-        assert!(refuses(b"\0\0\0\0\0").is_none());
-        assert!(refuses(b"\x01\0\0\0\x02ab").is_none());
+    fn keyed_call_requires_single_message() {
+        assert!(check_single_message(b"\0\0\0\0\0").is_none());
+        assert!(check_single_message(b"\x01\0\0\0\x02ab").is_none());
         for body in [&b""[..], b"\0\0\0\0", b"\0\0\0\0\x02a", b"\0\0\0\0\x01ab", b"\0\0\0\0\0\0\0\0\0\0"] {
-            assert_eq!(refuses(body).map(|problem| problem.code), Some(Code::RequestInvalid), "{body:?}");
+            assert_eq!(check_single_message(body).map(|problem| problem.code), Some(Code::RequestInvalid), "{body:?}");
         }
     }
 
     #[test]
-    fn each_problem_has_the_status_that_says_whether_to_repeat_it() {
-        let statuses: Vec<_> = Code::ALL.iter().map(|code| (code.as_str(), status_of(&Problem::new(*code)))).collect();
+    fn problems_map_to_grpc_statuses() {
+        let statuses: Vec<_> =
+            Code::ALL.iter().map(|code| (code.as_str(), problem_status(&Problem::new(*code)))).collect();
         for (code, status) in [
             ("key-missing", 3),
             ("key-reused", 9),
@@ -225,7 +251,7 @@ mod tests {
         ] {
             assert!(statuses.contains(&(code, status)), "{code}");
         }
-        assert_eq!(status_of(&Problem::body_incomplete("it was cut short")), 14);
-        assert_eq!(percent_encoded("a 100% caf\u{e9}\n"), "a 100%25 caf%C3%A9%0A");
+        assert_eq!(problem_status(&Problem::body_incomplete("truncated")), 14);
+        assert_eq!(percent_encode("a 100% caf\u{e9}\n"), "a 100%25 caf%C3%A9%0A");
     }
 }

@@ -1,4 +1,4 @@
-//! The layer: finds the route of each request, and sends it the way that this has for it.
+//! The tower layer and service, which dispatch each request by its route.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -12,31 +12,31 @@ use oncekey_engine::Engine;
 use tower::{Layer, Service};
 
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::Budget;
-use crate::counts::{Counted, RouteCounts};
+use crate::budget::MemoryBudget;
+use crate::context::RequestContext;
+use crate::fail_open;
 use crate::grpc;
-use crate::guarded::Guarded;
-use crate::keyed::{Looked, look};
-use crate::mismatches::Mismatches;
-use crate::operations::{self, Asked};
-use crate::passing;
+use crate::key::{KeyExtraction, extract_key};
+use crate::metrics::{OutcomeLabel, RouteMetrics};
+use crate::mismatches::MismatchTracker;
+use crate::operations::{self, OperationQuery};
 use crate::route::{Mode, Routes};
-use crate::shadow::{self, Passing};
+use crate::shadow::{self, ShadowContext};
 use crate::spans::RequestSpan;
 use crate::tap::Taps;
 
-/// Guards a service's routes. Clones share the engine, the routes and the budget.
+/// Adds idempotency to a service. Clones share the engine, routes and memory budget.
 #[derive(Clone)]
 pub struct IdempotencyLayer {
     shared: Arc<Shared>,
 }
 
-/// Where a layer notes what becomes of requests, beside its counters.
+/// Receivers of request outcomes, in addition to metrics.
 #[derive(Clone, Debug, Default)]
-pub struct Noted {
-    /// Whose requests are mismatches.
-    pub mismatches: Mismatches,
-    /// Those who look on.
+pub struct Observers {
+    /// Mismatch counts by scope.
+    pub mismatches: MismatchTracker,
+    /// Subscribers to live request events.
     pub taps: Taps,
 }
 
@@ -45,83 +45,87 @@ pub(crate) struct Shared {
     pub(crate) engine: Engine<Response<ResponseBody>>,
     pub(crate) namespace: Namespace,
     pub(crate) routes: Arc<Routes>,
-    /// By the route's number.
-    pub(crate) counts: Arc<[RouteCounts]>,
-    unguarded: Arc<RouteCounts>,
-    pub(crate) noted: Noted,
-    pub(crate) budget: Budget,
-    /// Below which path accepted operations are found (L3).
-    pub(crate) operations: Arc<str>,
-    /// Puts into fields what a request is accompanied by and that is to be kept with it.
-    pub(crate) detach: Arc<Detach>,
+    /// Indexed like `routes`.
+    pub(crate) metrics: Arc<[RouteMetrics]>,
+    unprotected_metrics: Arc<RouteMetrics>,
+    pub(crate) observers: Observers,
+    pub(crate) budget: MemoryBudget,
+    /// The path prefix of the operation status endpoints.
+    pub(crate) operations_path: Arc<str>,
+    pub(crate) before_enqueue: Arc<EnqueueHook>,
 }
 
-/// See [`IdempotencyLayer::detaching`].
-pub(crate) type Detach = dyn Fn(&mut request::Parts) + Send + Sync;
+/// See [`IdempotencyLayer::before_enqueue`].
+pub(crate) type EnqueueHook = dyn Fn(&mut request::Parts) + Send + Sync;
 
 impl IdempotencyLayer {
-    /// A layer over a running engine. Counters are registered here, so a metrics recorder should be installed before.
-    pub fn new(engine: Engine<Response<ResponseBody>>, namespace: Namespace, routes: Routes, budget: Budget) -> Self {
-        Self::noting(engine, namespace, routes, budget, Noted::default())
-    }
-
-    /// The same, and it notes there what becomes of requests.
-    pub fn noting(
+    /// Creates a layer for a running engine. This registers metrics, so install the metrics recorder first.
+    pub fn new(
         engine: Engine<Response<ResponseBody>>,
         namespace: Namespace,
         routes: Routes,
-        budget: Budget,
-        noted: Noted,
+        budget: MemoryBudget,
+    ) -> Self {
+        Self::with_observers(engine, namespace, routes, budget, Observers::default())
+    }
+
+    /// Like [`new`](Self::new), but also reports outcomes to `observers`.
+    pub fn with_observers(
+        engine: Engine<Response<ResponseBody>>,
+        namespace: Namespace,
+        routes: Routes,
+        budget: MemoryBudget,
+        observers: Observers,
     ) -> Self {
         let shared = Shared {
             engine,
             namespace,
-            counts: counts(&routes),
+            metrics: register_metrics(&routes),
             routes: Arc::new(routes),
-            unguarded: Arc::new(RouteCounts::unguarded()),
-            noted,
+            unprotected_metrics: Arc::new(RouteMetrics::unprotected()),
+            observers,
             budget,
-            operations: operations::PATH.into(),
-            detach: Arc::new(|_: &mut request::Parts| {}),
+            operations_path: operations::DEFAULT_PATH.into(),
+            before_enqueue: Arc::new(|_: &mut request::Parts| {}),
         };
         Self { shared: Arc::new(shared) }
     }
 
-    /// Has accepted operations found below another path than `/oncekey/operations` (L3): one that begins with a slash and
-    /// doesn't end with one.
+    /// Sets the path prefix of the operation status endpoints. It must start with a slash and must
+    /// not end with one. Defaults to `/oncekey/operations`.
     #[must_use]
-    pub fn operations_at(self, path: &str) -> Self {
-        self.changed(|shared| shared.operations = path.into())
+    pub fn with_operations_path(self, path: &str) -> Self {
+        self.modify(|shared| shared.operations_path = path.into())
     }
 
-    /// What the inner service reads of a request's extensions is lost to a request that is kept for later. This puts it
-    /// into fields, where it matters; it is called once, before the request is kept.
+    /// Sets a hook that runs once before a request is queued.
+    ///
+    /// Request extensions are not stored. Use the hook to copy any that the inner service needs into headers.
     #[must_use]
-    pub fn detaching(self, detach: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
-        self.changed(|shared| shared.detach = Arc::new(detach))
+    pub fn before_enqueue(self, before_enqueue: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
+        self.modify(|shared| shared.before_enqueue = Arc::new(before_enqueue))
     }
 
-    /// The same layer with a change, for those that it will wrap.
-    fn changed(&self, change: impl FnOnce(&mut Shared)) -> Self {
+    fn modify(&self, change: impl FnOnce(&mut Shared)) -> Self {
         let mut shared = Shared::clone(&self.shared);
         change(&mut shared);
         Self { shared: Arc::new(shared) }
     }
 
-    /// A layer with other routes on the same engine and budget. What this one has wrapped keeps its routes, so that a request
-    /// is judged by one set of them from beginning to end; operations in flight are shared.
+    /// Returns a layer with different routes that shares the engine, budget and in-flight operations.
+    ///
+    /// Services that are already wrapped keep their routes, so a request never sees the routes change.
     #[must_use]
     pub fn with_routes(&self, routes: Routes) -> Self {
-        self.changed(|shared| {
-            shared.counts = counts(&routes);
+        self.modify(|shared| {
+            shared.metrics = register_metrics(&routes);
             shared.routes = Arc::new(routes);
         })
     }
 }
 
-/// The counters of routes, which are there from now on.
-fn counts(routes: &Routes) -> Arc<[RouteCounts]> {
-    routes.iter().map(|route| RouteCounts::of_route(&route.policy.route)).collect()
+fn register_metrics(routes: &Routes) -> Arc<[RouteMetrics]> {
+    routes.iter().map(|route| RouteMetrics::new(&route.policy.route)).collect()
 }
 
 impl<S> Layer<S> for IdempotencyLayer {
@@ -132,7 +136,7 @@ impl<S> Layer<S> for IdempotencyLayer {
     }
 }
 
-/// A service whose routes are guarded.
+/// The service produced by [`IdempotencyLayer`].
 #[derive(Clone)]
 pub struct Idempotency<S> {
     pub(crate) shared: Arc<Shared>,
@@ -158,52 +162,57 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        // The service that was polled ready goes with the request; its clone stays for the next one.
+        // Use the instance that was polled ready, and leave the clone for the next request.
         let clone = self.inner.clone();
         let inner = std::mem::replace(&mut self.inner, clone);
         let shared = Arc::clone(&self.shared);
-        let span = RequestSpan::current(&request, &shared.noted.taps);
-        if let Some(asked) = Asked::of(request.method(), request.uri().path(), &shared) {
-            shared.unguarded.request(Counted::Unguarded, &span);
+        let span = RequestSpan::current(&request, &shared.observers.taps);
+        if let Some(query) = OperationQuery::parse(request.method(), request.uri().path(), &shared) {
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
             let (head, _) = request.into_parts();
-            return Box::pin(async move { Ok(shared.look_up(head, asked).await) });
+            return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
-        let Some(number) = shared.routes.find(request.method(), request.uri().path()) else {
-            shared.unguarded.request(Counted::Unguarded, &span);
-            return pass(inner, request);
+        let Some(route_index) = shared.routes.find(request.method(), request.uri().path()) else {
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
+            return pass_through(inner, request);
         };
-        let route = shared.routes.get(number);
+        let route = shared.routes.get(route_index);
         let (head, body) = request.into_parts();
-        let looked = look(&head, &route.guard, &shared.namespace);
-        let is_grpc = grpc::is_spoken(&head.headers);
+        let extraction = extract_key(&head, &route.rules, &shared.namespace);
+        let is_grpc = grpc::is_grpc(&head.headers);
         let request = Request::from_parts(head, body);
         if route.mode == Mode::Shadow {
-            shared.counts[number].passes_in_shadow(&span);
-            return shadow::pass(inner, request, looked, Passing { shared, number, seen: span.seen().cloned() });
+            shared.metrics[route_index].mark_shadow(&span);
+            return shadow::forward(
+                inner,
+                request,
+                extraction,
+                ShadowContext { shared, route_index, event: span.event().cloned() },
+            );
         }
-        match looked {
-            Looked::NoKey => {
-                shared.counts[number].request(Counted::NoKey, &span);
-                pass(inner, request)
+        match extraction {
+            KeyExtraction::NoKey => {
+                shared.metrics[route_index].record_request(OutcomeLabel::NoKey, &span);
+                pass_through(inner, request)
             }
-            Looked::Refused(problem, sent) => {
-                let refusal = Guarded { shared, number, is_grpc, span }.refuse(&problem, sent.as_ref());
-                Box::pin(async move { Ok(refusal) })
+            KeyExtraction::Rejected(problem, sent) => {
+                let rejection = RequestContext { shared, route_index, is_grpc, span }.reject(&problem, sent.as_ref());
+                Box::pin(async move { Ok(rejection) })
             }
-            Looked::Keyed { identity, sent } => {
-                let guarded = Guarded { shared, number, is_grpc, span };
-                // Readiness may be a place that others wait for, and a keyed request needs none before it executes, if it
-                // does: it is given back here and asked for again then.
+            KeyExtraction::Keyed { identity, sent } => {
+                let context = RequestContext { shared, route_index, is_grpc, span };
+                // A ready service may hold a concurrency permit. Release it, since this request may
+                // never execute. Readiness is polled again before execution.
                 let unready = inner.clone();
                 drop(inner);
-                Box::pin(async move { Ok(guarded.answer(unready, request, identity, sent).await) })
+                Box::pin(async move { Ok(context.handle(unready, request, identity, sent).await) })
             }
         }
     }
 }
 
-/// Lets a request through untouched and unbuffered (K6, K7).
-pub(crate) fn pass<S, B, R>(
+/// Forwards a request unchanged and unbuffered.
+pub(crate) fn pass_through<S, B, R>(
     mut inner: S,
     request: Request<B>,
 ) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
@@ -215,10 +224,10 @@ where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    let response = inner.call(request.map(RequestBody::passing));
+    let response = inner.call(request.map(RequestBody::passthrough));
     Box::pin(async move {
         let mut response = response.await?;
-        passing::unmark(response.headers_mut());
+        fail_open::remove_marker(response.headers_mut());
         Ok(response.map(ResponseBody::streaming))
     })
 }

@@ -1,18 +1,23 @@
-//! The HTTP face of oncekey: a tower layer over the engine.
+//! Tower middleware that executes each keyed HTTP request once.
 //!
-//! [`IdempotencyLayer`] wraps any service that takes requests with a [`RequestBody`]. Requests that no [`Route`] guards, or
-//! that carry no key where none is required, pass through untouched and unbuffered (K6, K7). A keyed request is read whole,
-//! becomes an operation (key, scope, fingerprint), and is executed once by the engine; every retry gets the recorded
-//! answer.
+//! [`IdempotencyLayer`] wraps any service that accepts a [`RequestBody`]. It identifies an
+//! operation by key, scope and fingerprint, executes it once, and replays the recorded response to
+//! retries. Requests that match no [`Route`] or omit an optional key pass through unbuffered.
 //!
-//! The one decision: a keyed request's body is read before anything is claimed, and its answer is recorded before anything
-//! is delivered (E2). That costs memory, bounded by [`Budget`], and the streaming of answers, except for those that rule R7
-//! names. In return nothing half-read is ever executed, and what a client saw is what its retry sees.
+//! The layer reads the entire request body before claiming the key, and records the response before
+//! delivering it. A partial request therefore never executes, and a retry sees the same response as
+//! the first request. [`MemoryBudget`] limits the memory used for buffering. Event streams,
+//! oversized responses and responses on routes with `stream = true` are streamed instead.
 //!
-//! An inner service that can prove that nothing ran returns an error with [`oncekey_engine::NotExecuted`] among its
-//! sources; any other error leaves the outcome `unknown`. The text of either is logged, so it must not hold bodies,
-//! credentials or keys (P2). A keyed request asks the service whether it is ready when it is about to be executed, not
-//! before: replays and waiters take no place in a concurrency limit, and a service that doesn't get ready ran nothing.
+//! An error from the inner service leaves the outcome `unknown`. If the service can prove that
+//! nothing ran, it should include [`oncekey_engine::NotExecuted`] in the error's source chain.
+//! Errors are logged, so they must not contain bodies, credentials or keys.
+//!
+//! A keyed request waits for the inner service to be ready just before executing. Replays and
+//! waiting duplicates therefore do not count against a concurrency limit, and a readiness failure
+//! counts as not executed.
+//!
+//! # Example
 //!
 //! ```
 //! use std::sync::Arc;
@@ -31,64 +36,69 @@
 //! let service = ServiceBuilder::new().layer(oncekey.layer()).service_fn(place);
 //! for replayed in [false, true] {
 //!     let order = Request::post("/orders").header("Idempotency-Key", "k").header("X-Account-Id", "acc-1");
-//!     let answer = service.clone().oneshot(order.body(Full::<bytes::Bytes>::from("tea"))?).await?;
-//!     assert_eq!(answer.headers().contains_key("Idempotent-Replayed"), replayed);
+//!     let response = service.clone().oneshot(order.body(Full::<bytes::Bytes>::from("tea"))?).await?;
+//!     assert_eq!(response.headers().contains_key("Idempotent-Replayed"), replayed);
 //! }
 //! oncekey.shutdown().await;
 //! # Ok(())
 //! # }
 //! ```
 //!
-//! What happens to a request is told in `tracing` spans of the target [`SPAN_TARGET`](oncekey_engine::SPAN_TARGET), below
-//! the span in which the layer is called; that span gets the outcome if it declares `oncekey.route`, `oncekey.outcome` and
-//! `oncekey.operation_id`. How a [`Replay`] finds the span of its execution is told there. Whoever looks on at a running
-//! program opens a [`tap`].
+//! # Tracing
 //!
-//! Caveats: a layer behind a router that takes the front off the path (axum's `nest`) sees, guards and compares what is left of
-//! it. The trailers of requests are dropped; those of answers are recorded (R6). gRPC calls are guarded if they send one
-//! message; what their statuses mean is told in `docs/decisions/0026-grpc.md`.
+//! The layer emits `tracing` spans with the target [`SPAN_TARGET`](oncekey_engine::SPAN_TARGET) as
+//! children of the current span. It also fills in `oncekey.route`, `oncekey.outcome` and
+//! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
+//! the original execution, and a [`tap`] to observe requests live.
+//!
+//! # Caveats
+//!
+//! - Behind a router that strips a path prefix, such as axum's `nest`, the layer matches and
+//!   fingerprints only the remaining path.
+//! - The trailers of keyed requests are dropped. Response trailers are recorded.
+//! - A keyed gRPC call must send exactly one message. Its status is classified like the closest HTTP status.
 
-mod accepting;
-mod answer;
+mod async_mode;
 mod body;
 mod budget;
-mod counts;
+mod buffer;
+mod builder;
+mod context;
+mod deferred;
 mod execute;
-mod gathered;
+mod fail_open;
+mod fingerprint;
 mod grpc;
-mod guarded;
 mod inspect;
-mod intake;
-mod keyed;
-mod later;
+mod key;
 mod layer;
+mod metrics;
 mod mismatches;
 mod operations;
-mod own_answers;
-mod passing;
-mod reading;
+mod problem;
 mod request;
-mod resuming;
+mod request_body;
+mod responses;
+mod resume;
 mod route;
 mod scope;
 mod shadow;
 mod spans;
-mod start;
 mod stream;
 pub mod tap;
 mod trailers;
 
-pub use accepting::Accepting;
+pub use async_mode::AsyncMode;
 pub use body::{BodyError, RequestBody, ResponseBody};
-pub use budget::Budget;
-pub use counts::outcomes;
+pub use budget::MemoryBudget;
+pub use builder::{Oncekey, Options, StartError};
+pub use deferred::{CompletionHandle, DeferredResponse};
 pub use inspect::Inspection;
-pub use later::{Finish, Later};
-pub use layer::{Idempotency, IdempotencyLayer, Noted};
-pub use mismatches::{Mismatches, Mismatching};
-pub use own_answers::{OwnAnswers, problem_response};
-pub use route::{Guard, Mode, Route, RouteError, Routes};
-pub use scope::{InvalidScope, ScopeReader};
-pub use shadow::Unsent;
-pub use spans::Replay;
-pub use start::{Oncekey, Options, StartError};
+pub use layer::{Idempotency, IdempotencyLayer, Observers};
+pub use metrics::outcomes;
+pub use mismatches::{MismatchTracker, ScopeMismatches};
+pub use problem::{ResponseOptions, problem_response};
+pub use route::{Mode, RequestRules, Route, RouteError, Routes};
+pub use scope::{InvalidScope, ScopeExtractor};
+pub use shadow::NotExecutedFlag;
+pub use spans::ReplaySpan;

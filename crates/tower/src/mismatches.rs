@@ -1,5 +1,5 @@
-//! Which scopes send the same key with another request most (F8), in bounded memory: the scopes that an operator looks at
-//! first. Scopes are no labels of metrics, since there is no end to them.
+//! Tracks the scopes with the most key mismatches in bounded memory. Scopes cannot be metric labels
+//! because their cardinality is unbounded.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,12 +7,12 @@ use std::sync::Arc;
 use oncekey_core::Scope;
 use parking_lot::Mutex;
 
-/// Scopes that are counted at once. Any scope with more than one in so many of all mismatches is among them.
-const COUNTED: usize = 256;
+/// Any scope with more than `1 / MAX_SCOPES` of all mismatches is guaranteed to be tracked.
+const MAX_SCOPES: usize = 256;
 
 /// Counts mismatches by scope. Clones share the counts.
 #[derive(Clone, Debug, Default)]
-pub struct Mismatches(Arc<Mutex<HashMap<Scope, Count>>>);
+pub struct MismatchTracker(Arc<Mutex<HashMap<Scope, Count>>>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
@@ -20,51 +20,49 @@ struct Count {
     inherited: u64,
 }
 
-/// A scope and its mismatches.
+/// The estimated mismatch count of one scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mismatching {
+pub struct ScopeMismatches {
     /// The scope.
     pub scope: Scope,
-    /// Its mismatches, at least and at most: as many, or fewer by up to `at_most_too_many`.
+    /// An upper bound. The actual count is lower by at most `max_overcount`.
     pub mismatches: u64,
-    /// Those that may be others': of the scope whose place it took.
-    pub at_most_too_many: u64,
+    /// The part of the count that was inherited from an evicted scope.
+    pub max_overcount: u64,
 }
 
-impl Mismatches {
-    /// Counts one. When all places are taken, the scope with the fewest gives up its place, and its count with it
-    /// (the space-saving algorithm).
-    pub(crate) fn note(&self, scope: &Scope) {
+impl MismatchTracker {
+    /// Counts a mismatch. If the table is full, a new scope evicts the one with the lowest count
+    /// and inherits that count (the Space-Saving algorithm).
+    pub(crate) fn record(&self, scope: &Scope) {
         let mut counts = self.0.lock();
         if let Some(count) = counts.get_mut(scope) {
             count.mismatches += 1;
             return;
         }
         let mut inherited = 0;
-        if counts.len() >= COUNTED
-            && let Some((fewest, count)) = counts.iter().min_by_key(|(_, count)| count.mismatches)
+        if counts.len() >= MAX_SCOPES
+            && let Some((evicted, count)) = counts.iter().min_by_key(|(_, count)| count.mismatches)
         {
             inherited = count.mismatches;
-            let fewest = fewest.clone();
-            counts.remove(&fewest);
+            let evicted = evicted.clone();
+            counts.remove(&evicted);
         }
         counts.insert(scope.clone(), Count { mismatches: inherited + 1, inherited });
     }
 
-    /// Those with most, at most `limit`, most first.
-    pub fn most(&self, limit: usize) -> Vec<Mismatching> {
+    /// Returns up to `limit` scopes in descending order of mismatches.
+    pub fn top(&self, limit: usize) -> Vec<ScopeMismatches> {
         let counts = self.0.lock().clone();
         let mut scopes: Vec<_> = counts
             .into_iter()
-            .map(|(scope, Count { mismatches, inherited })| Mismatching {
+            .map(|(scope, Count { mismatches, inherited })| ScopeMismatches {
                 scope,
                 mismatches,
-                at_most_too_many: inherited,
+                max_overcount: inherited,
             })
             .collect();
-        scopes.sort_by(|one, other| {
-            other.mismatches.cmp(&one.mismatches).then_with(|| one.scope.value().cmp(other.scope.value()))
-        });
+        scopes.sort_by(|a, b| b.mismatches.cmp(&a.mismatches).then_with(|| a.scope.value().cmp(b.scope.value())));
         scopes.truncate(limit);
         scopes
     }
@@ -75,36 +73,36 @@ mod tests {
     use super::*;
 
     fn scope(number: usize) -> Scope {
-        Scope::new("header:X-Account-Id", &format!("acc-{number:04}")).expect("a scope")
+        Scope::new("header:X-Account-Id", &format!("acc-{number:04}")).expect("valid scope")
     }
 
     #[test]
-    fn the_heaviest_is_found_among_any_number_of_others() {
-        let mismatches = Mismatches::default();
+    fn finds_top_scope_among_many() {
+        let mismatches = MismatchTracker::default();
         for number in 0..20_000 {
-            mismatches.note(&scope(number));
+            mismatches.record(&scope(number));
             if number % 20 == 0 {
-                mismatches.note(&scope(7));
+                mismatches.record(&scope(7));
             }
         }
-        let most = mismatches.most(1000);
-        assert_eq!(most.len(), COUNTED);
-        let heaviest = &most[0];
+        let top = mismatches.top(1000);
+        assert_eq!(top.len(), MAX_SCOPES);
+        let heaviest = &top[0];
         assert_eq!(heaviest.scope, scope(7));
-        let truth = 1001;
+        let actual = 1001;
         assert!(
-            heaviest.mismatches >= truth && heaviest.mismatches - heaviest.at_most_too_many <= truth,
+            heaviest.mismatches >= actual && heaviest.mismatches - heaviest.max_overcount <= actual,
             "{heaviest:?}"
         );
     }
 
     #[test]
-    fn few_are_counted_exactly() {
-        let mismatches = Mismatches::default();
+    fn counts_are_exact_below_capacity() {
+        let mismatches = MismatchTracker::default();
         for number in [1, 2, 2, 3, 3, 3] {
-            mismatches.note(&scope(number));
+            mismatches.record(&scope(number));
         }
-        let counted: Vec<_> = mismatches.most(2).into_iter().map(|found| (found.scope, found.mismatches)).collect();
-        assert_eq!(counted, [(scope(3), 3), (scope(2), 2)]);
+        let top: Vec<_> = mismatches.top(2).into_iter().map(|entry| (entry.scope, entry.mismatches)).collect();
+        assert_eq!(top, [(scope(3), 3), (scope(2), 2)]);
     }
 }

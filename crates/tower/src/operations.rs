@@ -1,5 +1,5 @@
-//! Where clients look after accepted operations (L3): how one stands, and what it was answered. The scope is read as the
-//! routes read it, so that nobody sees another's.
+//! The status and response endpoints for queued operations (protocol rule L3). They extract the
+//! scope like the routes do, so clients only see their own operations.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,38 +7,36 @@ use std::time::Duration;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, request};
 use oncekey_core::problem::{Code, Problem};
-use oncekey_core::{RecordId, Scope, Standing, standing};
-use oncekey_store::{Found, StoreError};
+use oncekey_core::{EffectiveState, RecordId, Scope, effective_state};
+use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::accepting::{PREFERENCE_APPLIED, accepted, preference};
-use crate::answer::{self, OPERATION_ID, ascii};
+use crate::async_mode::{PREFERENCE_APPLIED, accepted_response, preference};
 use crate::body::ResponseBody;
 use crate::layer::Shared;
-use crate::own_answers::{problem_response, seconds};
+use crate::problem::{problem_response, retry_after_value};
+use crate::responses::{self, OPERATION_ID, header_value};
 use crate::route::{Route, Routes};
 use crate::scope;
 
-/// Where operations are found unless a program says otherwise.
-pub(crate) const PATH: &str = "/oncekey/operations";
+pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
 
-/// What a request wants to know of an operation.
-pub(crate) struct Asked {
+pub(crate) struct OperationQuery {
     id: Option<RecordId>,
     wants_response: bool,
-    /// The first route that accepts operations: what is asked goes by it until a record names its own.
+    /// The index of the first asynchronous route. Its settings apply until the record's route is known.
     route: usize,
 }
 
-impl Asked {
-    /// `None`: it asks for something else. Nothing is served here before a route accepts operations.
-    pub(crate) fn of(method: &Method, path: &str, shared: &Shared) -> Option<Self> {
-        let rest = path.strip_prefix(&*shared.operations)?.strip_prefix('/')?;
+impl OperationQuery {
+    /// Returns `None` if the request is for another endpoint or no route is asynchronous.
+    pub(crate) fn parse(method: &Method, path: &str, shared: &Shared) -> Option<Self> {
+        let rest = path.strip_prefix(&*shared.operations_path)?.strip_prefix('/')?;
         if *method != Method::GET && *method != Method::HEAD {
             return None;
         }
-        let route = shared.routes.iter().position(Route::accepts)?;
+        let route = shared.routes.iter().position(Route::is_async)?;
         let (id, wants_response) = match rest.strip_suffix("/response") {
             Some(id) => (id, true),
             None => (rest, false),
@@ -48,125 +46,139 @@ impl Asked {
 }
 
 impl Shared {
-    /// Answers it.
-    pub(crate) async fn look_up(self: Arc<Self>, head: request::Parts, asked: Asked) -> Response<ResponseBody> {
-        let first = self.routes.get(asked.route);
-        let mine = match scopes(&head, &self.routes) {
-            Ok(mine) => mine,
-            Err(problem) => return problem_response(&problem, &first.own_answers, None),
+    pub(crate) async fn serve_operation(
+        self: Arc<Self>,
+        head: request::Parts,
+        query: OperationQuery,
+    ) -> Response<ResponseBody> {
+        let default_route = self.routes.get(query.route);
+        let caller_scopes = match extract_scopes(&head, &self.routes) {
+            Ok(caller_scopes) => caller_scopes,
+            Err(problem) => return problem_response(&problem, &default_route.response_options, None),
         };
-        let is_mine = |found: &Found| {
-            let identity = &found.record.identity;
-            *identity.namespace() == self.namespace && mine.contains(identity.scope())
+        let is_visible = |snapshot: &RecordSnapshot| {
+            let identity = &snapshot.record.identity;
+            *identity.namespace() == self.namespace && caller_scopes.contains(identity.scope())
         };
-        let wait = wait(&head.headers, first);
-        let known = head.headers.get(IF_NONE_MATCH).filter(|_| !asked.wants_response);
-        let found = match asked.id {
-            Some(id) => self.find(id, wait, known, is_mine).await,
+        let wait = preferred_wait(&head.headers, default_route);
+        let if_none_match = head.headers.get(IF_NONE_MATCH).filter(|_| !query.wants_response);
+        let snapshot = match query.id {
+            Some(id) => self.find(id, wait, if_none_match, is_visible).await,
             None => Ok(None),
         };
-        let found = match found {
-            Ok(found) => found,
+        let snapshot = match snapshot {
+            Ok(snapshot) => snapshot,
             Err(code) => {
                 return problem_response(
                     &Problem::new(code),
-                    &first.own_answers,
-                    Some(first.policy.timing.retry_after),
+                    &default_route.response_options,
+                    Some(default_route.policy.timing.retry_after),
                 );
             }
         };
-        let Some(found) = found else { return absent(first) };
-        let route = self.routes.iter().find(|route| route.policy.route == found.record.origin.route).unwrap_or(first);
-        let stands = standing(&found.record, found.now, found.owner_alive, self.engine.trusts_clock());
-        let mut answer = match (stands, asked.wants_response) {
-            (Standing::Absent, _) => return absent(route),
-            (_, true) => self.response(&found, stands, route),
-            (_, false) => state(&found, stands, route, &head.headers),
+        let Some(snapshot) = snapshot else { return not_found(default_route) };
+        let route = self
+            .routes
+            .iter()
+            .find(|route| route.policy.route == snapshot.record.origin.route)
+            .unwrap_or(default_route);
+        let state = effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, self.engine.trusts_clock());
+        let mut response = match (state, query.wants_response) {
+            (EffectiveState::Absent, _) => return not_found(route),
+            (_, true) => self.recorded_response(&snapshot, state, route),
+            (_, false) => status_response(&snapshot, state, route, &head.headers),
         };
         if wait.is_some() {
-            answer.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("wait"));
+            response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("wait"));
         }
-        answer
+        response
     }
 
-    /// The record, if it is its client's. Where that likes to `wait`, once it has ended or isn't as `known` any more;
-    /// nobody waits for another's, which would tell that it is there.
+    /// Returns the record if the caller may see it.
+    ///
+    /// With `wait`, long-polls until the operation ends or stops matching `if_none_match`. Never
+    /// waits for another scope's record, because the delay would reveal that it exists.
     async fn find(
         &self,
         id: RecordId,
         wait: Option<Duration>,
-        known: Option<&HeaderValue>,
-        is_mine: impl Fn(&Found) -> bool + Send + Sync,
-    ) -> Result<Option<Found>, Code> {
-        let until = Instant::now() + wait.unwrap_or_default();
+        if_none_match: Option<&HeaderValue>,
+        is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
+    ) -> Result<Option<RecordSnapshot>, Code> {
+        let deadline = Instant::now() + wait.unwrap_or_default();
         let trusted = self.engine.trusts_clock();
-        let settled = |found: &Found| {
-            let stands = standing(&found.record, found.now, found.owner_alive, trusted);
-            let is_news = known.is_some_and(|known| !names(known, &etag(found, stands)));
-            is_news || !matches!(stands, Standing::Waiting | Standing::Processing) || !is_mine(found)
+        let should_return = |snapshot: &RecordSnapshot| {
+            let state = effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, trusted);
+            let changed =
+                if_none_match.is_some_and(|if_none_match| !etag_matches(if_none_match, &etag(snapshot, state)));
+            changed || !matches!(state, EffectiveState::Queued | EffectiveState::Processing) || !is_visible(snapshot)
         };
-        let found = self.engine.look_after(id, until, settled).await.map_err(|error| match error {
+        let snapshot = self.engine.wait_for_record(id, deadline, should_return).await.map_err(|error| match error {
             StoreError::Corrupt(_) => Code::RecordUnreadable,
             _ => Code::StoreUnavailable,
         })?;
-        Ok(found.filter(|found| is_mine(found)))
+        Ok(snapshot.filter(|snapshot| is_visible(snapshot)))
     }
 
-    /// The recorded response, or why there is none to give.
-    fn response(&self, found: &Found, stands: Standing, route: &Route) -> Response<ResponseBody> {
-        let (id, own) = (found.record.identity.id(), &route.own_answers);
-        let problem = match (stands, &found.response) {
-            (Standing::Waiting | Standing::Processing, _) => {
-                return accepted(route, &self.operations, id, false);
+    /// Returns the recorded response, or a response that explains its absence.
+    fn recorded_response(
+        &self,
+        snapshot: &RecordSnapshot,
+        state: EffectiveState,
+        route: &Route,
+    ) -> Response<ResponseBody> {
+        let (id, options) = (snapshot.record.identity.id(), &route.response_options);
+        let problem = match (state, &snapshot.response) {
+            (EffectiveState::Queued | EffectiveState::Processing, _) => {
+                return accepted_response(route, &self.operations_path, id, false);
             }
-            (Standing::Unknown, _) => Problem::new(Code::OutcomeUnknown),
-            (Standing::Failed, None) => Problem::new(Code::UpstreamUnreachable),
+            (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
+            (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(response)) => match answer::replay(response, self.budget.responses(), None, id) {
-                Ok(answer) => return answer,
+            (_, Some(recorded)) => match responses::replay(recorded, self.budget.responses(), None, id) {
+                Ok(response) => return response,
                 Err(problem) => problem,
             },
         };
-        problem_response(&problem.about(id), own, Some(route.policy.timing.retry_after))
+        problem_response(&problem.with_operation_id(id), options, Some(route.policy.timing.retry_after))
     }
 }
 
-/// Whose the request is, by each way in which a route that accepts operations tells scopes.
-fn scopes(head: &request::Parts, routes: &Routes) -> Result<Vec<Scope>, Problem> {
-    let mut refusal = None;
+/// Returns the caller's scope according to each asynchronous route.
+fn extract_scopes(head: &request::Parts, routes: &Routes) -> Result<Vec<Scope>, Problem> {
+    let mut first_error = None;
     let mut scopes = Vec::new();
-    for route in routes.iter().filter(|route| route.accepts()) {
-        match scope::read(head, &route.guard.scope) {
+    for route in routes.iter().filter(|route| route.is_async()) {
+        match scope::extract(head, &route.rules.scope) {
             Ok(scope) => scopes.push(scope),
-            Err(problem) => refusal = refusal.or(Some(problem)),
+            Err(problem) => first_error = first_error.or(Some(problem)),
         }
     }
-    match refusal {
+    match first_error {
         Some(problem) if scopes.is_empty() => Err(problem),
         _ => Ok(scopes),
     }
 }
 
-/// How long the client likes to wait (RFC 7240), as far as this route lets any client wait.
-fn wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
+/// Returns the `Prefer: wait` duration (RFC 7240), capped at `answer_timeout`.
+fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
     let seconds = preference(headers, "wait")?.parse().ok()?;
     Some(Duration::from_secs(seconds).min(route.policy.timing.answer_timeout))
 }
 
-/// Another's operation and one that never was are the same to who asks.
-fn absent(route: &Route) -> Response<ResponseBody> {
-    const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"There is no such operation of yours; it may have expired."}"#;
-    let mut answer = Response::new(ResponseBody::whole(BODY.into()));
-    *answer.status_mut() = StatusCode::NOT_FOUND;
-    answer.headers_mut().clone_from(&route.own_answers.fields);
-    answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
-    answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    answer
+/// Also used for another scope's operation, which must be indistinguishable from a missing one.
+fn not_found(route: &Route) -> Response<ResponseBody> {
+    const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found; it may have expired."}"#;
+    let mut response = Response::new(ResponseBody::whole(BODY.into()));
+    *response.status_mut() = StatusCode::NOT_FOUND;
+    response.headers_mut().clone_from(&route.response_options.headers);
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
 }
 
-/// How an operation stands, as its client is told.
 #[derive(Serialize)]
-struct StateView {
+struct OperationStatus {
     operation_id: String,
     status: &'static str,
     created_at: String,
@@ -175,57 +187,70 @@ struct StateView {
     response_status: Option<u16>,
 }
 
-fn state(found: &Found, stands: Standing, route: &Route, headers: &HeaderMap) -> Response<ResponseBody> {
-    let (record, times) = (&found.record, &found.record.times);
-    let runs = matches!(stands, Standing::Waiting | Standing::Processing);
-    let ended = times.ended.filter(|_| matches!(stands, Standing::Completed | Standing::Failed));
-    let view = StateView {
+fn status_response(
+    snapshot: &RecordSnapshot,
+    state: EffectiveState,
+    route: &Route,
+    headers: &HeaderMap,
+) -> Response<ResponseBody> {
+    let (record, times) = (&snapshot.record, &snapshot.record.times);
+    let in_progress = matches!(state, EffectiveState::Queued | EffectiveState::Processing);
+    let ended = times.ended.filter(|_| matches!(state, EffectiveState::Completed | EffectiveState::Failed));
+    let view = OperationStatus {
         operation_id: record.identity.id().to_string(),
-        status: word(stands),
+        status: status_label(state),
         created_at: times.created.to_string(),
-        started_at: (stands != Standing::Waiting).then(|| times.started.to_string()),
+        started_at: (state != EffectiveState::Queued).then(|| times.started.to_string()),
         completed_at: ended.map(|ended| ended.to_string()),
-        response_status: record.response_status.filter(|_| !runs),
+        response_status: record.response_status.filter(|_| !in_progress),
     };
-    let tag = etag(found, stands);
-    let is_known = headers.get(IF_NONE_MATCH).is_some_and(|known| names(known, &tag));
-    let body = if is_known { Vec::new() } else { serde_json::to_vec(&view).expect("texts and numbers are JSON") };
-    let mut answer = Response::new(ResponseBody::whole(body.into()));
-    if is_known {
-        *answer.status_mut() = StatusCode::NOT_MODIFIED;
+    let tag = etag(snapshot, state);
+    let not_modified = headers.get(IF_NONE_MATCH).is_some_and(|if_none_match| etag_matches(if_none_match, &tag));
+    let body = if not_modified {
+        Vec::new()
+    } else {
+        serde_json::to_vec(&view).expect("strings and numbers serialize to JSON")
+    };
+    let mut response = Response::new(ResponseBody::whole(body.into()));
+    if not_modified {
+        *response.status_mut() = StatusCode::NOT_MODIFIED;
     }
-    let fields = answer.headers_mut();
-    fields.clone_from(&route.own_answers.fields);
-    if !is_known {
-        fields.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    let response_headers = response.headers_mut();
+    response_headers.clone_from(&route.response_options.headers);
+    if !not_modified {
+        response_headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
-    // Another scope's answer must not be taken for it, and it changes.
-    fields.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-    fields.insert(ETAG, ascii(&tag));
-    fields.insert(OPERATION_ID, ascii(record.identity.id()));
-    if runs {
-        fields.insert(RETRY_AFTER, seconds(route.policy.timing.retry_after));
+    // The response depends on the scope and changes over time.
+    response_headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
+    response_headers.insert(ETAG, header_value(&tag));
+    response_headers.insert(OPERATION_ID, header_value(record.identity.id()));
+    if in_progress {
+        response_headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
     }
-    answer
+    response
 }
 
-const fn word(stands: Standing) -> &'static str {
-    match stands {
-        Standing::Waiting | Standing::Processing => "processing",
-        Standing::Completed => "completed",
-        Standing::Failed => "failed",
-        Standing::Unknown | Standing::Absent => "unknown",
+const fn status_label(state: EffectiveState) -> &'static str {
+    match state {
+        EffectiveState::Queued | EffectiveState::Processing => "processing",
+        EffectiveState::Completed => "completed",
+        EffectiveState::Failed => "failed",
+        EffectiveState::Unknown | EffectiveState::Absent => "unknown",
     }
 }
 
-/// Changes whenever the state that is shown does.
-fn etag(found: &Found, stands: Standing) -> String {
-    let started = if stands == Standing::Waiting { 0 } else { found.record.times.started.as_micros() };
-    let ended = found.record.times.ended.map_or(0, oncekey_core::Timestamp::as_micros);
-    format!("\"{}-{started:x}-{ended:x}\"", word(stands))
+/// The tag changes whenever the reported status does.
+fn etag(snapshot: &RecordSnapshot, state: EffectiveState) -> String {
+    let started = if state == EffectiveState::Queued { 0 } else { snapshot.record.times.started.as_micros() };
+    let ended = snapshot.record.times.ended.map_or(0, oncekey_core::Timestamp::as_micros);
+    format!("\"{}-{started:x}-{ended:x}\"", status_label(state))
 }
 
-fn names(known: &HeaderValue, tag: &str) -> bool {
-    let mut tags = known.to_str().unwrap_or_default().split(',').map(|known| known.trim().trim_start_matches("W/"));
-    tags.any(|known| known == tag || known == "*")
+fn etag_matches(if_none_match: &HeaderValue, tag: &str) -> bool {
+    let mut tags = if_none_match
+        .to_str()
+        .unwrap_or_default()
+        .split(',')
+        .map(|candidate| candidate.trim().trim_start_matches("W/"));
+    tags.any(|candidate| candidate == tag || candidate == "*")
 }

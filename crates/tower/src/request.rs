@@ -1,82 +1,83 @@
-//! A keyed request: what it is to the engine, and how it goes in to the inner service.
+//! Buffered keyed requests and their conversion to requests for the inner service.
 
 use std::sync::Arc;
 
 use http::header::ACCEPT_ENCODING;
 use http::{HeaderName, HeaderValue, Request, request};
 use oncekey_core::Identity;
-use oncekey_core::fingerprint::{Body, Fingerprint, Operation, Recipe, TooLarge};
+use oncekey_core::fingerprint::{Body, BodyTooLargeError, Fingerprint, Recipe, RequestParts};
 use oncekey_core::record::Origin;
 use oncekey_core::response::retain;
 use oncekey_engine::Attempt;
 
-use crate::answer::{OPERATION_ID, ascii};
 use crate::body::RequestBody;
+use crate::deferred::DeferredResponse;
 use crate::grpc;
-use crate::intake::Intake;
-use crate::later::Later;
+use crate::request_body::BufferedBody;
+use crate::responses::{OPERATION_ID, header_value};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
 
-/// A keyed request, whole. Shared between its execution, which may have to be begun again, and its fingerprint.
+/// A buffered request, shared by fingerprinting and by each execution attempt.
 pub(crate) struct KeyedRequest {
     pub(crate) head: request::Parts,
-    pub(crate) body: Intake,
-    /// The most bytes that its body may decode to.
+    pub(crate) body: BufferedBody,
+    /// The maximum decoded body size, in bytes.
     pub(crate) max_decoded: u64,
-    /// Fields that the inner service gets in place of the client's of the same names.
+    /// Headers for the inner service. They replace client headers with the same names.
     pub(crate) forwarded: Vec<(HeaderName, HeaderValue)>,
 }
 
-/// The fields that carry a key derived from the request's identity (E11).
-pub(crate) fn forwarded_key(names: &[HeaderName], identity: &Identity) -> Vec<(HeaderName, HeaderValue)> {
+/// Builds the `forward_key_as` headers, which carry a key derived from `identity`.
+pub(crate) fn forwarded_key_headers(names: &[HeaderName], identity: &Identity) -> Vec<(HeaderName, HeaderValue)> {
     if names.is_empty() {
         return Vec::new();
     }
-    let key = ascii(identity.forwarded_key());
+    let key = header_value(identity.forwarded_key());
     names.iter().map(|name| (name.clone(), key.clone())).collect()
 }
 
 impl KeyedRequest {
-    /// Its fingerprint under a recipe. A body under a content coding is decoded for the time that this takes (F6): the
-    /// upstream gets it as sent, so nothing of it is kept.
-    pub(crate) fn fingerprint(&self, recipe: &Recipe) -> Result<Fingerprint, TooLarge> {
-        let operation = Operation {
+    /// Computes the fingerprint of the decoded body. The decoded copy is discarded, because the
+    /// upstream receives the body as sent.
+    pub(crate) fn fingerprint(&self, recipe: &Recipe) -> Result<Fingerprint, BodyTooLargeError> {
+        let operation = RequestParts {
             method: &self.head.method,
             path: self.head.uri.path(),
             query: self.head.uri.query(),
             headers: &self.head.headers,
             body: &Body::decode(&self.head.headers, &self.body.bytes, self.max_decoded)?,
         };
-        Ok(Fingerprint::of(&operation, recipe))
+        Ok(Fingerprint::compute(&operation, recipe))
     }
 
-    /// What operators see of it; `route` is the configured path.
+    /// Describes the request for operators. `route` is the configured path pattern.
     pub(crate) fn origin(&self, route: &Arc<str>) -> Origin {
         Origin { route: Arc::clone(route), method: self.head.method.as_str().into(), path: self.head.uri.path().into() }
     }
 
-    /// The request as it is let through without a claim (D1): it has no operation id and no attempt to tell, and the
-    /// client's own fields that look like oncekey's are removed.
-    pub(crate) fn unguarded(&self) -> Request<RequestBody> {
+    /// Builds a request to forward without a claim. It has no operation ID or attempt number, and
+    /// any `Oncekey-*` headers from the client are removed.
+    pub(crate) fn build_fail_open(&self) -> Request<RequestBody> {
         let mut head = self.head.clone();
         retain(&mut head.headers, |name| !name.as_str().starts_with("oncekey-"));
         self.add_forwarded(&mut head);
         Request::from_parts(head, self.body())
     }
 
-    /// The request of one attempt. The client's own lines of oncekey's fields are replaced (E11). The attempt's transaction is
-    /// an extension of its own, so that whoever keeps the attempt doesn't keep that.
-    pub(crate) fn build(&self, mut attempt: Attempt, later: Later) -> Request<RequestBody> {
+    /// Builds the request for one attempt, overwriting client values of oncekey's headers (protocol
+    /// rule E11). The transaction is a separate extension so that retaining the `Attempt` does not
+    /// retain it.
+    pub(crate) fn build(&self, mut attempt: Attempt, deferred: DeferredResponse) -> Request<RequestBody> {
         let mut head = self.head.clone();
-        head.headers.insert(OPERATION_ID, ascii(attempt.id));
+        head.headers.insert(OPERATION_ID, header_value(attempt.id));
         head.headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
         self.add_forwarded(&mut head);
-        head.headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("identity")); // R4
+        head.headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         head.headers.remove(grpc::TIMEOUT);
         match attempt.transaction.take() {
             Some(transaction) => _ = head.extensions.insert(transaction),
-            None => _ = head.extensions.insert(later),
+            None => _ = head.extensions.insert(deferred),
         }
         if let Some(fence) = attempt.fence() {
             head.extensions.insert(fence);
@@ -93,8 +94,8 @@ impl KeyedRequest {
 
     fn body(&self) -> RequestBody {
         let bytes = self.body.bytes.clone();
-        match &self.body.share {
-            Some(share) => RequestBody::budgeted(bytes, Arc::clone(share)),
+        match &self.body.permit {
+            Some(permit) => RequestBody::budgeted(bytes, Arc::clone(permit)),
             None => RequestBody::whole(bytes),
         }
     }

@@ -1,4 +1,4 @@
-//! Which requests are guarded, and how: the routes.
+//! Route configuration and matching.
 
 use std::sync::Arc;
 
@@ -6,119 +6,123 @@ use http::{HeaderName, Method};
 use oncekey_core::policy::{OnStoreError, Policy};
 use oncekey_core::{KeyFormat, Recipe, Scope, ScopeSource};
 use oncekey_engine::Probe;
-use oncekey_store::Transactions;
+use oncekey_store::TransactionalStore;
 
-use crate::accepting::Accepting;
-use crate::own_answers::OwnAnswers;
-use crate::scope::ScopeReader;
+use crate::async_mode::AsyncMode;
+use crate::problem::ResponseOptions;
+use crate::scope::ScopeExtractor;
 
-/// A guarded set of requests.
+/// Selects requests to protect and configures how they are handled.
 #[derive(Clone, Debug)]
 pub struct Route {
-    /// The guarded methods; GET, HEAD and OPTIONS are refused (K7).
+    /// The methods to protect. GET, HEAD and OPTIONS are not allowed.
     pub methods: Vec<Method>,
-    /// The path: exact, `{name}` takes one segment, `{*rest}` the tail. `None` guards every path.
+    /// The path pattern. `{name}` matches one segment and `{*rest}` matches the remainder. `None`
+    /// matches every path.
     pub path: Option<String>,
-    /// How a request becomes an operation.
-    pub guard: Guard,
-    /// What happens to the operation.
+    /// How the key, scope and fingerprint are derived from a request.
+    pub rules: RequestRules,
+    /// How operations are executed and recorded.
     pub policy: Arc<Policy>,
-    /// How oncekey's own answers look.
-    pub own_answers: OwnAnswers,
-    /// Asks the upstream about unknown outcomes, where the policy says so (E7).
+    /// Options for generated responses.
+    pub response_options: ResponseOptions,
+    /// Queries the upstream about unknown outcomes, if the policy enables probing.
     pub probe: Option<Probe>,
-    /// Transactional mode (G3): handlers work in the transaction in which their answers are recorded.
-    pub transactions: Option<Arc<dyn Transactions>>,
-    /// Whether it guards its requests, or only says what would become of them.
+    /// Enables transactional mode, where the handler runs in the transaction that records its response.
+    pub transactions: Option<Arc<dyn TransactionalStore>>,
+    /// Whether to enforce idempotency or only observe requests.
     pub mode: Mode,
-    /// Which of its requests are accepted now and executed later (L1). Somebody has to execute them: see
-    /// [`Idempotency::resume`](crate::Idempotency::resume).
-    pub accepting: Accepting,
+    /// Which requests are queued. They only execute if workers are running; see
+    /// [`Oncekey::spawn_workers`](crate::Oncekey::spawn_workers).
+    pub async_mode: AsyncMode,
 }
 
-/// Whether a route acts.
+/// Whether a route enforces idempotency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// It guards its requests.
+    /// Execute each operation once.
     #[default]
     Enforce,
-    /// It lets all of them through untouched, and counts what would have become of them. The store has to be made ready for it:
-    /// see [`oncekey_engine::Engine::prepare_shadow`], which [`crate::Oncekey::start`] calls by itself.
+    /// Forward every request unchanged and count the outcome it would have had.
+    ///
+    /// Requires [`oncekey_engine::Engine::prepare_shadow`], which [`crate::Oncekey::start`] calls
+    /// automatically.
     Shadow,
 }
 
 impl Default for Route {
-    /// Every POST, PUT, PATCH and DELETE, under the built-in values of the protocol.
+    /// Protects every POST, PUT, PATCH and DELETE with the default settings.
     fn default() -> Self {
         let methods = vec![Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
         Self {
             methods,
             path: None,
-            guard: Guard::default(),
+            rules: RequestRules::default(),
             policy: Arc::default(),
-            own_answers: OwnAnswers::default(),
+            response_options: ResponseOptions::default(),
             probe: None,
             transactions: None,
             mode: Mode::default(),
-            accepting: Accepting::default(),
+            async_mode: AsyncMode::default(),
         }
     }
 }
 
 impl Route {
-    /// The same on one path: exact, `{name}` takes one segment, `{*rest}` the tail.
+    /// Creates a default route for a path pattern. `{name}` matches one segment and `{*rest}`
+    /// matches the remainder.
     pub fn at(path: impl Into<String>) -> Self {
         let path: String = path.into();
         let policy = Policy { route: path.as_str().into(), ..Policy::default() };
         Self { path: Some(path), policy: Arc::new(policy), ..Self::default() }
     }
 
-    /// In transactional mode (G3): its handlers find the transaction by the extractor of the store that `transactions` are of,
-    /// which has to be the one that oncekey is started with.
+    /// Enables transactional mode. Handlers get the transaction from the store's extractor.
+    ///
+    /// `transactions` must belong to the store that oncekey is started with.
     #[must_use]
-    pub fn within(self, transactions: Arc<dyn Transactions>) -> Self {
+    pub fn transactional(self, transactions: Arc<dyn TransactionalStore>) -> Self {
         Self { transactions: Some(transactions), ..self }
     }
 
-    /// Accepts such requests now and has them executed later (L1).
+    /// Sets which requests are queued for a worker.
     #[must_use]
-    pub fn accepting(self, accepting: Accepting) -> Self {
-        Self { accepting, ..self }
+    pub fn async_mode(self, async_mode: AsyncMode) -> Self {
+        Self { async_mode, ..self }
     }
 
-    /// Whether any of its requests are accepted to be executed later.
-    pub fn accepts(&self) -> bool {
-        self.accepting != Accepting::Never
+    /// Returns whether this route can queue requests.
+    pub fn is_async(&self) -> bool {
+        self.async_mode != AsyncMode::Never
     }
 
-    /// In shadow: its requests pass untouched, and what would have become of them is counted.
+    /// Switches the route to [`Mode::Shadow`].
     #[must_use]
-    pub fn in_shadow(self) -> Self {
+    pub fn shadow(self) -> Self {
         Self { mode: Mode::Shadow, ..self }
     }
 }
 
-/// How a request of a route becomes an operation: where its key and scope are, what counts as the same request.
+/// Rules for deriving the key, scope and fingerprint from a request.
 #[derive(Clone, Debug)]
-pub struct Guard {
-    /// A request without a key is `key-missing` (K6); otherwise it passes.
+pub struct RequestRules {
+    /// Whether to reject a request without a key (`key-missing`) instead of passing it through.
     pub key_required: bool,
-    /// The field that carries the key (K1).
+    /// The header that carries the key.
     pub key_header: HeaderName,
-    /// Which keys are taken (K5).
+    /// The accepted key format.
     pub key_format: KeyFormat,
-    /// The first reader that yields a value wins (S1).
-    pub scope: Vec<ScopeReader>,
-    /// How fingerprints are made (F1).
+    /// The scope extractors. The first one that returns a value is used.
+    pub scope: Vec<ScopeExtractor>,
+    /// The parts of the request that the fingerprint covers.
     pub recipe: Recipe,
-    /// Largest request body, in bytes.
+    /// The maximum request body size, in bytes.
     pub max_request: u64,
-    /// Further request fields that carry a key upstream, derived from namespace, scope and key (E11).
+    /// Additional headers that send the upstream a key derived from the namespace, scope and key.
     pub forward_key_as: Vec<HeaderName>,
 }
 
-impl Default for Guard {
-    /// The built-in values of the protocol.
+impl Default for RequestRules {
     fn default() -> Self {
         Self {
             key_required: false,
@@ -132,62 +136,63 @@ impl Default for Guard {
     }
 }
 
-/// Routes that can't be used as given.
+/// An invalid route configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RouteError {
-    /// A safe method can't be guarded (K7).
-    #[error("{0} can't be guarded; it always passes")]
+    /// The route lists GET, HEAD or OPTIONS.
+    #[error("cannot protect {0}: safe methods always pass through")]
     SafeMethod(Method),
-    /// A request that is let through without a claim has no transaction to work in.
-    #[error("{0} can't let requests through without a claim (`on_store_error = \"open\"`) in transactional mode")]
-    OpenTransaction(String),
-    /// A request that passes untouched has no transaction to work in.
-    #[error("{0} can't be in shadow (`mode = \"shadow\"`) in transactional mode")]
+    /// A transactional route fails open, which would leave its handler without a transaction.
+    #[error("route {0} cannot use `on_store_error = \"open\"` in transactional mode")]
+    FailOpenTransaction(String),
+    /// A transactional route is in shadow mode, which would leave its handler without a transaction.
+    #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
     ShadowTransaction(String),
-    /// The path is no valid pattern.
-    #[error("`{0}` is no path pattern: {1}")]
+    /// The path pattern is invalid.
+    #[error("invalid path pattern `{0}`: {1}")]
     Pattern(String, String),
-    /// The name of a scope's source stands in records.
-    #[error("`{0}` can't name a scope's source: it takes 1 to 255 characters, and no control characters")]
+    /// The name of a scope source cannot be stored in a record.
+    #[error("invalid scope source name `{0}`; use 1 to 255 characters and no control characters")]
     ScopeSource(String),
-    /// Two routes guard the same method on the same path.
-    #[error("{0} {1} is guarded by two routes")]
+    /// Two routes have the same method and path.
+    #[error("{0} {1} is protected by two routes")]
     Overlap(Method, String),
-    /// Two routes guard the same method on patterns of which neither goes before the other.
-    #[error("{0} {1} and {2} can't both be guarded: neither is the more exact one")]
+    /// Two patterns for the same method overlap and neither takes precedence.
+    #[error("{0} {1} and {2} conflict: neither pattern is more specific")]
     Ambiguous(Method, String, String),
 }
 
-/// The routes of a service, ready to be asked.
+/// A validated routing table.
 #[derive(Debug, Default)]
 pub struct Routes {
     all: Vec<Route>,
     methods: Vec<(Method, MethodRoutes)>,
 }
 
-/// The routes of one method, by their numbers. Each method has a router of its own, so that the more exact path of another
-/// method's route never hides the route of this one.
+/// The route indices for one method. Each method has its own router so that a more specific path
+/// for another method cannot hide a match.
 #[derive(Debug, Default)]
 struct MethodRoutes {
-    at: matchit::Router<usize>,
-    everywhere: Option<usize>,
+    router: matchit::Router<usize>,
+    fallback: Option<usize>,
 }
 
 impl Routes {
-    /// Checks and indexes routes. The more exact path goes first, any path before none.
+    /// Validates and indexes routes. More specific paths take precedence, and a route without a
+    /// path matches last.
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
         let mut index = Self::default();
         for route in routes {
             if route.transactions.is_some() && route.policy.on_store_error == OnStoreError::Open {
-                return Err(RouteError::OpenTransaction(route.policy.route.to_string()));
+                return Err(RouteError::FailOpenTransaction(route.policy.route.to_string()));
             }
             if route.transactions.is_some() && route.mode == Mode::Shadow {
                 return Err(RouteError::ShadowTransaction(route.policy.route.to_string()));
             }
-            for reader in &route.guard.scope {
-                // A source's name is kept as its values are.
-                Scope::new("source", reader.source())
-                    .map_err(|_| RouteError::ScopeSource(reader.source().to_owned()))?;
+            for extractor in &route.rules.scope {
+                // Source names have the same storage constraints as scope values.
+                Scope::new("source", extractor.source())
+                    .map_err(|_| RouteError::ScopeSource(extractor.source().to_owned()))?;
             }
             for method in &route.methods {
                 index.add(method, route.path.as_deref())?;
@@ -201,13 +206,13 @@ impl Routes {
         if [Method::GET, Method::HEAD, Method::OPTIONS].contains(method) {
             return Err(RouteError::SafeMethod(method.clone()));
         }
-        let number = self.all.len();
-        let guarded = self.of_method(method);
+        let index = self.all.len();
+        let routes = self.method_routes(method);
         let Some(path) = path else {
-            let taken = guarded.everywhere.replace(number).is_some();
+            let taken = routes.fallback.replace(index).is_some();
             return if taken { Err(RouteError::Overlap(method.clone(), "*".to_owned())) } else { Ok(()) };
         };
-        guarded.at.insert(path, number).map_err(|error| match error {
+        routes.router.insert(path, index).map_err(|error| match error {
             matchit::InsertError::Conflict { with } if with == path => {
                 RouteError::Overlap(method.clone(), path.to_owned())
             }
@@ -216,8 +221,8 @@ impl Routes {
         })
     }
 
-    fn of_method(&mut self, method: &Method) -> &mut MethodRoutes {
-        let found = self.methods.iter().position(|(known, _)| known == method);
+    fn method_routes(&mut self, method: &Method) -> &mut MethodRoutes {
+        let found = self.methods.iter().position(|(candidate, _)| candidate == method);
         let index = found.unwrap_or_else(|| {
             self.methods.push((method.clone(), MethodRoutes::default()));
             self.methods.len() - 1
@@ -225,23 +230,23 @@ impl Routes {
         &mut self.methods[index].1
     }
 
-    /// The number of the route that guards a request, if one does.
+    /// Returns the index of the matching route.
     pub(crate) fn find(&self, method: &Method, path: &str) -> Option<usize> {
-        let (_, guarded) = self.methods.iter().find(|(known, _)| known == method)?;
-        guarded.at.at(path).ok().map(|found| *found.value).or(guarded.everywhere)
+        let (_, routes) = self.methods.iter().find(|(candidate, _)| candidate == method)?;
+        routes.router.at(path).ok().map(|found| *found.value).or(routes.fallback)
     }
 
-    /// A route by the number that [`Routes::find`] gave.
-    pub(crate) fn get(&self, number: usize) -> &Route {
-        &self.all[number]
+    /// Returns the route at an index from [`Routes::find`].
+    pub(crate) fn get(&self, index: usize) -> &Route {
+        &self.all[index]
     }
 
-    /// Whether any route is in shadow.
-    pub fn any_in_shadow(&self) -> bool {
+    /// Returns whether any route is in shadow mode.
+    pub fn has_shadow_route(&self) -> bool {
         self.all.iter().any(|route| route.mode == Mode::Shadow)
     }
 
-    /// All routes.
+    /// Iterates over the routes.
     pub fn iter(&self) -> impl Iterator<Item = &Route> {
         self.all.iter()
     }

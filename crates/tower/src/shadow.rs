@@ -1,7 +1,8 @@
-//! Shadow mode: requests of a route pass untouched, and what would have become of them is found out beside them.
+//! Shadow mode: forwards requests unchanged and works out the outcome they would have had.
 //!
-//! A request's body is copied as it passes, as far as a fingerprint may need it, and its answer is watched to its end; neither
-//! waits for anything. Where there is no room for the copy the request passes unseen and is counted as missed.
+//! The request body is copied for fingerprinting as it streams, and the response is observed until
+//! it ends. Neither is delayed. If the copy exceeds the memory budget, the request is counted as
+//! missed.
 
 mod bodies;
 
@@ -14,66 +15,67 @@ use futures_util::future::BoxFuture;
 use http::{HeaderMap, Request, Response, StatusCode, request};
 use http_body::Body;
 use oncekey_core::Identity;
-use oncekey_core::fingerprint::decoding_room;
-use oncekey_core::policy::Verdict;
+use oncekey_core::fingerprint::decode_buffer_size;
+use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::Code;
-use oncekey_engine::{NotExecuted, Sighted, Sighting, Would};
+use oncekey_engine::{NotExecuted, PendingObservation, ShadowOutcome, ShadowRequest};
 use parking_lot::Mutex;
 use tower::Service;
 
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::Share;
+use crate::budget::MemoryPermit;
 use crate::execute;
+use crate::fail_open;
+use crate::fingerprint;
 use crate::grpc;
-use crate::intake::Intake;
-use crate::keyed::Looked;
+use crate::key::KeyExtraction;
 use crate::layer::{self, Shared};
-use crate::passing;
-use crate::reading;
 use crate::request::KeyedRequest;
+use crate::request_body::BufferedBody;
 use crate::route::Route;
-use crate::tap::Seen;
-use bodies::{Copied, Watched};
+use crate::tap::EventBuilder;
+use bodies::{ObservedBody, TeeBody};
 
-/// An extension of the requests that pass in shadow mode: an inner service whose error is a proof that nothing was executed says
-/// so with it (E6), if the error isn't a [`BodyError`] that tells it by itself. Unsaid, an error leaves the outcome unknown.
+/// A request extension that lets the inner service report in shadow mode that nothing executed.
+///
+/// Use it if the service's error is not a [`BodyError`] that contains [`NotExecuted`]. Such errors
+/// otherwise count as unknown outcomes.
 #[derive(Clone, Debug, Default)]
-pub struct Unsent(Arc<AtomicBool>);
+pub struct NotExecutedFlag(Arc<AtomicBool>);
 
-impl Unsent {
-    /// Nothing of the request was executed.
+impl NotExecutedFlag {
+    /// Reports that the request was not executed.
     pub fn mark(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 }
 
-/// A request in shadow: by which route it passes, and who looks on.
 #[derive(Clone)]
-pub(crate) struct Passing {
+pub(crate) struct ShadowContext {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) number: usize,
-    pub(crate) seen: Option<Arc<Seen>>,
+    pub(crate) route_index: usize,
+    pub(crate) event: Option<Arc<EventBuilder>>,
 }
 
-impl Passing {
-    /// What the store doesn't have to be asked about.
-    fn count(&self, would: Would) {
-        self.told(would);
-        let Self { shared, number, .. } = self;
-        shared.engine.count_shadow(&shared.namespace, &shared.routes.get(*number).policy.route, would);
+impl ShadowContext {
+    /// Counts an outcome that needs no store lookup.
+    fn count(&self, outcome: ShadowOutcome) {
+        self.report(outcome);
+        let Self { shared, route_index, .. } = self;
+        shared.engine.count_shadow(&shared.namespace, &shared.routes.get(*route_index).policy.route, outcome);
     }
 
-    fn told(&self, would: Would) {
-        self.shared.counts[self.number].shadowed(would, self.seen.as_ref());
+    fn report(&self, outcome: ShadowOutcome) {
+        self.shared.metrics[self.route_index].record_shadow(outcome, self.event.as_ref());
     }
 }
 
-/// Lets a request through, and watches it if it is keyed.
-pub(crate) fn pass<S, B, R>(
+/// Forwards a request, and observes it if it is keyed.
+pub(crate) fn forward<S, B, R>(
     mut inner: S,
     request: Request<B>,
-    looked: Looked,
-    passing: Passing,
+    extraction: KeyExtraction,
+    context: ShadowContext,
 ) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
 where
     S: Service<Request<RequestBody>, Response = Response<R>> + 'static,
@@ -83,38 +85,37 @@ where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    let identity = match looked {
-        Looked::Keyed { identity, .. } => identity,
-        // The head tells enough.
-        Looked::NoKey => {
-            passing.count(Would::Pass);
-            return layer::pass(inner, request);
+    let identity = match extraction {
+        KeyExtraction::Keyed { identity, .. } => identity,
+        KeyExtraction::NoKey => {
+            context.count(ShadowOutcome::Pass);
+            return layer::pass_through(inner, request);
         }
-        Looked::Refused(problem, _) => {
-            passing.count(Would::Refuse(problem.code));
-            return layer::pass(inner, request);
+        KeyExtraction::Rejected(problem, _) => {
+            context.count(ShadowOutcome::Reject(problem.code));
+            return layer::pass_through(inner, request);
         }
     };
-    let watch = Watch::new(passing, identity, &request);
-    let unsent = Unsent::default();
-    let mut request = request.map(|body| Copied::of(body, Arc::clone(&watch)));
-    request.extensions_mut().insert(unsent.clone());
-    let answer = inner.call(request);
+    let observer = RequestObserver::new(context, identity, &request);
+    let not_executed = NotExecutedFlag::default();
+    let mut request = request.map(|body| TeeBody::wrap(body, Arc::clone(&observer)));
+    request.extensions_mut().insert(not_executed.clone());
+    let response = inner.call(request);
     async move {
-        match answer.await {
-            Ok(answer) => {
-                let (mut head, body) = answer.into_parts();
-                passing::unmark(&mut head.headers);
-                let body = Watched::of(&head, body, watch);
+        match response.await {
+            Ok(response) => {
+                let (mut head, body) = response.into_parts();
+                fail_open::remove_marker(&mut head.headers);
+                let body = ObservedBody::wrap(&head, body, observer);
                 Ok(Response::from_parts(head, body))
             }
             Err(error) => {
-                let nothing_ran = unsent.0.load(Ordering::Relaxed) || is_proof(&error);
+                let nothing_ran = not_executed.0.load(Ordering::Relaxed) || proves_not_executed(&error);
                 if nothing_ran {
-                    // Its body may not even have been asked for.
-                    watch.settle(Would::Fail);
+                    // The service may never have polled the body.
+                    observer.finish_early(ShadowOutcome::Fail);
                 }
-                watch.answered(if nothing_ran { Verdict::Failed } else { Verdict::Unknown });
+                observer.on_response_end(if nothing_ran { ResponseClass::Failed } else { ResponseClass::Unknown });
                 Err(error)
             }
         }
@@ -122,133 +123,131 @@ where
     .boxed()
 }
 
-/// Whether an error proves that nothing ran, as far as its type tells anything.
-fn is_proof<E: 'static>(error: &E) -> bool {
+fn proves_not_executed<E: 'static>(error: &E) -> bool {
     let error: &dyn std::any::Any = error;
     error.downcast_ref::<BodyError>().is_some_and(|error| NotExecuted::find(&**error).is_some())
         || error.is::<NotExecuted>()
 }
 
-/// A keyed request on its way, as request and answer pass. What isn't known of it when it is gone isn't known at all.
-pub(crate) struct Watch {
-    passing: Passing,
+/// Tracks a keyed request and its response as they stream through the layer.
+pub(crate) struct RequestObserver {
+    context: ShadowContext,
     identity: Identity,
-    /// Its method, path, query and fields.
     head: request::Parts,
-    /// What a decoder of its body may take in memory, in bytes.
+    /// The maximum memory needed to decode the body, in bytes.
     decoding: u64,
     state: Mutex<State>,
 }
 
 enum State {
-    /// It hasn't arrived whole.
-    Arriving,
-    /// It is judged; its answer is to come.
-    Sighted(Sighted<Response<ResponseBody>>),
-    /// All that will be known of it is known.
-    Over,
+    ReadingRequest,
+    AwaitingResponse(PendingObservation<Response<ResponseBody>>),
+    Done,
 }
 
-impl Watch {
-    fn new<B>(passing: Passing, identity: Identity, request: &Request<B>) -> Arc<Self> {
+impl RequestObserver {
+    fn new<B>(context: ShadowContext, identity: Identity, request: &Request<B>) -> Arc<Self> {
         let (mut head, ()) = Request::new(()).into_parts();
         head.method = request.method().clone();
         head.uri = request.uri().clone();
         head.headers = request.headers().clone();
-        let decoding = decoding_room(&head.headers, passing.shared.routes.get(passing.number).guard.max_request);
-        if let Some(seen) = &passing.seen {
-            seen.names(&identity);
+        let decoding =
+            decode_buffer_size(&head.headers, context.shared.routes.get(context.route_index).rules.max_request);
+        if let Some(event) = &context.event {
+            event.set_identity(&identity);
         }
-        Arc::new(Self { passing, identity, head, decoding, state: Mutex::new(State::Arriving) })
+        Arc::new(Self { context, identity, head, decoding, state: Mutex::new(State::ReadingRequest) })
     }
 
     fn route(&self) -> &Route {
-        self.passing.shared.routes.get(self.passing.number)
+        self.context.shared.routes.get(self.context.route_index)
     }
 
-    /// It has arrived whole; `share` is the room that its copy takes.
-    fn arrived(&self, bytes: Bytes, share: Option<Share>) {
-        if grpc::is_spoken(&self.head.headers)
-            && let Some(problem) = grpc::refuses(&bytes)
+    /// Submits the complete request to the engine. `permit` covers the copied body.
+    fn on_request_end(&self, bytes: Bytes, permit: Option<MemoryPermit>) {
+        if grpc::is_grpc(&self.head.headers)
+            && let Some(problem) = grpc::check_single_message(&bytes)
         {
-            return self.settle(Would::Refuse(problem.code));
+            return self.finish_early(ShadowOutcome::Reject(problem.code));
         }
-        // Its head is kept with it until it is judged.
-        let fields: usize = self.head.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-        let Ok(room) = self.passing.shared.budget.copies().try_take(self.decoding + fields as u64) else {
-            return self.settle(Would::Missed);
+        // The headers also stay in memory until the request is evaluated.
+        let header_bytes: usize = self.head.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+        let Ok(decode_permit) = self.context.shared.budget.shadow().try_acquire(self.decoding + header_bytes as u64)
+        else {
+            return self.finish_early(ShadowOutcome::Missed);
         };
         let mut state = self.state.lock();
-        if !matches!(*state, State::Arriving) {
+        if !matches!(*state, State::ReadingRequest) {
             return;
         }
-        let sighted = self.passing.shared.engine.sight(self.sighting(Intake { bytes, share }, room));
-        *state = sighted.map_or(State::Over, State::Sighted);
+        let pending =
+            self.context.shared.engine.observe(self.shadow_request(BufferedBody { bytes, permit }, decode_permit));
+        *state = pending.map_or(State::Done, State::AwaitingResponse);
     }
 
-    fn sighting(&self, body: Intake, room: Option<Share>) -> Sighting {
-        let Route { guard, policy, .. } = self.route();
+    fn shadow_request(&self, body: BufferedBody, decode_permit: Option<MemoryPermit>) -> ShadowRequest {
+        let Route { rules, policy, .. } = self.route();
         let head = self.head.clone();
-        let request = Arc::new(KeyedRequest { head, body, max_decoded: guard.max_request, forwarded: Vec::new() });
-        let again = Arc::clone(&request);
-        let (recipe, budget, decoding) = (guard.recipe.clone(), self.passing.shared.budget.clone(), self.decoding);
+        let request = Arc::new(KeyedRequest { head, body, max_decoded: rules.max_request, forwarded: Vec::new() });
+        let original = Arc::clone(&request);
+        let (recipe, budget, decoding) = (rules.recipe.clone(), self.context.shared.budget.clone(), self.decoding);
         let origin = request.origin(&policy.route);
-        let passing = self.passing.clone();
-        Sighting {
+        let context = self.context.clone();
+        ShadowRequest {
             identity: self.identity.clone(),
             origin,
             policy: Arc::clone(policy),
             fingerprint: Box::pin(async move {
-                let made = reading::fingerprint(&request, &recipe, (decoding, room), &budget).await;
-                made.map_err(|_| Code::BodyTooLarge)
+                let result = fingerprint::compute(&request, &recipe, (decoding, decode_permit), &budget).await;
+                result.map_err(|_| Code::BodyTooLarge)
             }),
             refingerprint: Arc::new(move |recipe| {
-                again.fingerprint(recipe).expect("its first fingerprint was made within the same bound")
+                original.fingerprint(recipe).expect("the body was already decoded within the same limit")
             }),
-            told: Arc::new(move |would| passing.told(would)),
+            on_outcome: Arc::new(move |outcome| context.report(outcome)),
         }
     }
 
-    /// Its answer has ended; one that came before the request was whole says nothing about a retry.
-    fn answered(&self, verdict: Verdict) {
-        let state = std::mem::replace(&mut *self.state.lock(), State::Over);
+    /// A response that ends before its request is complete counts as missed, because it predicts
+    /// nothing about a retry.
+    fn on_response_end(&self, class: ResponseClass) {
+        let state = std::mem::replace(&mut *self.state.lock(), State::Done);
         match state {
-            State::Sighted(sighted) => sighted.ended(verdict),
-            State::Arriving => self.passing.count(Would::Missed),
-            State::Over => {}
+            State::AwaitingResponse(pending) => pending.finish(class),
+            State::ReadingRequest => self.context.count(ShadowOutcome::Missed),
+            State::Done => {}
         }
     }
 
-    /// No more is to be known of it, unless it is judged already.
-    fn settle(&self, would: Would) {
+    /// Counts `outcome` unless the request was already submitted or counted.
+    fn finish_early(&self, outcome: ShadowOutcome) {
         let mut state = self.state.lock();
-        if matches!(*state, State::Arriving) {
-            *state = State::Over;
-            self.passing.count(would);
+        if matches!(*state, State::ReadingRequest) {
+            *state = State::Done;
+            self.context.count(outcome);
         }
     }
 
-    /// What an answer means for the record, as far as it is known.
-    fn verdict(&self, status: StatusCode, headers: &HeaderMap, trailers: Option<&HeaderMap>) -> Verdict {
+    fn classify(&self, status: StatusCode, headers: &HeaderMap, trailers: Option<&HeaderMap>) -> ResponseClass {
         let recording = &self.route().policy.recording;
-        let judge = |status, may_retry| recording.verdict(status, may_retry);
-        self.told(headers).unwrap_or_else(|| grpc::verdict(status, headers, trailers, judge))
+        let classify_status = |status, may_retry| recording.classify(status, may_retry);
+        self.declared_outcome(headers).unwrap_or_else(|| grpc::classify(status, headers, trailers, classify_status))
     }
 
-    /// What the upstream says itself that its answer means (E11).
-    fn told(&self, headers: &HeaderMap) -> Option<Verdict> {
-        self.route().policy.recording.told(headers).ok().flatten()
+    /// Returns the outcome that the upstream declared in `Oncekey-Outcome`.
+    fn declared_outcome(&self, headers: &HeaderMap) -> Option<ResponseClass> {
+        self.route().policy.recording.declared_class(headers).ok().flatten()
     }
 
-    /// Whether its record would be completed with the head of the answer (R7).
-    fn streams(&self, headers: &HeaderMap, body: &impl Body) -> bool {
-        execute::streams(&self.route().policy.recording, headers, body)
+    /// A streamed response would be recorded as soon as its head arrives.
+    fn should_stream(&self, headers: &HeaderMap, body: &impl Body) -> bool {
+        execute::should_stream(&self.route().policy.recording, headers, body)
     }
 }
 
-impl Drop for Watch {
+impl Drop for RequestObserver {
     fn drop(&mut self) {
-        // Its client left before it had arrived whole.
-        self.settle(Would::Refuse(Code::RequestInvalid));
+        // Covers a client that disconnects during the upload.
+        self.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
     }
 }

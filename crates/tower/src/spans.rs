@@ -1,8 +1,8 @@
-//! What the layer tells about a request in `tracing` spans, and what it passes on of a replay's. The engine's own are its own.
+//! `tracing` spans for requests and replays.
 //!
-//! A program that has a span for each request declares the fields `oncekey.route`, `oncekey.outcome` and
-//! `oncekey.operation_id` on it (as `tracing::field::Empty`); the layer, called within that span, fills them in. The route
-//! is the configured one, the outcome is that of `oncekey_requests_total`.
+//! Declare `oncekey.route`, `oncekey.outcome` and `oncekey.operation_id` as `tracing::field::Empty`
+//! on the application's request span, and the layer fills them in. The route is the configured
+//! pattern, and the outcome matches the label of `oncekey_requests_total`.
 
 use std::sync::Arc;
 
@@ -12,22 +12,21 @@ use oncekey_engine::SPAN_TARGET;
 use tracing::Span;
 
 use crate::body::ResponseBody;
-use crate::tap::{Seen, Taps};
+use crate::tap::{EventBuilder, Taps};
 
-/// A replay, in the extensions of the answer that gives it, as long as its span is wanted by some subscriber.
+/// A response extension that lets a trace exporter link a replay to the original execution.
 ///
-/// The two are a pair for whoever exports spans, and who alone knows how to link them: in the record of a traced execution there
-/// is its [`TraceContext`], if the inner service put one into the extensions of its answer.
+/// It is present only if the `replay` span is enabled. The execution is known only if the inner
+/// service put a [`TraceContext`] in the extensions of the original response.
 #[derive(Clone, Debug)]
-pub struct Replay {
-    /// The span `replay`. It ends when this is dropped.
+pub struct ReplaySpan {
+    /// The `replay` span, which closes when this value is dropped.
     pub span: Span,
-    /// The span of the execution whose answer is replayed, where its record names one.
+    /// The trace context of the original execution, if it was recorded.
     pub execution: Option<TraceContext>,
 }
 
-impl Replay {
-    /// Begins the span of a replay.
+impl ReplaySpan {
     pub(crate) fn new(id: RecordId, route: &str, execution: Option<TraceContext>) -> Self {
         let span = tracing::info_span!(
             target: SPAN_TARGET,
@@ -38,42 +37,39 @@ impl Replay {
         Self { span, execution }
     }
 
-    /// Goes with the answer that it led to.
-    pub(crate) fn go_with(self, answer: &mut Response<ResponseBody>) {
+    pub(crate) fn attach(self, response: &mut Response<ResponseBody>) {
         if !self.span.is_disabled() {
-            answer.extensions_mut().insert(self);
+            response.extensions_mut().insert(self);
         }
     }
 }
 
-/// Who is told of a request: its span, which is the program's, and those who look on.
+/// Reports a request to the application's span and to tap subscribers.
 pub(crate) struct RequestSpan {
     span: Span,
-    seen: Option<Arc<Seen>>,
+    event: Option<Arc<EventBuilder>>,
 }
 
 impl RequestSpan {
-    /// The one in which the layer is called.
     pub(crate) fn current<B>(request: &Request<B>, taps: &Taps) -> Self {
-        Self { span: Span::current(), seen: Seen::of(request, taps) }
+        Self { span: Span::current(), event: EventBuilder::start(request, taps) }
     }
 
-    /// Nobody: no client waits for it.
+    /// Returns a disabled span for queued operations, which have no waiting client.
     pub(crate) fn none() -> Self {
-        Self { span: Span::none(), seen: None }
+        Self { span: Span::none(), event: None }
     }
 
-    /// Those who look on.
-    pub(crate) const fn seen(&self) -> Option<&Arc<Seen>> {
-        self.seen.as_ref()
+    pub(crate) const fn event(&self) -> Option<&Arc<EventBuilder>> {
+        self.event.as_ref()
     }
 
-    pub(crate) fn operation(&self, id: RecordId) {
+    pub(crate) fn record_operation(&self, id: RecordId) {
         self.span.record("oncekey.operation_id", tracing::field::display(id));
     }
 
-    /// Those who look on are told later what would have become of it.
-    pub(crate) fn passes_in_shadow(&self, route: &str) {
+    /// Tap subscribers are notified later, when the shadow outcome is known.
+    pub(crate) fn mark_shadow(&self, route: &str) {
         self.record(route, "shadow");
     }
 
@@ -82,10 +78,10 @@ impl RequestSpan {
         self.span.record("oncekey.outcome", outcome);
     }
 
-    pub(crate) fn ended(&self, route: &str, outcome: &'static str) {
+    pub(crate) fn finish(&self, route: &str, outcome: &'static str) {
         self.record(route, outcome);
-        if let Some(seen) = &self.seen {
-            seen.ended(route, outcome);
+        if let Some(event) = &self.event {
+            event.publish(route, outcome);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Answers that reach the first client as they arrive (R7), read to their end whether or not it is still there (E3).
+//! Streams a response to the client, and keeps reading it if the client disconnects.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -10,101 +10,105 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
 use crate::body::{BodyError, ResponseBody};
-use crate::budget::Share;
+use crate::budget::MemoryPermit;
 
-/// Frames between the upstream and the client: enough to overlap reading and writing, little enough to push back.
-const FRAMES: usize = 2;
+/// Large enough to overlap reads and writes, and small enough to apply backpressure.
+const CHANNEL_CAPACITY: usize = 2;
 
-type Piece = Result<Frame<Bytes>, BodyError>;
+type FrameResult = Result<Frame<Bytes>, BodyError>;
 
-/// What was read of an answer before it turned out to be one that is streamed, and the room that it takes.
+/// The frames that were buffered before the switch to streaming.
 #[derive(Default)]
-pub(crate) struct Begun {
-    pub(crate) pieces: Vec<Frame<Bytes>>,
-    pub(crate) share: Option<Share>,
+pub(crate) struct BufferedPrefix {
+    pub(crate) frames: Vec<Frame<Bytes>>,
+    pub(crate) permit: Option<MemoryPermit>,
 }
 
-/// What passes from the upstream's end to the client's.
-enum Sent {
-    Piece(Piece, Option<Share>),
-    /// The answer was read to its end. Without it, a channel that closes means that the answer was cut.
+enum Message {
+    Frame(FrameResult, Option<MemoryPermit>),
+    /// The response is complete. If the channel closes without this, the response was truncated.
     End,
 }
 
-/// The client's end.
-struct Received {
-    pieces: mpsc::Receiver<Sent>,
-    /// Of the piece that is being written to the client.
-    share: Option<Share>,
+struct ChannelBody {
+    frames: mpsc::Receiver<Message>,
+    /// Covers the frame being written to the client.
+    permit: Option<MemoryPermit>,
     ended: bool,
 }
 
-impl Body for Received {
+impl Body for ChannelBody {
     type Data = Bytes;
     type Error = BodyError;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Piece>> {
-        self.share = None;
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<FrameResult>> {
+        self.permit = None;
         if self.ended {
             return Poll::Ready(None);
         }
-        let sent = ready!(self.pieces.poll_recv(cx));
-        self.ended = !matches!(sent, Some(Sent::Piece(Ok(_), _)));
-        Poll::Ready(match sent {
-            Some(Sent::Piece(piece, share)) => {
-                self.share = share;
-                Some(piece)
+        let message = ready!(self.frames.poll_recv(cx));
+        self.ended = !matches!(message, Some(Message::Frame(Ok(_), _)));
+        Poll::Ready(match message {
+            Some(Message::Frame(frame, permit)) => {
+                self.permit = permit;
+                Some(frame)
             }
-            Some(Sent::End) => None,
-            // The gateway stopped reading (it drains): the client must not take what it has for the whole.
-            None => Some(Err("the answer was cut short".into())),
+            Some(Message::End) => None,
+            // Reading stopped at shutdown. The client must not mistake the partial body for a complete one.
+            None => Some(Err("the response was truncated".into())),
         })
     }
 }
 
-/// The client's body, and the future that feeds it: what has `begun`, then the rest of `body`. A client that is gone
-/// doesn't end it; it is read and dropped until `give_up`, so that an upstream that works while it answers can finish.
-pub(crate) fn stream<R>(begun: Begun, body: R, give_up: Instant) -> (ResponseBody, impl Future<Output = ()> + Send)
+/// Returns the client's body and a future that feeds it `prefix` followed by `body`.
+///
+/// If the client disconnects, the future discards frames until `deadline`, so that an upstream that
+/// works while responding can finish.
+pub(crate) fn stream<R>(
+    prefix: BufferedPrefix,
+    body: R,
+    deadline: Instant,
+) -> (ResponseBody, impl Future<Output = ()> + Send)
 where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    let (sender, pieces) = mpsc::channel(FRAMES);
-    (ResponseBody::streaming(Received { pieces, share: None, ended: false }), feed(sender, begun, body, give_up))
+    let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
+    (ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false }), pump(sender, prefix, body, deadline))
 }
 
-async fn feed<R>(sender: mpsc::Sender<Sent>, begun: Begun, body: R, give_up: Instant)
+async fn pump<R>(sender: mpsc::Sender<Message>, prefix: BufferedPrefix, body: R, deadline: Instant)
 where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
     let mut body = Box::pin(body.map_err(Into::into));
-    let Begun { pieces, share } = begun;
-    for frame in pieces {
-        // An error means that the client is gone; reading goes on.
-        let _ = sender.send(Sent::Piece(Ok(frame), share.clone())).await;
+    let BufferedPrefix { frames, permit } = prefix;
+    for frame in frames {
+        // Keep reading even if the client has disconnected.
+        let _ = sender.send(Message::Frame(Ok(frame), permit.clone())).await;
     }
-    drop(share);
+    drop(permit);
     loop {
-        let piece = tokio::select! {
-            piece = body.frame() => piece,
-            () = gone_until(&sender, give_up) => return,
+        let frame = tokio::select! {
+            frame = body.frame() => frame,
+            () = wait_for_disconnect_and_deadline(&sender, deadline) => return,
         };
-        let Some(piece) = piece else {
-            let _ = sender.send(Sent::End).await;
+        let Some(frame) = frame else {
+            let _ = sender.send(Message::End).await;
             return;
         };
-        let cut = piece.is_err();
-        let _ = sender.send(Sent::Piece(piece, None)).await;
-        if cut {
+        let failed = frame.is_err();
+        let _ = sender.send(Message::Frame(frame, None)).await;
+        if failed {
             return;
         }
     }
 }
 
-async fn gone_until(sender: &mpsc::Sender<Sent>, give_up: Instant) {
+async fn wait_for_disconnect_and_deadline(sender: &mpsc::Sender<Message>, deadline: Instant) {
     sender.closed().await;
-    sleep_until(give_up).await;
+    sleep_until(deadline).await;
 }
 
 #[cfg(test)]
@@ -115,27 +119,27 @@ mod tests {
 
     use super::*;
 
-    fn later() -> Instant {
+    fn far_deadline() -> Instant {
         Instant::now() + std::time::Duration::from_mins(1)
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_read_to_its_end_ends() {
-        let (mut body, rest) = stream(Begun::default(), Full::new(Bytes::from_static(b"all")), later());
+    async fn complete_stream_ends_cleanly() {
+        let (mut body, rest) = stream(BufferedPrefix::default(), Full::new(Bytes::from_static(b"all")), far_deadline());
         let (frame, ()) = tokio::join!(body.frame(), rest);
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "all");
         assert!(body.frame().await.is_none());
     }
 
-    /// As when the drain time is over: the client must not take what it has for the whole.
+    /// This happens when the drain timeout expires.
     #[tokio::test]
-    async fn an_answer_that_is_read_no_further_is_cut_and_does_not_end() {
+    async fn abandoned_stream_ends_with_error() {
         let endless = StreamBody::new(futures_util::stream::pending::<Result<Frame<Bytes>, Infallible>>());
-        let begun = Begun { pieces: vec![Frame::data(Bytes::from_static(b"some"))], share: None };
-        let (mut body, rest) = stream(begun, endless, later());
+        let prefix = BufferedPrefix { frames: vec![Frame::data(Bytes::from_static(b"some"))], permit: None };
+        let (mut body, rest) = stream(prefix, endless, far_deadline());
         let frame = tokio::select! {
             frame = body.frame() => frame,
-            () = rest => unreachable!("its upstream goes on"),
+            () = rest => unreachable!("the upstream body never ends"),
         };
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "some");
         assert!(body.frame().await.unwrap().is_err());

@@ -1,7 +1,9 @@
-//! Taps: what becomes of requests, told as it happens to whoever looks on. Nobody looking costs each request one load; whoever
-//! looks on can hold nothing up. What is shown of it, and to whom, is the program's.
+//! Live subscriptions to request outcomes.
+//!
+//! Without subscribers, the cost is one atomic load per request. A slow subscriber never delays
+//! requests. The application is responsible for access control and presentation.
 
-mod seen;
+mod event_builder;
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,107 +17,108 @@ use oncekey_store::{Clock, SystemClock};
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
-pub(crate) use seen::Seen;
+pub(crate) use event_builder::EventBuilder;
 
-/// Taps at once. Each request asks all of them whether they want its decision.
-const MOST: usize = 8;
+/// Limited because every request runs the filter of every tap.
+const MAX_TAPS: usize = 8;
 
-/// Decisions that wait for the reader of one tap; what comes on top is left out and counted. A decision takes about a kilobyte.
-const WAITING: usize = 1024;
+/// Events buffered per tap, at about 1 KiB each. Further events are dropped and counted.
+const QUEUE_CAPACITY: usize = 1024;
 
-/// What became of a request.
+/// The outcome of one request.
 ///
-/// It names scope and key, which belong in answers to operators and never in logs (P2).
+/// It contains the scope and key, which may be shown to operators but must never be logged.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Decision {
-    /// When it was counted, by this machine's clock.
+pub struct RequestEvent {
+    /// When the outcome was counted, by the local clock.
     pub at: Timestamp,
-    /// The route's configured path; `-`: no route guards it.
+    /// The route's path pattern, or `-` if no route matched.
     pub route: String,
-    /// The outcome under which it counts, one of [`outcomes`](crate::outcomes).
+    /// The outcome label, one of [`outcomes`](crate::outcomes).
     pub outcome: &'static str,
     /// The request's method.
     pub method: Method,
     /// The request's path, without its query.
     pub path: String,
-    /// The record that it is about; `None` where it has none, or was turned away before that was known.
+    /// The record's identity. `None` if the request has no record or was rejected before one was identified.
     pub identity: Option<Identity>,
-    /// What the client got.
-    pub answer: Answer,
-    /// The execution that was made for it, if there was one.
-    pub tried: Option<Tried>,
-    /// How long it took.
-    pub times: Times,
+    /// The response sent to the client.
+    pub response: ResponseSummary,
+    /// The execution that this request started, if any.
+    pub execution: Option<ExecutionSummary>,
+    /// How long the request took.
+    pub timings: Timings,
 }
 
-impl fmt::Debug for Decision {
-    /// Without scope, key and path; debug output ends in logs (P2).
+impl fmt::Debug for RequestEvent {
+    /// Omits the scope, key and path, because debug output may be logged.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Decision").field("route", &self.route).field("outcome", &self.outcome).finish_non_exhaustive()
+        f.debug_struct("RequestEvent")
+            .field("route", &self.route)
+            .field("outcome", &self.outcome)
+            .finish_non_exhaustive()
     }
 }
 
-/// What a client got.
+/// The response sent to a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Answer {
-    /// The status. `None`: the request was let through, and its answer is the inner service's; or its client left before.
+pub struct ResponseSummary {
+    /// The status, or `None` if the request passed through or the client disconnected first.
     pub status: Option<StatusCode>,
-    /// The problem, where it was one.
+    /// The problem code, if oncekey generated an error.
     pub problem: Option<Code>,
 }
 
-/// An execution.
+/// One execution attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tried {
-    /// 1 for the operation's first, then 2, …
+pub struct ExecutionSummary {
+    /// The attempt number, starting at 1.
     pub attempt: u32,
-    /// Why it wasn't the first: the state of the record after the one before.
-    pub follows: Option<State>,
+    /// The state of the record after the previous attempt.
+    pub previous_state: Option<State>,
 }
 
-/// How long a request took, from its head on.
+/// Request durations, measured from the arrival of the headers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Times {
-    /// In all, until it was answered, let through or left.
-    pub took: Duration,
-    /// Of that, waiting for another request's execution.
+pub struct Timings {
+    /// The time until the request got a response, passed through or was abandoned.
+    pub total: Duration,
+    /// The time spent waiting for another request's execution.
     pub waited: Duration,
-    /// Of that, its own execution.
+    /// The time spent executing.
     pub executed: Duration,
 }
 
-/// All taps of a layer. Clones are the same.
+/// The registry of a layer's taps. Clones share it.
 #[derive(Clone)]
 pub struct Taps(Arc<Shared>);
 
 struct Shared {
     clock: Arc<dyn Clock>,
-    /// Whether there is any tap.
-    any: AtomicBool,
-    open: RwLock<Open>,
+    any_open: AtomicBool,
+    registry: RwLock<Registry>,
 }
 
 #[derive(Default)]
-struct Open {
-    taps: Vec<Sender>,
-    next: u64,
-    ended: bool,
+struct Registry {
+    taps: Vec<Subscriber>,
+    next_id: u64,
+    shut_down: bool,
 }
 
-/// Which decisions a tap is for. Called while requests wait: it must be quick, and not block.
-type Wants = Box<dyn Fn(&Decision) -> bool + Send + Sync>;
+type EventFilter = Box<dyn Fn(&RequestEvent) -> bool + Send + Sync>;
 
-struct Sender {
-    number: u64,
-    wants: Wants,
-    queue: mpsc::Sender<Queued>,
+struct Subscriber {
+    id: u64,
+    filter: EventFilter,
+    queue: mpsc::Sender<QueuedEvent>,
     skipped: Arc<AtomicU64>,
 }
 
-/// A decision, and how many were left out right before it.
-struct Queued {
+/// An event and the number of events dropped immediately before it.
+struct QueuedEvent {
     skipped: u64,
-    decision: Decision,
+    event: RequestEvent,
 }
 
 impl Default for Taps {
@@ -131,133 +134,134 @@ impl fmt::Debug for Taps {
 }
 
 impl Taps {
-    /// Taps whose decisions are dated by that clock.
+    /// Creates a registry that timestamps events with `clock`.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
-        Self(Arc::new(Shared { clock, any: AtomicBool::new(false), open: RwLock::default() }))
+        Self(Arc::new(Shared { clock, any_open: AtomicBool::new(false), registry: RwLock::default() }))
     }
 
-    /// Opens one for the decisions that `wants` picks, about requests that come from now on. It is closed by dropping it.
-    /// `wants` is called for each decision while its client waits: it must be quick, and must not block.
-    pub fn open(&self, wants: impl Fn(&Decision) -> bool + Send + Sync + 'static) -> Result<Tap, NoTap> {
-        let mut open = self.0.open.write();
-        if open.ended {
-            return Err(NoTap::Ended);
+    /// Subscribes to future requests that match `filter`. Drop the tap to unsubscribe.
+    ///
+    /// `filter` runs on the request path, so it must be fast and must not block.
+    pub fn open(&self, filter: impl Fn(&RequestEvent) -> bool + Send + Sync + 'static) -> Result<Tap, TapError> {
+        let mut registry = self.0.registry.write();
+        if registry.shut_down {
+            return Err(TapError::ShuttingDown);
         }
-        if open.taps.len() >= MOST {
-            return Err(NoTap::TooMany(MOST));
+        if registry.taps.len() >= MAX_TAPS {
+            return Err(TapError::TooMany(MAX_TAPS));
         }
-        let (queue, decisions) = mpsc::channel(WAITING);
-        let (number, skipped) = (open.next, Arc::default());
-        open.next += 1;
-        open.taps.push(Sender { number, wants: Box::new(wants), queue, skipped: Arc::clone(&skipped) });
-        self.0.any.store(true, Ordering::Relaxed);
-        Ok(Tap { taps: self.clone(), number, decisions, skipped, held: None })
+        let (queue, events) = mpsc::channel(QUEUE_CAPACITY);
+        let (id, skipped) = (registry.next_id, Arc::default());
+        registry.next_id += 1;
+        registry.taps.push(Subscriber { id, filter: Box::new(filter), queue, skipped: Arc::clone(&skipped) });
+        self.0.any_open.store(true, Ordering::Relaxed);
+        Ok(Tap { taps: self.clone(), id, events, skipped, pending: None })
     }
 
-    /// Ends all of them, once they have given what they have, and lets no more be opened.
-    pub fn end(&self) {
-        let mut open = self.0.open.write();
-        open.ended = true;
-        open.taps.clear();
-        self.0.any.store(false, Ordering::Relaxed);
+    /// Closes all taps and rejects new ones. Buffered events can still be read.
+    pub fn shutdown(&self) {
+        let mut registry = self.0.registry.write();
+        registry.shut_down = true;
+        registry.taps.clear();
+        self.0.any_open.store(false, Ordering::Relaxed);
     }
 
-    fn close(&self, number: u64) {
-        let mut open = self.0.open.write();
-        open.taps.retain(|tap| tap.number != number);
-        self.0.any.store(!open.taps.is_empty(), Ordering::Relaxed);
+    fn close(&self, id: u64) {
+        let mut registry = self.0.registry.write();
+        registry.taps.retain(|tap| tap.id != id);
+        self.0.any_open.store(!registry.taps.is_empty(), Ordering::Relaxed);
     }
 
     pub(crate) fn is_any_open(&self) -> bool {
-        self.0.any.load(Ordering::Relaxed)
+        self.0.any_open.load(Ordering::Relaxed)
     }
 
     pub(crate) fn now(&self) -> Timestamp {
         self.0.clock.now()
     }
 
-    /// Never waits.
-    pub(crate) fn tell(&self, decision: &Decision) {
-        for tap in &self.0.open.read().taps {
-            if (tap.wants)(decision) {
-                tap.give(decision.clone());
+    /// Never waits for a subscriber.
+    pub(crate) fn publish(&self, event: &RequestEvent) {
+        for tap in &self.0.registry.read().taps {
+            if (tap.filter)(event) {
+                tap.send(event.clone());
             }
         }
     }
 }
 
-impl Sender {
-    fn give(&self, decision: Decision) {
-        let Ok(place) = self.queue.try_reserve() else {
+impl Subscriber {
+    fn send(&self, event: RequestEvent) {
+        let Ok(permit) = self.queue.try_reserve() else {
             self.skipped.fetch_add(1, Ordering::Relaxed);
             return;
         };
-        place.send(Queued { skipped: self.skipped.swap(0, Ordering::Relaxed), decision });
+        permit.send(QueuedEvent { skipped: self.skipped.swap(0, Ordering::Relaxed), event });
     }
 }
 
-/// Why there is no tap.
+/// An error from [`Taps::open`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoTap {
-    /// As many are open as may be.
-    #[error("{0} taps are open already")]
+pub enum TapError {
+    /// The limit on open taps was reached.
+    #[error("{0} taps are already open")]
     TooMany(usize),
-    /// The server ends.
-    #[error("the server is about to end")]
-    Ended,
+    /// The server is shutting down.
+    #[error("the server is shutting down")]
+    ShuttingDown,
 }
 
-/// What a tap gives.
+/// A message from a [`Tap`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Told {
-    /// A decision.
-    Decision(Box<Decision>),
-    /// So many were left out here, since they came faster than they were read.
+pub enum TapMessage {
+    /// The outcome of a request.
+    Event(Box<RequestEvent>),
+    /// The number of events dropped at this position because the subscriber was too slow.
     Skipped(u64),
 }
 
-/// The reading end of a tap.
+/// A subscription to request events.
 pub struct Tap {
     taps: Taps,
-    number: u64,
-    decisions: mpsc::Receiver<Queued>,
+    id: u64,
+    events: mpsc::Receiver<QueuedEvent>,
     skipped: Arc<AtomicU64>,
-    held: Option<Box<Decision>>,
+    pending: Option<Box<RequestEvent>>,
 }
 
 impl fmt::Debug for Tap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Tap").field("number", &self.number).finish_non_exhaustive()
+        f.debug_struct("Tap").field("id", &self.id).finish_non_exhaustive()
     }
 }
 
 impl Tap {
-    /// The next; `None` when the server has ended. Dropping the future loses nothing.
-    pub async fn next(&mut self) -> Option<Told> {
-        if let Some(decision) = self.held.take() {
-            return Some(Told::Decision(decision));
+    /// Returns the next message, or `None` after shutdown. This method is cancel safe.
+    pub async fn next(&mut self) -> Option<TapMessage> {
+        if let Some(event) = self.pending.take() {
+            return Some(TapMessage::Event(event));
         }
-        let next = match self.decisions.try_recv() {
+        let next = match self.events.try_recv() {
             Ok(next) => Some(next),
-            // Nothing is left out while there is room, so what was is told before a wait.
+            // Report earlier drops before waiting. No more can occur while the queue has capacity.
             Err(_) => match self.skipped.swap(0, Ordering::Relaxed) {
-                0 => self.decisions.recv().await,
-                skipped => return Some(Told::Skipped(skipped)),
+                0 => self.events.recv().await,
+                skipped => return Some(TapMessage::Skipped(skipped)),
             },
         };
-        let Queued { skipped, decision } = next?;
-        let decision = Box::new(decision);
+        let QueuedEvent { skipped, event } = next?;
+        let event = Box::new(event);
         if skipped == 0 {
-            return Some(Told::Decision(decision));
+            return Some(TapMessage::Event(event));
         }
-        self.held = Some(decision);
-        Some(Told::Skipped(skipped))
+        self.pending = Some(event);
+        Some(TapMessage::Skipped(skipped))
     }
 }
 
 impl Drop for Tap {
     fn drop(&mut self) {
-        self.taps.close(self.number);
+        self.taps.close(self.id);
     }
 }
 
@@ -265,78 +269,78 @@ impl Drop for Tap {
 mod tests {
     use super::*;
 
-    fn decision(path: usize) -> Decision {
-        Decision {
+    fn event(path: usize) -> RequestEvent {
+        RequestEvent {
             at: Timestamp::from_micros(0),
             route: "/orders".to_owned(),
             outcome: "executed",
             method: Method::POST,
             path: path.to_string(),
             identity: None,
-            answer: Answer::default(),
-            tried: None,
-            times: Times::default(),
+            response: ResponseSummary::default(),
+            execution: None,
+            timings: Timings::default(),
         }
     }
 
-    /// Whether it was given, and its path.
+    /// Returns the next event's path, or the number of skipped events.
     async fn next(tap: &mut Tap) -> Result<String, u64> {
-        match tap.next().await.expect("it has not ended") {
-            Told::Decision(decision) => Ok(decision.path),
-            Told::Skipped(skipped) => Err(skipped),
+        match tap.next().await.expect("tap should be open") {
+            TapMessage::Event(event) => Ok(event.path),
+            TapMessage::Skipped(skipped) => Err(skipped),
         }
     }
 
     #[tokio::test]
-    async fn whoever_reads_too_slowly_is_told_how_many_were_left_out_and_where() {
+    async fn slow_subscriber_sees_size_and_position_of_gaps() {
         let taps = Taps::default();
-        let mut slow = taps.open(|_| true).expect("a tap");
-        let mut quick = taps.open(|decision| decision.path == "1500").expect("a tap");
+        let mut slow = taps.open(|_| true).expect("tap should open");
+        let mut filtered = taps.open(|event| event.path == "1500").expect("tap should open");
         for path in 0..2000 {
-            taps.tell(&decision(path));
+            taps.publish(&event(path));
         }
-        assert_eq!(next(&mut quick).await.as_deref(), Ok("1500"), "what it doesn't want takes no place");
+        assert_eq!(next(&mut filtered).await.as_deref(), Ok("1500"), "filtered events use no capacity");
         assert_eq!(next(&mut slow).await.as_deref(), Ok("0"));
-        taps.tell(&decision(2000));
-        for path in 1..WAITING {
+        taps.publish(&event(2000));
+        for path in 1..QUEUE_CAPACITY {
             assert_eq!(next(&mut slow).await, Ok(path.to_string()));
         }
-        assert_eq!(next(&mut slow).await, Err(2000 - WAITING as u64));
+        assert_eq!(next(&mut slow).await, Err(2000 - QUEUE_CAPACITY as u64));
         assert_eq!(next(&mut slow).await.as_deref(), Ok("2000"));
-        for path in 0..=WAITING {
-            taps.tell(&decision(path));
+        for path in 0..=QUEUE_CAPACITY {
+            taps.publish(&event(path));
         }
-        taps.end();
-        for path in 0..WAITING {
+        taps.shutdown();
+        for path in 0..QUEUE_CAPACITY {
             assert_eq!(next(&mut slow).await, Ok(path.to_string()));
         }
-        assert_eq!(next(&mut slow).await, Err(1), "also at the very end");
+        assert_eq!(next(&mut slow).await, Err(1), "the final gap is reported");
         assert_eq!(slow.next().await, None);
-        assert_eq!(taps.open(|_| true).map(drop), Err(NoTap::Ended));
+        assert_eq!(taps.open(|_| true).map(drop), Err(TapError::ShuttingDown));
     }
 
     #[test]
-    fn there_are_so_many_and_a_dropped_one_makes_room() {
+    fn dropping_tap_frees_its_slot() {
         let taps = Taps::default();
         assert!(!taps.is_any_open());
-        let mut open: Vec<_> = (0..MOST).map(|_| taps.open(|_| true).expect("a tap")).collect();
-        assert_eq!(taps.open(|_| true).map(drop), Err(NoTap::TooMany(MOST)));
+        let mut open: Vec<_> = (0..MAX_TAPS).map(|_| taps.open(|_| true).expect("tap should open")).collect();
+        assert_eq!(taps.open(|_| true).map(drop), Err(TapError::TooMany(MAX_TAPS)));
         open.pop();
-        open.push(taps.open(|_| true).expect("a tap"));
+        open.push(taps.open(|_| true).expect("tap should open"));
         assert!(taps.is_any_open());
         drop(open);
-        assert!(!taps.is_any_open(), "nobody looks on, so nothing is gathered");
+        assert!(!taps.is_any_open(), "all taps were dropped");
     }
 
     #[test]
-    fn debug_output_names_no_scope_and_no_key() {
+    fn debug_output_omits_scope_and_key() {
         use oncekey_core::{Key, KeyFormat, Namespace, Scope};
         let identity = Identity::new(
             Namespace::default(),
-            Scope::new("header:X-Account-Id", "canary").expect("a scope"),
-            Key::parse(b"canary", KeyFormat::Any).expect("a key"),
+            Scope::new("header:X-Account-Id", "canary").expect("valid scope"),
+            Key::parse(b"canary", KeyFormat::Any).expect("valid key"),
         );
-        let decision = Decision { identity: Some(identity), path: "/canary".to_owned(), ..decision(0) };
-        assert!(!format!("{decision:?}").contains("canary"));
+        let event = RequestEvent { identity: Some(identity), path: "/canary".to_owned(), ..event(0) };
+        assert!(!format!("{event:?}").contains("canary"));
     }
 }

@@ -1,4 +1,4 @@
-//! An axum application whose orders are placed once. Run it as its README says.
+//! An axum application that places each order once. See the README for usage.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -20,18 +20,18 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let listener = tokio::net::TcpListener::bind(address).await?;
     eprintln!("listening on http://{}", listener.local_addr()?);
-    axum::serve(listener, app).with_graceful_shutdown(interrupted()).await?;
+    axum::serve(listener, app).with_graceful_shutdown(shutdown_signal()).await?;
     oncekey.shutdown().await;
     Ok(())
 }
 
-/// Places an order, and says by which attempt of which operation, if the request has a key.
+/// Places an order. `attempt` is present only if the request has an idempotency key.
 async fn place(attempt: Option<Extension<Attempt>>) -> (StatusCode, String) {
     let order = ORDERS.fetch_add(1, Ordering::Relaxed) + 1;
     let attempt = attempt.map(|Extension(attempt)| format!(" by attempt {} of {}", attempt.number, attempt.id));
     (StatusCode::CREATED, format!("order {order} placed{}\n", attempt.unwrap_or_default()))
 }
 
-async fn interrupted() {
+async fn shutdown_signal() {
     let _ = tokio::signal::ctrl_c().await;
 }

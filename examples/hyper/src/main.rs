@@ -1,4 +1,4 @@
-//! A function that places orders once, served by hyper. Run it as its README says.
+//! A hyper server that places each order once. See the README for usage.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,7 +15,7 @@ static ORDERS: AtomicU32 = AtomicU32::new(0);
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let address = std::env::args().nth(1).unwrap_or_else(|| "127.0.0.1:3000".to_owned());
-    // Forgets everything at the end; `oncekey::sqlite::open` gives a store that doesn't.
+    // `MemoryStore` loses its records on exit. Use `oncekey::sqlite::open` to keep them.
     let oncekey = Oncekey::start(Arc::new(MemoryStore::default()), Options::default()).await?;
     let service = tower::ServiceBuilder::new().layer(oncekey.layer()).service_fn(place);
     let service = TowerToHyperService::new(service);

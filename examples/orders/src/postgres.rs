@@ -1,4 +1,4 @@
-//! Orders in PostgreSQL, in the database that the records are in.
+//! The PostgreSQL backend. Orders and oncekey's records share one database.
 
 use std::sync::Arc;
 
@@ -12,9 +12,9 @@ use oncekey::Oncekey;
 use oncekey::postgres::{PgTransaction, PgTransactionError, PgTransactions, TransactionOptions};
 
 use crate::Database;
-use crate::order::{Order, Placed, absent, account, failed, operation, refused};
+use crate::order::{Order, PlacedOrder, account, error_response, internal_error, operation_id, pending_or_not_found};
 
-/// As in `sqlite`. The lock is for two programs that start at once: without it one would fail to make what the other just makes.
+/// The lock prevents `CREATE TABLE` from failing when two processes start at the same time.
 const TABLES: &str = "SELECT pg_advisory_xact_lock(hashtext('orders'));
 CREATE TABLE IF NOT EXISTS orders (
     order_id TEXT PRIMARY KEY DEFAULT replace(gen_random_uuid()::text, '-', ''),
@@ -23,8 +23,7 @@ CREATE TABLE IF NOT EXISTS orders (
     content TEXT NOT NULL -- items, amount and currency, as JSON
 )";
 
-/// Connects to the database, and makes what isn't there yet. The pool is the application's own; oncekey begins its
-/// transactions on it.
+/// Connects and creates missing tables. oncekey runs its transactions on the application's pool.
 pub(crate) async fn open(url: &str) -> Result<Database, Box<dyn std::error::Error>> {
     let pool = Pool::builder(Manager::new(url.parse()?, tokio_postgres::NoTls)).max_size(10).build()?;
     pool.get().await?.batch_execute(TABLES).await?;
@@ -34,24 +33,23 @@ pub(crate) async fn open(url: &str) -> Result<Database, Box<dyn std::error::Erro
     Ok((store, Arc::new(transactions), routes))
 }
 
-/// Works in the transaction of its record. The client is answered once both are committed, by oncekey: nothing is to be
-/// done for it.
+/// Runs in the record's transaction. oncekey commits it before sending the response.
 async fn place(transaction: PgTransaction, headers: HeaderMap, Json(order): Json<Order>) -> Response {
-    if let Some(why) = order.problem() {
-        return refused(StatusCode::UNPROCESSABLE_ENTITY, why);
+    if let Some(reason) = order.validation_error() {
+        return error_response(StatusCode::UNPROCESSABLE_ENTITY, reason);
     }
-    order.make().await;
-    insert(&transaction, &headers, order).await.map_or_else(failed, Placed::created)
+    order.prepare().await;
+    insert(&transaction, &headers, order).await.map_or_else(internal_error, PlacedOrder::created)
 }
 
-async fn insert(tx: &PgTransaction, headers: &HeaderMap, order: Order) -> Result<Placed, PgTransactionError> {
+async fn insert(tx: &PgTransaction, headers: &HeaderMap, order: Order) -> Result<PlacedOrder, PgTransactionError> {
     let insert = "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id";
-    let (account_id, content) = (account(headers), serde_json::to_string(&order).expect("what was JSON is JSON"));
-    let row = tx.query_one(&tx.prepare_cached(insert).await?, &[&account_id, &operation(headers), &content]).await?;
-    Ok(Placed { order_id: row.try_get(0)?, account_id, order, status: "created" })
+    let (account_id, content) = (account(headers), serde_json::to_string(&order).expect("an order serializes to JSON"));
+    let row = tx.query_one(&tx.prepare_cached(insert).await?, &[&account_id, &operation_id(headers), &content]).await?;
+    Ok(PlacedOrder { order_id: row.try_get(0)?, account_id, order, status: "created" })
 }
 
-/// An order of this account. Another's doesn't exist for it.
+/// Looks up an order. Orders of other accounts return 404.
 async fn find(
     State(pool): State<Pool>,
     Extension(oncekey): Extension<Oncekey>,
@@ -60,17 +58,17 @@ async fn find(
 ) -> Response {
     match select(&pool, &id, &account(&headers)).await {
         Ok(Some(order)) => Json(order).into_response(),
-        Ok(None) => absent(&oncekey, &headers, &id).await,
-        Err(error) => failed(error),
+        Ok(None) => pending_or_not_found(&oncekey, &headers, &id).await,
+        Err(error) => internal_error(error),
     }
 }
 
-async fn select(pool: &Pool, id: &str, account_id: &str) -> Result<Option<Placed>, PoolError> {
+async fn select(pool: &Pool, id: &str, account_id: &str) -> Result<Option<PlacedOrder>, PoolError> {
     let select =
         "SELECT order_id, account_id, content FROM orders WHERE $1 IN (order_id, operation_id) AND account_id = $2";
     let client = pool.get().await?;
     let row = client.query_opt(&client.prepare_cached(select).await?, &[&id, &account_id]).await?;
     let Some(row) = row else { return Ok(None) };
-    let order = serde_json::from_str(row.try_get(2)?).expect("what was stored is an order");
-    Ok(Some(Placed { order_id: row.try_get(0)?, account_id: row.try_get(1)?, order, status: "created" }))
+    let order = serde_json::from_str(row.try_get(2)?).expect("stored content is a valid order");
+    Ok(Some(PlacedOrder { order_id: row.try_get(0)?, account_id: row.try_get(1)?, order, status: "created" }))
 }

@@ -1,5 +1,5 @@
-//! Payments that charge a card at a provider: a crash at any moment, and the retry goes on from where the payment was. Run it as
-//! its README says.
+//! A payment API that charges cards through a provider. After a crash, a retry resumes from the
+//! last saved step. See the README for usage.
 
 mod provider;
 
@@ -13,8 +13,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Json, Router, routing::post};
 use oncekey::postgres::{PgRecoveryPoints, PgSteps, PgStepsError, TransactionOptions};
 use oncekey::protocol::policy::{OnUnknown, Policy};
-use oncekey::{Guard, Oncekey, Options, Route, Settings};
-use provider::{Charge, NoAnswer, Provider};
+use oncekey::{Oncekey, Options, RequestRules, Route, Settings};
+use provider::{Charge, Provider, ProviderError};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone)]
@@ -23,7 +23,7 @@ struct App {
     provider: Provider,
 }
 
-/// By this a handler can ask for its steps.
+/// Enables the `PgSteps` extractor.
 impl FromRef<App> for PgRecoveryPoints {
     fn from_ref(app: &App) -> Self {
         app.points.clone()
@@ -38,17 +38,17 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let store = oncekey::postgres::open(&database).await?;
     let (client, connection) = tokio_postgres::connect(&database, tokio_postgres::NoTls).await?;
-    let making = async move { client.batch_execute(TABLE).await };
-    let (made, _) = tokio::join!(making, connection);
-    made?;
+    let create_table = async move { client.batch_execute(TABLE).await };
+    let (created, _) = tokio::join!(create_table, connection);
+    created?;
     let points = PgRecoveryPoints::open(&store, 10, TransactionOptions::default()).await?;
-    let provider = Provider::at(&setting("PROVIDER_URL", "http://127.0.0.1:3001"))?;
+    let provider = Provider::new(&setting("PROVIDER_URL", "http://127.0.0.1:3001"))?;
 
-    // After a crash a retry executes again, since each step is either done or can be done again without harm.
+    // Executing again after a crash is safe, because each step is either saved or idempotent.
     let policy = Policy { on_unknown: OnUnknown::Retry, max_attempts: 1000, ..Policy::default() };
-    let guard = Guard { key_required: true, ..Guard::default() };
-    let route = Route { guard, policy: Arc::new(policy), ..Route::at("/payments") };
-    // Who is silent for this long counts as crashed.
+    let rules = RequestRules { key_required: true, ..RequestRules::default() };
+    let route = Route { rules, policy: Arc::new(policy), ..Route::at("/payments") };
+    // A process counts as crashed after `lease` without a heartbeat.
     let settings = Settings { lease, ..Settings::default() };
     let oncekey = Oncekey::start(store, Options { routes: vec![route], settings, ..Options::default() }).await?;
     let app = Router::new().route("/payments", post(pay)).with_state(App { points, provider }).layer(oncekey.layer());
@@ -78,16 +78,16 @@ struct Payment {
     charge: Option<String>,
 }
 
-async fn pay(State(app): State<App>, steps: PgSteps, Json(order): Json<Order>) -> Result<Response, Stopped> {
-    // The intent: this row and the step are committed together, so there is one row however often the handler runs.
+async fn pay(State(app): State<App>, steps: PgSteps, Json(order): Json<Order>) -> Result<Response, PaymentError> {
+    // Record the intent. The row and the step commit together, so retries never insert a second row.
     let payment = steps.transaction("intended", async |tx| {
         let insert = "INSERT INTO payments (amount, state) VALUES ($1, 'intended') RETURNING id";
         Ok(tx.query_one(insert, &[&order.amount]).await?.try_get::<_, i64>(0)?)
     });
     let payment = payment.await?;
 
-    // The call: with the same key each time, so that the provider charges once however often it is called. It can't be part of
-    // any transaction, and none is open meanwhile.
+    // Call the provider outside any transaction. The key is the same on every attempt, so the card
+    // is charged once.
     let charge = if let Some(charge) = steps.saved::<Charge>("charged").await? {
         charge
     } else {
@@ -96,7 +96,7 @@ async fn pay(State(app): State<App>, steps: PgSteps, Json(order): Json<Order>) -
         charge
     };
 
-    // The result.
+    // Record the result.
     steps
         .transaction("settled", async |tx| {
             let state = if charge.id.is_some() { "paid" } else { "declined" };
@@ -109,35 +109,35 @@ async fn pay(State(app): State<App>, steps: PgSteps, Json(order): Json<Order>) -
     Ok((status, Json(Payment { payment, charge: charge.id })).into_response())
 }
 
-/// Why a payment stopped on its way. Its answer leaves the outcome unknown, and a retry goes on.
-enum Stopped {
+/// An interrupted payment. The response leaves the outcome unknown, so a retry resumes it.
+enum PaymentError {
     Steps(PgStepsError),
-    Provider(NoAnswer),
+    Provider(ProviderError),
 }
 
-impl From<PgStepsError> for Stopped {
+impl From<PgStepsError> for PaymentError {
     fn from(error: PgStepsError) -> Self {
         Self::Steps(error)
     }
 }
 
-impl From<NoAnswer> for Stopped {
-    fn from(error: NoAnswer) -> Self {
+impl From<ProviderError> for PaymentError {
+    fn from(error: ProviderError) -> Self {
         Self::Provider(error)
     }
 }
 
-impl IntoResponse for Stopped {
+impl IntoResponse for PaymentError {
     fn into_response(self) -> Response {
         match self {
             Self::Steps(error) => error.into_response(),
-            // 504 says that nobody knows; a 500 would be recorded as the payment's answer.
+            // 504 marks the outcome unknown. A 500 would be recorded as the final response.
             Self::Provider(error) => (StatusCode::GATEWAY_TIMEOUT, format!("{error}\n")).into_response(),
         }
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "the one place where this program reads its environment")]
+#[expect(clippy::disallowed_methods, reason = "all environment access goes through this function")]
 fn setting(name: &str, default: &str) -> String {
     std::env::var(name).unwrap_or_else(|_| default.to_owned())
 }

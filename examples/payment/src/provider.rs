@@ -1,4 +1,4 @@
-//! The provider as the program calls it.
+//! The payment provider client.
 
 use std::fmt;
 use std::time::Duration;
@@ -10,49 +10,55 @@ use serde_json::json;
 #[derive(Clone)]
 pub(crate) struct Provider {
     client: reqwest::Client,
-    charges: String,
+    charges_url: String,
 }
 
-/// What the provider decided, for good.
+/// The provider's final decision.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Charge {
-    /// None if the card was declined.
+    /// `None` if the card was declined.
     pub(crate) id: Option<String>,
 }
 
-/// Nobody knows whether the card was charged.
-pub(crate) struct NoAnswer(String);
+/// The call failed, and the card may or may not have been charged.
+pub(crate) struct ProviderError(String);
 
-impl fmt::Display for NoAnswer {
+impl fmt::Display for ProviderError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the provider gave no answer: {}", self.0)
+        write!(f, "the provider request failed: {}", self.0)
     }
 }
 
-impl From<reqwest::Error> for NoAnswer {
+impl From<reqwest::Error> for ProviderError {
     fn from(error: reqwest::Error) -> Self {
         Self(error.to_string())
     }
 }
 
 impl Provider {
-    pub(crate) fn at(url: &str) -> Result<Self, reqwest::Error> {
+    pub(crate) fn new(url: &str) -> Result<Self, reqwest::Error> {
         let client = reqwest::Client::builder().timeout(Duration::from_secs(10)).build()?;
-        Ok(Self { client, charges: format!("{url}/charges") })
+        Ok(Self { client, charges_url: format!("{url}/charges") })
     }
 
-    /// Charges a card once for all calls with this key.
-    pub(crate) async fn charge(&self, key: &str, payment: i64, amount: i64, card: &str) -> Result<Charge, NoAnswer> {
+    /// Charges a card. Calls with the same key create only one charge.
+    pub(crate) async fn charge(
+        &self,
+        key: &str,
+        payment: i64,
+        amount: i64,
+        card: &str,
+    ) -> Result<Charge, ProviderError> {
         let body = json!({ "payment": payment, "amount": amount, "card": card }).to_string();
-        let request = self.client.post(&self.charges).header("idempotency-key", key).body(body);
+        let request = self.client.post(&self.charges_url).header("idempotency-key", key).body(body);
         let response = request.header(header::CONTENT_TYPE, "application/json").send().await?;
         match response.status() {
             StatusCode::CREATED => {
                 let charge = response.bytes().await?;
-                serde_json::from_slice(&charge).map_err(|error| NoAnswer(error.to_string()))
+                serde_json::from_slice(&charge).map_err(|error| ProviderError(error.to_string()))
             }
             StatusCode::PAYMENT_REQUIRED => Ok(Charge { id: None }),
-            status => Err(NoAnswer(format!("it said {status}"))),
+            status => Err(ProviderError(format!("unexpected status {status}"))),
         }
     }
 }

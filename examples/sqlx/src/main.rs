@@ -1,4 +1,5 @@
-//! An axum application on sqlx, whose orders and their answers commit together. Run it as its README says.
+//! An axum and sqlx application that commits each order and its response in one transaction. See
+//! the README for usage.
 
 use std::sync::Arc;
 
@@ -25,7 +26,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let listener = tokio::net::TcpListener::bind(address).await?;
     eprintln!("listening on http://{}", listener.local_addr()?);
-    axum::serve(listener, app).with_graceful_shutdown(interrupted()).await?;
+    axum::serve(listener, app).with_graceful_shutdown(shutdown_signal()).await?;
     oncekey.shutdown().await;
     Ok(())
 }
@@ -36,37 +37,37 @@ const TABLES: &str = "
     CREATE TABLE IF NOT EXISTS orders (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, sku TEXT NOT NULL);
 ";
 
-/// Places an order for one piece. Its rows are committed with this answer, by the same commit, and only if it is a 2xx.
-async fn place(mut tx: SqlxTransaction, sku: String) -> Result<(StatusCode, String), Refused> {
+/// Orders one item. On success, the rows commit together with the recorded response.
+async fn place(mut tx: SqlxTransaction, sku: String) -> Result<(StatusCode, String), DatabaseError> {
     let id: i64 =
         sqlx::query_scalar("INSERT INTO orders (sku) VALUES ($1) RETURNING id").bind(&sku).fetch_one(&mut *tx).await?;
-    let taken = sqlx::query("UPDATE stock SET pieces = pieces - 1 WHERE sku = $1 AND pieces > 0")
+    let updated = sqlx::query("UPDATE stock SET pieces = pieces - 1 WHERE sku = $1 AND pieces > 0")
         .bind(&sku)
         .execute(&mut *tx)
         .await?;
-    if taken.rows_affected() == 0 {
-        // Recorded like any answer; the order above is undone.
+    if updated.rows_affected() == 0 {
+        // oncekey records this 409 and rolls back the insert above.
         return Ok((StatusCode::CONFLICT, format!("there is no {sku}\n")));
     }
     Ok((StatusCode::CREATED, format!("order {id}: {sku}\n")))
 }
 
-/// The database failed: a 5xx leaves nothing, and a retry runs again.
-struct Refused(sqlx::Error);
+/// Becomes a 500 response, which rolls back everything so that a retry executes again.
+struct DatabaseError(sqlx::Error);
 
-impl From<sqlx::Error> for Refused {
+impl From<sqlx::Error> for DatabaseError {
     fn from(error: sqlx::Error) -> Self {
         Self(error)
     }
 }
 
-impl axum::response::IntoResponse for Refused {
+impl axum::response::IntoResponse for DatabaseError {
     fn into_response(self) -> axum::response::Response {
-        eprintln!("an order failed: {}", self.0);
+        eprintln!("failed to place order: {}", self.0);
         StatusCode::INTERNAL_SERVER_ERROR.into_response()
     }
 }
 
-async fn interrupted() {
+async fn shutdown_signal() {
     let _ = tokio::signal::ctrl_c().await;
 }

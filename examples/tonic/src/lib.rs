@@ -1,5 +1,5 @@
-//! The service `shop.Orders` and its client, written by hand as a generator would write them, so that building the example needs
-//! no protobuf compiler. oncekey is in `main.rs`.
+//! The `shop.Orders` service and client, handwritten so that the example builds without `protoc`.
+//! The oncekey setup is in `main.rs`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -15,35 +15,34 @@ use tonic::{Request, Response, Status};
 use tonic_prost::ProstCodec;
 use tower::Service;
 
-/// What is ordered.
+/// The request message.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Order {
-    /// The article.
+    /// The product to order.
     #[prost(string, tag = "1")]
     pub sku: String,
 }
 
-/// The order as it was placed.
+/// The response message.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct Placed {
-    /// Its number, from 1.
+pub struct Receipt {
+    /// The order number, starting at 1.
     #[prost(uint32, tag = "1")]
     pub number: u32,
 }
 
-/// `service Orders { rpc Place(Order) returns (Placed); }`
+/// `service Orders { rpc Place(Order) returns (Receipt); }`
 #[derive(Clone, Debug, Default)]
 pub struct Orders {
     placed: Arc<AtomicU32>,
 }
 
 impl Orders {
-    /// The method itself.
-    fn place(&self, order: &Order) -> Result<Response<Placed>, Status> {
+    fn place(&self, order: &Order) -> Result<Response<Receipt>, Status> {
         if order.sku.is_empty() {
-            return Err(Status::invalid_argument("say what you order"));
+            return Err(Status::invalid_argument("sku must not be empty"));
         }
-        Ok(Response::new(Placed { number: self.placed.fetch_add(1, Ordering::Relaxed) + 1 }))
+        Ok(Response::new(Receipt { number: self.placed.fetch_add(1, Ordering::Relaxed) + 1 }))
     }
 }
 
@@ -67,19 +66,19 @@ impl Service<http::Request<Body>> for Orders {
         Box::pin(async move {
             Ok(match request.uri().path() {
                 "/shop.Orders/Place" => tonic::server::Grpc::new(ProstCodec::default()).unary(place, request).await,
-                _ => Status::unimplemented("there is no such method").into_http(),
+                _ => Status::unimplemented("unknown method").into_http(),
             })
         })
     }
 }
 
-/// Places an order under a key, in the name of `acc-1`.
-pub async fn place(server: &str, key: &str, sku: &str) -> Result<Response<Placed>, Status> {
+/// Places an order for account `acc-1` with the given idempotency key.
+pub async fn place(server: &str, key: &str, sku: &str) -> Result<Response<Receipt>, Status> {
     let unreachable = |error: tonic::transport::Error| Status::unavailable(error.to_string());
     let channel: Channel =
         Endpoint::new(server.to_owned()).map_err(unreachable)?.connect().await.map_err(unreachable)?;
     let mut request = Request::new(Order { sku: sku.to_owned() });
-    let key = key.parse().map_err(|_| Status::invalid_argument("the key can't be sent"))?;
+    let key = key.parse().map_err(|_| Status::invalid_argument("the key is not a valid metadata value"))?;
     request.metadata_mut().insert("idempotency-key", key);
     request.metadata_mut().insert("x-account-id", tonic::metadata::MetadataValue::from_static("acc-1"));
     let mut client = tonic::client::Grpc::new(channel);

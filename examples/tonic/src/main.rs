@@ -1,4 +1,4 @@
-//! A gRPC service whose orders are placed once. Run it as its README says.
+//! A gRPC service that places each order once. See the README for usage.
 
 use std::sync::Arc;
 
@@ -9,17 +9,17 @@ use tonic::transport::{Server, server::TcpIncoming};
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let address = std::env::args().nth(1).unwrap_or_else(|| "127.0.0.1:50051".to_owned());
-    // Forgets everything at the end; `oncekey::sqlite::open` gives a store that doesn't.
+    // `MemoryStore` loses its records on exit. Use `oncekey::sqlite::open` to keep them.
     let oncekey = Oncekey::start(Arc::new(MemoryStore::default()), Options::default()).await?;
 
     let incoming = TcpIncoming::bind(address.parse()?)?;
     eprintln!("listening on http://{}", incoming.local_addr()?);
     let server = Server::builder().layer(oncekey.layer()).add_service(Orders::default());
-    server.serve_with_incoming_shutdown(incoming, interrupted()).await?;
+    server.serve_with_incoming_shutdown(incoming, shutdown_signal()).await?;
     oncekey.shutdown().await;
     Ok(())
 }
 
-async fn interrupted() {
+async fn shutdown_signal() {
     let _ = tokio::signal::ctrl_c().await;
 }

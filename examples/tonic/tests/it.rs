@@ -1,6 +1,6 @@
-//! The programs as their README shows them: an order is placed once, and a client sees what it needs to.
+//! Runs the scenario from the README.
 
-#![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 use std::process::Command;
 
@@ -13,16 +13,19 @@ fn place(server: &str, key: &str, sku: &str) -> String {
 }
 
 #[tokio::test]
-async fn an_order_is_placed_once() {
+async fn order_is_placed_once() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_example-tonic"));
     let process = Process::start(command.arg("127.0.0.1:0")).unwrap();
     let line = process.stderr().wait_for("listening on ").await.unwrap();
     let server = line.rsplit(' ').next().unwrap();
     assert_eq!(place(server, "order-7", "tea"), "order 1 placed\n");
     assert_eq!(place(server, "order-7", "tea"), "order 1 placed (replayed)\n");
-    assert!(place(server, "order-7", "coffee").starts_with("FailedPrecondition: This key belongs to another request"));
+    assert!(
+        place(server, "order-7", "coffee")
+            .starts_with("FailedPrecondition: This key was already used for a different request")
+    );
     for _ in 0..2 {
-        assert_eq!(place(server, "order-8", ""), "InvalidArgument: say what you order [the service's own]\n");
+        assert_eq!(place(server, "order-8", ""), "InvalidArgument: sku must not be empty [service error]\n");
     }
     assert_eq!(place(server, "order-9", "tea"), "order 2 placed\n");
 }

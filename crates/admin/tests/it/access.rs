@@ -1,10 +1,10 @@
-//! Who may ask what: every way to ask, on every route, on each kind of listener.
+//! Access control for every route and listener type.
 
 use axum::body::Body;
 use http::{Method, Request};
-use oncekey_admin::{Access, AdminToken, SameTokens, Tokens};
+use oncekey_admin::{Access, AdminToken, IdenticalTokensError, Tokens};
 
-use crate::world::{World, ask, world, world_with};
+use crate::fixture::{Fixture, fixture, fixture_with, send_request};
 
 const ID: &str = "00000000-0000-8000-8000-000000000000";
 
@@ -12,10 +12,9 @@ const ID: &str = "00000000-0000-8000-8000-000000000000";
 enum Kind {
     Health,
     Metrics,
-    /// The dashboard's files, which hold no data.
-    Page,
+    Dashboard,
     Read,
-    Change,
+    Write,
 }
 
 fn routes() -> Vec<(Method, String, Kind)> {
@@ -24,8 +23,8 @@ fn routes() -> Vec<(Method, String, Kind)> {
         (Method::GET, "/readyz".to_owned(), Kind::Health),
         (Method::GET, "/readyz?store".to_owned(), Kind::Health),
         (Method::GET, "/metrics".to_owned(), Kind::Metrics),
-        (Method::GET, "/".to_owned(), Kind::Page),
-        (Method::GET, "/dashboard/main.js".to_owned(), Kind::Page),
+        (Method::GET, "/".to_owned(), Kind::Dashboard),
+        (Method::GET, "/dashboard/main.js".to_owned(), Kind::Dashboard),
         (Method::GET, "/dashboard/nothing.js".to_owned(), Kind::Read),
         (Method::GET, "/api/status".to_owned(), Kind::Read),
         (Method::GET, "/api/mismatches".to_owned(), Kind::Read),
@@ -35,40 +34,40 @@ fn routes() -> Vec<(Method, String, Kind)> {
         (Method::GET, "/api/stats".to_owned(), Kind::Read),
         (Method::GET, format!("/api/records/{ID}"), Kind::Read),
         (Method::GET, format!("/api/records/{ID}?body=true"), Kind::Read),
-        (Method::DELETE, format!("/api/records/{ID}"), Kind::Change),
-        (Method::POST, format!("/api/records/{ID}/resolve"), Kind::Change),
+        (Method::DELETE, format!("/api/records/{ID}"), Kind::Write),
+        (Method::POST, format!("/api/records/{ID}/resolve"), Kind::Write),
         (Method::GET, "/api/audit".to_owned(), Kind::Read),
         (Method::GET, "/api/openapi.json".to_owned(), Kind::Read),
-        (Method::POST, "/api/records/resolve".to_owned(), Kind::Change),
-        (Method::POST, "/api/records/purge".to_owned(), Kind::Change),
-        (Method::POST, "/api/sweep".to_owned(), Kind::Change),
+        (Method::POST, "/api/records/resolve".to_owned(), Kind::Write),
+        (Method::POST, "/api/records/purge".to_owned(), Kind::Write),
+        (Method::POST, "/api/sweep".to_owned(), Kind::Write),
     ]
 }
 
-/// The status that the access check gives, or `None` where the request got through to what it asked for.
-async fn refusal(world: &World, method: &Method, path: &str, headers: &[Field]) -> Option<u16> {
+/// Returns the status if access is denied, or `None` if the request is authorized.
+async fn denial_status(fixture: &Fixture, method: &Method, path: &str, headers: &[Header]) -> Option<u16> {
     let mut request = Request::builder().method(method).uri(path);
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    let answer = ask(&world.router, request.body(Body::from(r#"{"as":"failed"}"#)).unwrap()).await;
-    [401, 403, 415].contains(&answer.status).then_some(answer.status)
+    let response = send_request(&fixture.router, request.body(Body::from(r#"{"as":"failed"}"#)).unwrap()).await;
+    [401, 403, 415].contains(&response.status).then_some(response.status)
 }
 
-type Field = (&'static str, &'static str);
+type Header = (&'static str, &'static str);
 
-fn acting(secret: &str, loopback: bool) -> Access {
-    Access::new(Tokens { act: Some(AdminToken::new(secret).unwrap()), read: None }, loopback).unwrap()
+fn read_write_access(secret: &str, loopback: bool) -> Access {
+    Access::new(Tokens { read_write: Some(AdminToken::new(secret).unwrap()), read_only: None }, loopback).unwrap()
 }
 
-const JSON: Field = ("content-type", "application/json");
+const JSON: Header = ("content-type", "application/json");
 
 #[tokio::test]
-async fn a_loopback_listener_without_a_token_is_open_to_local_programs_and_closed_to_web_pages() {
-    let world = world().await;
+async fn loopback_allows_local_programs_and_blocks_web_pages() {
+    let fixture = fixture().await;
     let host = ("host", "127.0.0.1:9464");
-    // Headers; what a read gets; what a change gets.
-    let cases: Vec<(Vec<Field>, Option<u16>, Option<u16>)> = vec![
+    // Headers, expected denial of a read, expected denial of a write.
+    let cases: Vec<(Vec<Header>, Option<u16>, Option<u16>)> = vec![
         (vec![host, JSON], None, None),
         (vec![host, ("content-type", "Application/JSON; charset=utf-8")], None, None),
         (vec![("host", "127.0.0.1"), JSON], None, None),
@@ -77,7 +76,7 @@ async fn a_loopback_listener_without_a_token_is_open_to_local_programs_and_close
         (vec![("host", "LocalHost"), JSON], None, None),
         (vec![("host", "[::1]:9464"), JSON], None, None),
         (vec![host, ("origin", "http://127.0.0.1:9464"), JSON], None, None),
-        // Led here by DNS, or by a name that only looks local.
+        // DNS rebinding and hosts that only resemble loopback.
         (vec![JSON], Some(403), Some(403)),
         (vec![("host", ""), JSON], Some(403), Some(403)),
         (vec![("host", "evil.example"), JSON], Some(403), Some(403)),
@@ -89,7 +88,7 @@ async fn a_loopback_listener_without_a_token_is_open_to_local_programs_and_close
         (vec![("host", "0.0.0.0:9464"), JSON], Some(403), Some(403)),
         (vec![("host", "[::2]:9464"), JSON], Some(403), Some(403)),
         (vec![host, ("host", "evil.example"), JSON], Some(403), Some(403)),
-        // Pages of other origins, also of other programs on this machine.
+        // Other origins, including local ones.
         (vec![host, ("origin", "http://evil.example"), JSON], Some(403), Some(403)),
         (vec![host, ("origin", "null"), JSON], Some(403), Some(403)),
         (vec![host, ("origin", ""), JSON], Some(403), Some(403)),
@@ -101,29 +100,33 @@ async fn a_loopback_listener_without_a_token_is_open_to_local_programs_and_close
             Some(403),
             Some(403),
         ),
-        // What a page can send without asking first.
+        // Content types that a page can send without a CORS preflight.
         (vec![host], None, Some(415)),
         (vec![host, ("content-type", "text/plain")], None, Some(415)),
         (vec![host, ("content-type", "text/plain; application/json")], None, Some(415)),
         (vec![host, ("content-type", "application/jsonp")], None, Some(415)),
         (vec![host, JSON, ("content-type", "text/plain")], None, Some(415)),
     ];
-    for (headers, read, change) in cases {
+    for (headers, read, write) in cases {
         for (method, path, kind) in routes() {
             let expected = match kind {
                 Kind::Health => None,
-                Kind::Metrics | Kind::Page | Kind::Read => read,
-                Kind::Change => change,
+                Kind::Metrics | Kind::Dashboard | Kind::Read => read,
+                Kind::Write => write,
             };
-            assert_eq!(refusal(&world, &method, &path, &headers).await, expected, "{method} {path} {headers:?}");
+            assert_eq!(
+                denial_status(&fixture, &method, &path, &headers).await,
+                expected,
+                "{method} {path} {headers:?}"
+            );
         }
     }
 }
 
 #[tokio::test]
-async fn a_token_is_asked_of_everyone_for_everything_but_health_and_metrics() {
-    let world = world_with(acting("s3cret\n", true)).await;
-    let cases: Vec<(Vec<Field>, bool)> = vec![
+async fn api_requires_configured_token() {
+    let fixture = fixture_with(read_write_access("s3cret\n", true)).await;
+    let cases: Vec<(Vec<Header>, bool)> = vec![
         (vec![("authorization", "Bearer s3cret")], true),
         (vec![("authorization", "bearer  s3cret ")], true),
         (vec![("authorization", "Bearer s3cret"), ("host", "admin.example"), ("origin", "http://evil.example")], true),
@@ -139,53 +142,64 @@ async fn a_token_is_asked_of_everyone_for_everything_but_health_and_metrics() {
         (vec![("authorization", "Bearer s3cret"), ("authorization", "Bearer other")], false),
         (vec![("cookie", "token=s3cret; authorization=Bearer s3cret")], false),
     ];
-    for (headers, lets_in) in cases {
+    for (headers, accepted) in cases {
         for (method, path, kind) in routes() {
-            let open = lets_in || matches!(kind, Kind::Health | Kind::Metrics | Kind::Page);
+            let open = accepted || matches!(kind, Kind::Health | Kind::Metrics | Kind::Dashboard);
             let expected = if open { None } else { Some(401) };
-            assert_eq!(refusal(&world, &method, &path, &headers).await, expected, "{method} {path} {headers:?}");
+            assert_eq!(
+                denial_status(&fixture, &method, &path, &headers).await,
+                expected,
+                "{method} {path} {headers:?}"
+            );
         }
     }
 }
 
 #[tokio::test]
-async fn a_refusal_for_want_of_a_token_names_the_scheme() {
-    let world = world_with(acting("s3cret", false)).await;
-    let answer = world.get("/api/records").await;
-    assert_eq!(answer.status, 401);
-    assert_eq!(answer.headers["www-authenticate"], "Bearer realm=\"oncekey admin\"");
-    assert!(answer.detail().contains("Authorization: Bearer"));
+async fn unauthorized_response_has_bearer_challenge() {
+    let fixture = fixture_with(read_write_access("s3cret", false)).await;
+    let response = fixture.get("/api/records").await;
+    assert_eq!(response.status, 401);
+    assert_eq!(response.headers["www-authenticate"], "Bearer realm=\"oncekey admin\"");
+    assert!(response.detail().contains("Authorization: Bearer"));
 }
 
 #[tokio::test]
-async fn another_address_without_a_token_serves_health_and_metrics_only() {
-    let world = world_with(Access::new(Tokens::default(), false).unwrap()).await;
+async fn remote_listener_without_token_serves_only_health_and_metrics() {
+    let fixture = fixture_with(Access::new(Tokens::default(), false).unwrap()).await;
     for headers in [vec![], vec![("host", "127.0.0.1:9464"), JSON], vec![("authorization", "Bearer s3cret"), JSON]] {
         for (method, path, kind) in routes() {
             let open = matches!(kind, Kind::Health | Kind::Metrics);
             let expected = if open { None } else { Some(403) };
-            assert_eq!(refusal(&world, &method, &path, &headers).await, expected, "{method} {path} {headers:?}");
+            assert_eq!(
+                denial_status(&fixture, &method, &path, &headers).await,
+                expected,
+                "{method} {path} {headers:?}"
+            );
         }
     }
-    assert!(world.get("/api/records").await.detail().contains("admin.token"));
+    assert!(fixture.get("/api/records").await.detail().contains("admin.token"));
 }
 
 #[test]
-fn an_empty_token_is_refused_and_none_is_shown_in_debug_output() {
+fn token_must_be_nonempty_and_is_redacted() {
     assert!(AdminToken::new("").is_err());
     assert!(AdminToken::new(" \n").is_err());
-    assert_eq!(format!("{:?}", acting("s3cret", true)), "Tokens(Tokens { act: Some(AdminToken), read: None })");
+    assert_eq!(
+        format!("{:?}", read_write_access("s3cret", true)),
+        "Tokens(Tokens { read_write: Some(AdminToken), read_only: None })"
+    );
 }
 
-fn both(act: Option<&str>, read: Option<&str>) -> Result<Access, SameTokens> {
+fn token_access(read_write: Option<&str>, read_only: Option<&str>) -> Result<Access, IdenticalTokensError> {
     let token = |secret: Option<&str>| secret.map(|secret| AdminToken::new(secret).unwrap());
-    Access::new(Tokens { act: token(act), read: token(read) }, true)
+    Access::new(Tokens { read_write: token(read_write), read_only: token(read_only) }, true)
 }
 
 #[tokio::test]
-async fn the_reading_token_looks_and_the_acting_one_changes() {
-    let world = world_with(both(Some("s3cret"), Some("l00k")).unwrap()).await;
-    for (presented, read, change) in [
+async fn writes_require_read_write_token() {
+    let fixture = fixture_with(token_access(Some("s3cret"), Some("l00k")).unwrap()).await;
+    for (presented, read, write) in [
         ("Bearer s3cret", None, None),
         ("Bearer l00k", None, Some(403)),
         ("Bearer l00", Some(401), Some(401)),
@@ -194,30 +208,38 @@ async fn the_reading_token_looks_and_the_acting_one_changes() {
     ] {
         for (method, path, kind) in routes() {
             let expected = match kind {
-                Kind::Health | Kind::Metrics | Kind::Page => None,
+                Kind::Health | Kind::Metrics | Kind::Dashboard => None,
                 Kind::Read => read,
-                Kind::Change => change,
+                Kind::Write => write,
             };
             let headers = [("authorization", presented), JSON];
-            assert_eq!(refusal(&world, &method, &path, &headers).await, expected, "{method} {path} {presented}");
+            assert_eq!(
+                denial_status(&fixture, &method, &path, &headers).await,
+                expected,
+                "{method} {path} {presented}"
+            );
         }
     }
 }
 
 #[tokio::test]
-async fn with_the_reading_token_alone_nobody_changes_anything() {
-    let world = world_with(both(None, Some("l00k")).unwrap()).await;
+async fn read_only_token_alone_disables_writes() {
+    let fixture = fixture_with(token_access(None, Some("l00k")).unwrap()).await;
     for (method, path, kind) in routes() {
-        let expected = (kind == Kind::Change).then_some(403);
+        let expected = (kind == Kind::Write).then_some(403);
         let headers = [("authorization", "Bearer l00k"), ("host", "127.0.0.1:9464"), JSON];
-        assert_eq!(refusal(&world, &method, &path, &headers).await, expected, "{method} {path}");
-        let expected = matches!(kind, Kind::Read | Kind::Change).then_some(401);
-        assert_eq!(refusal(&world, &method, &path, &headers[1..]).await, expected, "{method} {path} without a token");
+        assert_eq!(denial_status(&fixture, &method, &path, &headers).await, expected, "{method} {path}");
+        let expected = matches!(kind, Kind::Read | Kind::Write).then_some(401);
+        assert_eq!(
+            denial_status(&fixture, &method, &path, &headers[1..]).await,
+            expected,
+            "{method} {path} without a token"
+        );
     }
 }
 
 #[test]
-fn one_token_for_both_roles_is_refused() {
-    assert_eq!(both(Some("s3cret"), Some("s3cret\n")).unwrap_err(), SameTokens);
-    assert!(both(None, None).is_ok());
+fn rejects_identical_tokens() {
+    assert_eq!(token_access(Some("s3cret"), Some("s3cret\n")).unwrap_err(), IdenticalTokensError);
+    assert!(token_access(None, None).is_ok());
 }

@@ -1,90 +1,99 @@
-//! Changes by filter: what is matched, what is spared, what is said.
+//! Bulk resolve and purge.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use http::Method;
-use oncekey_admin::tap::Tapping;
-use oncekey_admin::{Access, Node, router};
+use oncekey_admin::tap::TapSource;
+use oncekey_admin::{Access, NodeHooks, router};
 use oncekey_core::{Event, RecordId, State};
 use oncekey_store::Store;
 use oncekey_store_test::{Fault, FaultyStore, Op};
 use serde_json::{Value, json};
 
-use crate::world::{Answer, World, options, world};
+use crate::fixture::{Fixture, TestResponse, fixture, options};
 
-const EXECUTES: &str = "The next retry of the same request executes again.";
-const NEW: &str = "The next request with such a key executes as a new operation.";
+const FAILED_MESSAGE: &str = "The next retry of the same request executes again.";
+const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
 
-async fn bulk(world: &World, what: &str, body: &Value) -> Answer {
-    world.send(Method::POST, &format!("/api/records/{what}"), &body.to_string()).await
+async fn bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
+    fixture.send(Method::POST, &format!("/api/records/{action}"), &body.to_string()).await
 }
 
-async fn state(world: &World, id: RecordId) -> Option<State> {
-    world.store.read(id).await.unwrap().map(|found| found.record.state)
+async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
+    fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
 }
 
 #[tokio::test]
-async fn a_dry_run_counts_and_names_and_says_what_a_retry_would_get_and_changes_nothing() {
-    let world = world().await;
-    let unknown = world.unknown("k-1").await;
-    world.completed("k-2").await;
+async fn dry_run_reports_matches_without_changes() {
+    let fixture = fixture().await;
+    let unknown = fixture.unknown("k-1").await;
+    fixture.completed("k-2").await;
     let resolve = json!({"filter": {"scope": "acc-1"}, "as": "failed", "dry_run": true});
-    let expected = json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "more": false, "retry": EXECUTES});
-    assert_eq!(bulk(&world, "resolve", &resolve).await.json(), expected);
+    let expected =
+        json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "more": false, "retry": FAILED_MESSAGE});
+    assert_eq!(bulk(&fixture, "resolve", &resolve).await.json(), expected);
     let completed = json!({
         "filter": {"scope": "acc-1"}, "as": "completed", "response": {"status": 201, "body": "x"}, "dry_run": true,
     });
     let retry = "The next retry gets the given response (status 201).";
-    assert_eq!(bulk(&world, "resolve", &completed).await.json()["retry"], retry);
+    assert_eq!(bulk(&fixture, "resolve", &completed).await.json()["retry"], retry);
     let purge = json!({"filter": {"scope": "acc-1"}, "dry_run": true});
-    let purged = bulk(&world, "purge", &purge).await.json();
-    assert_eq!((&purged["matched"], &purged["changed"], &purged["retry"]), (&json!(2), &json!(0), &json!(NEW)));
-    assert_eq!(state(&world, unknown).await, Some(State::Unknown));
-    assert!(world.changed.lock().is_empty());
-    assert_eq!(world.get("/api/audit").await.json()["audit"], json!([]), "a dry run leaves no line");
+    let purged = bulk(&fixture, "purge", &purge).await.json();
+    assert_eq!(
+        (&purged["matched"], &purged["changed"], &purged["retry"]),
+        (&json!(2), &json!(0), &json!(PURGED_MESSAGE))
+    );
+    assert_eq!(state(&fixture, unknown).await, Some(State::Unknown));
+    assert!(fixture.invalidated.lock().is_empty());
+    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]), "a dry run is not audited");
 }
 
 #[tokio::test]
-async fn resolving_by_filter_settles_unknown_records_only() {
-    let world = world().await;
-    let (first, second) = (world.unknown("k-1").await, world.unknown("k-2").await);
-    let completed = world.completed("k-3").await;
-    let running = world.processing("acc-2", "k-4").await;
-    let verdict = json!({
+async fn resolve_affects_only_unknown_records() {
+    let fixture = fixture().await;
+    let (first, second) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
+    let completed = fixture.completed("k-3").await;
+    let running = fixture.processing("acc-2", "k-4").await;
+    let resolution = json!({
         "filter": {"scope": "acc-1", "state": "unknown"}, "as": "completed",
         "response": {"status": 200, "body": "settled"}, "reason": "seen in the ledger",
     });
-    let answer = bulk(&world, "resolve", &verdict).await.json();
-    assert_eq!((&answer["matched"], &answer["changed"]), (&json!(2), &json!(2)));
-    assert_eq!(answer["ids"], json!([second.to_string(), first.to_string()]));
+    let response = bulk(&fixture, "resolve", &resolution).await.json();
+    assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(2)));
+    assert_eq!(response["ids"], json!([second.to_string(), first.to_string()]));
     for id in [first, second] {
-        let shown = world.get(&format!("/api/records/{id}?body=true")).await.json();
-        assert_eq!((&shown["state"], &shown["response"]["body"]), (&json!("completed"), &json!("settled")));
-        assert!(world.changed.lock().contains(&id), "this node's cache forgets it");
+        let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+        assert_eq!((&record["state"], &record["response"]["body"]), (&json!("completed"), &json!("settled")));
+        assert!(fixture.invalidated.lock().contains(&id), "the cache entry is invalidated");
     }
-    assert_eq!(state(&world, completed).await, Some(State::Completed));
-    assert_eq!(state(&world, running).await, Some(State::Processing));
-    let again = bulk(&world, "resolve", &verdict).await.json();
-    assert_eq!((&again["matched"], &again["changed"]), (&json!(0), &json!(0)), "repeated, nothing is left to do");
+    assert_eq!(state(&fixture, completed).await, Some(State::Completed));
+    assert_eq!(state(&fixture, running).await, Some(State::Processing));
+    let repeated = bulk(&fixture, "resolve", &resolution).await.json();
+    assert_eq!(
+        (&repeated["matched"], &repeated["changed"]),
+        (&json!(0), &json!(0)),
+        "repeating the call has no effect"
+    );
 }
 
 #[tokio::test]
-async fn purging_by_filter_spares_what_runs() {
-    let world = world().await;
-    let running = world.processing("acc-1", "k-1").await;
-    let failed = world.ended("k-2", Event::Fail, None).await;
-    let answer = bulk(&world, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
-    let expected = json!({"matched": 1, "changed": 1, "ids": [failed.to_string()], "more": false, "retry": NEW});
-    assert_eq!(answer, expected);
-    assert_eq!((state(&world, failed).await, state(&world, running).await), (None, Some(State::Processing)));
+async fn purge_skips_running_operations() {
+    let fixture = fixture().await;
+    let running = fixture.processing("acc-1", "k-1").await;
+    let failed = fixture.finished("k-2", Event::Fail, None).await;
+    let response = bulk(&fixture, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
+    let expected =
+        json!({"matched": 1, "changed": 1, "ids": [failed.to_string()], "more": false, "retry": PURGED_MESSAGE});
+    assert_eq!(response, expected);
+    assert_eq!((state(&fixture, failed).await, state(&fixture, running).await), (None, Some(State::Processing)));
 }
 
 #[tokio::test]
-async fn a_filter_that_matches_everything_is_refused_unless_it_is_said() {
-    let world = world().await;
-    world.unknown("k-1").await;
+async fn validates_filter_and_requires_explicit_all() {
+    let fixture = fixture().await;
+    fixture.unknown("k-1").await;
     for (filter, hint) in [
         (json!({}), "\"all\": true"),
         (json!({"filter": {}}), "\"all\": true"),
@@ -105,21 +114,21 @@ async fn a_filter_that_matches_everything_is_refused_unless_it_is_said() {
         if let Some(members) = resolve.as_object_mut() {
             members.insert("as".to_owned(), json!("failed"));
         }
-        for (what, body) in [("purge", &filter), ("resolve", &resolve)] {
-            let answer = bulk(&world, what, body).await;
-            assert_eq!(answer.status, 400, "{what} {body}");
-            assert!(answer.detail().contains(hint), "{what} {body}: {}", answer.detail());
+        for (action, body) in [("purge", &filter), ("resolve", &resolve)] {
+            let response = bulk(&fixture, action, body).await;
+            assert_eq!(response.status, 400, "{action} {body}");
+            assert!(response.detail().contains(hint), "{action} {body}: {}", response.detail());
         }
     }
-    assert_eq!(world.get("/api/audit").await.json()["audit"], json!([]));
-    let purged = bulk(&world, "purge", &json!({"all": true})).await.json();
+    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]));
+    let purged = bulk(&fixture, "purge", &json!({"all": true})).await.json();
     assert_eq!(purged["changed"], 1);
 }
 
 #[tokio::test]
-async fn a_verdict_for_many_is_checked_like_one_for_one_and_its_response_is_small() {
-    let world = world().await;
-    let id = world.unknown("k-1").await;
+async fn validates_resolution_and_limits_body_size() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
     for (members, hint) in [
         (json!({}), "missing field `as`"),
         (json!({"as": "completed"}), "response"),
@@ -130,79 +139,82 @@ async fn a_verdict_for_many_is_checked_like_one_for_one_and_its_response_is_smal
     ] {
         let mut body = json!({"filter": {"scope": "acc-1"}});
         body.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
-        let answer = bulk(&world, "resolve", &body).await;
-        assert_eq!(answer.status, 400, "{members}");
-        assert!(answer.detail().contains(hint), "{members}: {}", answer.detail());
+        let response = bulk(&fixture, "resolve", &body).await;
+        assert_eq!(response.status, 400, "{members}");
+        assert!(response.detail().contains(hint), "{members}: {}", response.detail());
     }
-    assert_eq!(state(&world, id).await, Some(State::Unknown));
+    assert_eq!(state(&fixture, id).await, Some(State::Unknown));
 }
 
 #[tokio::test]
-async fn a_call_changes_ten_thousand_records_and_the_next_goes_on() {
-    let world = world().await;
+async fn stops_at_record_limit_and_resumes() {
+    let fixture = fixture().await;
     for number in 0..10_001 {
-        world.unknown(&format!("k-{number}")).await;
+        fixture.unknown(&format!("k-{number}")).await;
     }
     let purge = json!({"filter": {"state": "unknown"}});
-    let first = bulk(&world, "purge", &purge).await.json();
+    let first = bulk(&fixture, "purge", &purge).await.json();
     assert_eq!((&first["matched"], &first["changed"], &first["more"]), (&json!(10_000), &json!(10_000), &json!(true)));
     assert_eq!(first["ids"].as_array().unwrap().len(), 100);
-    let second = bulk(&world, "purge", &purge).await.json();
+    let second = bulk(&fixture, "purge", &purge).await.json();
     assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
 }
 
-/// The same node, seen through a store that fails.
-fn faulty(world: &World) -> (Arc<FaultyStore>, axum::Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&world.store) as Arc<_>));
-    let node = Node {
-        changed: Box::new(|_| {}),
+/// Builds a router that wraps the fixture's store with fault injection.
+fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, axum::Router) {
+    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store) as Arc<_>));
+    let node = NodeHooks {
+        invalidate: Box::new(|_| {}),
         trusts_clock: Box::new(|| true),
-        believes: Box::new(|_| true),
+        is_store_time_trusted: Box::new(|_| true),
         mismatches: Box::new(|_| Vec::new()),
-        tapping: Tapping::default(),
+        tap: TapSource::default(),
     };
     (Arc::clone(&store), router(options(store as Arc<_>, Access::Loopback, node).1))
 }
 
-async fn send(router: &axum::Router, path: &str, body: &Value) -> Answer {
+async fn send(router: &axum::Router, path: &str, body: &Value) -> TestResponse {
     let request = http::Request::builder().method(Method::POST).uri(path).header("host", "localhost");
     let request = request.header("content-type", "application/json").body(axum::body::Body::from(body.to_string()));
-    crate::world::ask(router, request.unwrap()).await
+    crate::fixture::send_request(router, request.unwrap()).await
 }
 
 #[tokio::test]
-async fn records_that_change_between_looking_and_acting_are_left_and_not_counted() {
-    let world = world().await;
-    let (kept, purged) = (world.unknown("k-1").await, world.unknown("k-2").await);
-    let (store, router) = faulty(&world);
+async fn skips_concurrently_modified_records() {
+    let fixture = fixture().await;
+    let (resolved, purged) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
+    let (store, router) = faulty_router(&fixture);
     let gate = store.hold_before(Op::Purge);
-    let acting = AtomicBool::new(true);
+    let pending = AtomicBool::new(true);
     let purge = async {
-        let answer = send(&router, "/api/records/purge", &json!({"filter": {"state": "unknown"}})).await;
-        acting.store(false, Ordering::Relaxed);
-        answer
+        let response = send(&router, "/api/records/purge", &json!({"filter": {"state": "unknown"}})).await;
+        pending.store(false, Ordering::Relaxed);
+        response
     };
-    let meanwhile = async {
+    let resolve = async {
         gate.reached().await;
-        assert!(acting.load(Ordering::Relaxed), "it has looked, and waits to act");
-        let verdict = r#"{"as":"completed","response":{"status":200}}"#;
-        assert_eq!(world.send(Method::POST, &format!("/api/records/{kept}/resolve"), verdict).await.status, 200);
+        assert!(pending.load(Ordering::Relaxed), "the purge is paused after its search");
+        let resolution = r#"{"as":"completed","response":{"status":200}}"#;
+        assert_eq!(
+            fixture.send(Method::POST, &format!("/api/records/{resolved}/resolve"), resolution).await.status,
+            200
+        );
         gate.open();
     };
-    let (answer, ()) = tokio::join!(purge, meanwhile);
-    let answer = answer.json();
-    assert_eq!((&answer["matched"], &answer["changed"]), (&json!(2), &json!(1)));
-    assert_eq!(answer["ids"], json!([purged.to_string()]));
-    assert_eq!(state(&world, kept).await, Some(State::Completed));
+    let (response, ()) = tokio::join!(purge, resolve);
+    let response = response.json();
+    assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(1)));
+    assert_eq!(response["ids"], json!([purged.to_string()]));
+    assert_eq!(state(&fixture, resolved).await, Some(State::Completed));
 }
 
 #[tokio::test]
-async fn a_store_that_fails_midway_leaves_told_what_was_changed_and_the_same_call_goes_on() {
-    let world = world().await;
+async fn store_failure_reports_progress_and_can_be_retried() {
+    let fixture = fixture().await;
     for number in 0..150 {
-        world.unknown(&format!("k-{number}")).await;
+        fixture.unknown(&format!("k-{number}")).await;
     }
-    let (store, router) = faulty(&world);
+    let (store, router) = faulty_router(&fixture);
     let gate = store.hold_after(Op::Purge);
     gate.open();
     store.fail_next(Op::Purge, Fault::ReplyLost);
@@ -211,18 +223,18 @@ async fn a_store_that_fails_midway_leaves_told_what_was_changed_and_the_same_cal
     assert_eq!(failed.status, 503);
     assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
     let rest = send(&router, "/api/records/purge", &purge).await.json();
-    assert_eq!(rest["changed"], 0, "the lost acknowledgement was of a change that was made");
-    let lines = world.get("/api/audit?limit=1000").await.json();
-    assert_eq!(lines["audit"].as_array().unwrap().len(), 150, "each record has its one line");
+    assert_eq!(rest["changed"], 0, "the unacknowledged batch was applied");
+    let entries = fixture.get("/api/audit?limit=1000").await.json();
+    assert_eq!(entries["audit"].as_array().unwrap().len(), 150, "one audit entry per record");
 }
 
 #[tokio::test]
-async fn an_age_goes_by_the_claim() {
-    let world = world().await;
-    let old = world.completed("old").await;
-    world.clock.advance(Duration::from_mins(10));
-    let young = world.completed("young").await;
-    let answer = bulk(&world, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
-    assert_eq!(answer["ids"], json!([old.to_string()]));
-    assert_eq!(state(&world, young).await, Some(State::Completed));
+async fn older_than_uses_claim_time() {
+    let fixture = fixture().await;
+    let old = fixture.completed("old").await;
+    fixture.clock.advance(Duration::from_mins(10));
+    let young = fixture.completed("young").await;
+    let response = bulk(&fixture, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
+    assert_eq!(response["ids"], json!([old.to_string()]));
+    assert_eq!(state(&fixture, young).await, Some(State::Completed));
 }

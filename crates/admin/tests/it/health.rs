@@ -1,33 +1,33 @@
 //! Health, readiness, metrics and the paths that are not served.
 
 use http::Method;
-use oncekey_admin::{Readiness, publish_build, publish_class};
-use oncekey_core::PromiseClass;
+use oncekey_admin::{Readiness, publish_build, publish_guarantee};
+use oncekey_core::GuaranteeLevel;
 
-use crate::world::world;
+use crate::fixture::fixture;
 
 #[tokio::test]
-async fn readiness_follows_the_node_and_health_does_not() {
-    let world = world().await;
+async fn node_state_affects_readiness_but_not_liveness() {
+    let fixture = fixture().await;
     for (readiness, status, text) in [
         (Readiness::Starting, 503, "starting\n"),
         (Readiness::Ready, 200, "ready\n"),
         (Readiness::Draining, 503, "draining\n"),
     ] {
-        world.readiness.send_replace(readiness);
+        fixture.readiness.send_replace(readiness);
         for path in ["/readyz", "/readyz?store", "/readyz?store="] {
-            let answer = world.get(path).await;
-            assert_eq!((answer.status, answer.text()), (status, text), "{path}");
+            let response = fixture.get(path).await;
+            assert_eq!((response.status, response.text()), (status, text), "{path}");
         }
-        assert_eq!(world.get("/healthz").await.status, 200);
+        assert_eq!(fixture.get("/healthz").await.status, 200);
     }
 }
 
 #[tokio::test]
-async fn every_answer_is_kept_from_being_stored_sniffed_or_run() {
-    let world = world().await;
+async fn responses_have_security_headers() {
+    let fixture = fixture().await;
     for path in ["/healthz", "/readyz", "/metrics", "/api/records", "/api/stats", "/", "/nowhere", "/api/records/17"] {
-        let headers = world.get(path).await.headers;
+        let headers = fixture.get(path).await.headers;
         assert_eq!(headers["cache-control"], "no-store", "{path}");
         assert_eq!(headers["x-content-type-options"], "nosniff", "{path}");
         assert!(headers["content-security-policy"].to_str().unwrap().starts_with("default-src 'none'"), "{path}");
@@ -35,18 +35,18 @@ async fn every_answer_is_kept_from_being_stored_sniffed_or_run() {
 }
 
 #[tokio::test]
-async fn metrics_are_in_prometheus_text_format() {
-    let answer = world().await.get("/metrics").await;
-    assert_eq!(answer.status, 200);
-    assert_eq!(answer.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
+async fn metrics_use_prometheus_text_format() {
+    let response = fixture().await.get("/metrics").await;
+    assert_eq!(response.status, 200);
+    assert_eq!(response.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
 }
 
 #[test]
-fn the_installed_recorder_shows_what_is_counted_and_what_it_means() {
+fn recorder_renders_values_and_help() {
     let handle = oncekey_admin::install_metrics().unwrap();
     publish_build("1.2.3");
-    publish_class(PromiseClass::AtMostOnce);
-    publish_class(PromiseClass::BestEffort);
+    publish_guarantee(GuaranteeLevel::AtMostOnce);
+    publish_guarantee(GuaranteeLevel::BestEffort);
     metrics::counter!("oncekey_requests_total", "route" => "/orders", "outcome" => "executed").increment(2);
     let text = handle.render();
     for line in [
@@ -62,60 +62,59 @@ fn the_installed_recorder_shows_what_is_counted_and_what_it_means() {
 }
 
 #[tokio::test]
-async fn what_is_not_served_says_what_is() {
-    let world = world().await;
+async fn not_found_lists_available_paths() {
+    let fixture = fixture().await;
     for path in ["/index.html", "/api", "/api/records/", "/api/records/resolve/x", "/healthz/"] {
-        let answer = world.get(path).await;
-        assert_eq!(answer.status, 404, "{path}");
-        answer.detail();
+        let response = fixture.get(path).await;
+        assert_eq!(response.status, 404, "{path}");
+        response.detail();
     }
-    assert!(world.get("/nothing").await.detail().contains("/api/records"));
+    assert!(fixture.get("/nothing").await.detail().contains("/api/records"));
 }
 
 #[tokio::test]
-async fn a_wrong_method_says_which_are_right() {
-    let world = world().await;
+async fn wrong_method_returns_allow_header() {
+    let fixture = fixture().await;
     for (method, path, allowed) in [
         (Method::PUT, "/api/records/17", "GET,HEAD,DELETE"),
         (Method::GET, "/api/sweep", "POST"),
         (Method::POST, "/healthz", "GET,HEAD"),
         (Method::OPTIONS, "/api/records", "GET,HEAD"),
     ] {
-        let answer = world.send(method, path, "").await;
-        assert_eq!(answer.status, 405, "{path}");
-        assert_eq!(answer.headers["allow"], allowed, "{path}");
-        answer.detail();
+        let response = fixture.send(method, path, "").await;
+        assert_eq!(response.status, 405, "{path}");
+        assert_eq!(response.headers["allow"], allowed, "{path}");
+        response.detail();
     }
 }
 
-/// What a page may do is said with it; nothing that clients sent is in it.
 #[tokio::test]
-async fn the_dashboard_runs_its_own_scripts_alone() {
-    let world = world().await;
-    let page = world.get("/").await;
+async fn dashboard_allows_only_same_origin_scripts() {
+    let fixture = fixture().await;
+    let page = fixture.get("/").await;
     assert_eq!((page.status, &page.headers["content-type"]), (200, &"text/html; charset=utf-8".parse().unwrap()));
     let policy = page.headers["content-security-policy"].to_str().unwrap();
     assert!(policy.starts_with("default-src 'none'; script-src 'self';") && !policy.contains("unsafe"), "{policy}");
     let text = String::from_utf8(page.body.to_vec()).unwrap();
-    let named = text.split('"').filter(|part| part.starts_with("/dashboard/"));
+    let assets = text.split('"').filter(|part| part.starts_with("/dashboard/"));
     let mut files = 0;
-    for path in named {
-        assert_eq!(world.get(path).await.status, 200, "{path}");
+    for path in assets {
+        assert_eq!(fixture.get(path).await.status, 200, "{path}");
         files += 1;
     }
-    assert_eq!(files, 2, "a style sheet and the script that names the others");
+    assert_eq!(files, 2, "one style sheet and one entry script");
     let inline = |word: &&str| word.starts_with("style=") || word.starts_with("on") && word.contains('=');
     assert_eq!(text.split_whitespace().find(inline), None);
 }
 
 #[tokio::test]
-async fn the_status_says_where_each_part_stands_without_the_store() {
-    let world = world().await;
-    let status = world.get("/api/status").await.json();
+async fn status_reports_component_states() {
+    let fixture = fixture().await;
+    let status = fixture.get("/api/status").await.json();
     assert_eq!(status["node"]["state"], "ready");
-    assert_eq!(status["class"]["state"], "best_effort", "the lowest in force");
+    assert_eq!(status["class"]["state"], "best_effort", "lowest effective level");
     assert_eq!(status["upstream"]["state"], "unseen");
     assert_eq!(status["role"], "local");
-    let scopes = world.get("/api/mismatches").await.json();
+    let scopes = fixture.get("/api/mismatches").await.json();
     assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3,"over":1}]}));
 }

@@ -1,16 +1,16 @@
-//! The admin listener as its users meet it: requests in, answers out, on the memory store.
-#![expect(clippy::unwrap_used, reason = "in a test a surprise is a failure")]
+//! HTTP-level tests of the admin server, using the memory store.
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod access;
-mod auditing;
+mod audit;
 mod bulk;
 mod changes;
 mod faults;
+mod fixture;
 mod health;
-mod histories;
+mod history;
+mod json;
+mod list;
 mod listener;
-mod listings;
 mod openapi;
-mod shapes;
-mod tapping;
-mod world;
+mod tap;

@@ -1,65 +1,65 @@
-//! The description of the API against the routes that there are and the answers that they give.
+//! Checks the OpenAPI document against the actual routes and responses.
 
 use std::collections::BTreeSet;
 
 use http::Method;
 use serde_json::{Value, json};
 
-use crate::world::{World, world};
+use crate::fixture::{Fixture, fixture};
 
-async fn document(world: &World) -> Value {
-    let answer = world.get("/api/openapi.json").await;
-    assert_eq!((answer.status, answer.headers["content-type"].to_str().unwrap()), (200, "application/json"));
-    answer.json()
+async fn document(fixture: &Fixture) -> Value {
+    let response = fixture.get("/api/openapi.json").await;
+    assert_eq!((response.status, response.headers["content-type"].to_str().unwrap()), (200, "application/json"));
+    response.json()
 }
 
-/// The paths that the router's source names.
-fn routed() -> BTreeSet<&'static str> {
+/// Extracts the paths from the router's source code.
+fn routed_paths() -> BTreeSet<&'static str> {
     let source = include_str!("../../src/lib.rs");
     source.split(".route(\"").skip(1).map(|rest| rest.split('"').next().unwrap()).collect()
 }
 
 #[tokio::test]
-async fn every_route_is_described_and_nothing_else() {
-    let world = world().await;
-    let document = document(&world).await;
+async fn documented_routes_match_router() {
+    let fixture = fixture().await;
+    let document = document(&fixture).await;
     let paths = document["paths"].as_object().unwrap();
-    assert_eq!(paths.keys().map(String::as_str).collect::<BTreeSet<_>>(), routed());
+    assert_eq!(paths.keys().map(String::as_str).collect::<BTreeSet<_>>(), routed_paths());
     for (path, methods) in paths {
         let mut described: BTreeSet<_> = methods.as_object().unwrap().keys().map(|m| m.to_uppercase()).collect();
         if described.contains("GET") {
             described.insert("HEAD".to_owned());
         }
         let path = path.replace("{id}", "00000000-0000-8000-8000-000000000000");
-        let answer = world.send(Method::PATCH, &path, "").await;
-        assert_eq!(answer.status, 405, "{path}");
-        let allowed = answer.headers["allow"].to_str().unwrap().split(',').map(|m| m.trim().to_owned()).collect();
+        let response = fixture.send(Method::PATCH, &path, "").await;
+        assert_eq!(response.status, 405, "{path}");
+        let allowed = response.headers["allow"].to_str().unwrap().split(',').map(|m| m.trim().to_owned()).collect();
         assert_eq!(described, allowed, "{path}");
     }
 }
 
 #[tokio::test]
-async fn the_words_for_an_unknown_path_name_every_one() {
-    let world = world().await;
-    let detail = world.get("/nowhere").await.detail();
-    for path in routed() {
+async fn not_found_message_lists_every_route() {
+    let fixture = fixture().await;
+    let detail = fixture.get("/nowhere").await.detail();
+    for path in routed_paths() {
         assert!(detail.contains(&format!("{path},")) || detail.contains(&format!("{path}.")), "{path}: {detail}");
     }
 }
 
 #[tokio::test]
-async fn every_answer_has_the_shape_that_is_described() {
-    let world = world().await;
-    let document = document(&world).await;
-    let (completed, unknown) = (world.completed("k-1").await, world.unknown("k-2").await);
-    world.processing("acc-2", "k-3").await;
-    let shown = format!("/api/records/{completed}");
-    let with_body = format!("{shown}?body=true");
+async fn responses_match_schemas() {
+    let fixture = fixture().await;
+    let document = document(&fixture).await;
+    let (completed, unknown) = (fixture.completed("k-1").await, fixture.unknown("k-2").await);
+    fixture.processing("acc-2", "k-3").await;
+    let record_path = format!("/api/records/{completed}");
+    let with_body = format!("{record_path}?body=true");
     let resolve = format!("/api/records/{unknown}/resolve");
     let calls: [(Method, &str, &str, &str, u16); 19] = [
         (Method::GET, "/api/records", "/api/records", "", 200),
         (Method::GET, "/api/records", "/api/records?limit=0", "", 400),
-        (Method::GET, "/api/records/{id}", &shown, "", 200),
+        (Method::GET, "/api/records/{id}", &record_path, "", 200),
         (Method::GET, "/api/records/{id}", &with_body, "", 200),
         (Method::GET, "/api/records/{id}", "/api/records/17", "", 404),
         (Method::POST, "/api/records/{id}/resolve", &resolve, r#"{"as":"failed","reason":"x"}"#, 200),
@@ -69,45 +69,50 @@ async fn every_answer_has_the_shape_that_is_described() {
         (Method::POST, "/api/records/resolve", "/api/records/resolve", r#"{"as":"failed"}"#, 400),
         (Method::POST, "/api/records/purge", "/api/records/purge", r#"{"filter":{"key":"k-2"},"dry_run":true}"#, 200),
         (Method::POST, "/api/records/purge", "/api/records/purge", "{}", 400),
-        (Method::DELETE, "/api/records/{id}", &shown, r#"{"reason":"x"}"#, 200),
-        (Method::DELETE, "/api/records/{id}", &shown, "", 404),
+        (Method::DELETE, "/api/records/{id}", &record_path, r#"{"reason":"x"}"#, 200),
+        (Method::DELETE, "/api/records/{id}", &record_path, "", 404),
         (Method::POST, "/api/sweep", "/api/sweep", "", 200),
         (Method::GET, "/api/audit", "/api/audit", "", 200),
         (Method::GET, "/api/audit", "/api/audit?limit=1", "", 200),
         (Method::GET, "/api/stats", "/api/stats", "", 200),
         (Method::GET, "/api/openapi.json", "/api/openapi.json", "", 200),
     ];
-    for (method, path, asked, body, status) in calls {
-        let answer = world.send(method.clone(), asked, body).await;
-        assert_eq!(answer.status, status, "{method} {asked}: {}", answer.text());
+    for (method, path, uri, body, status) in calls {
+        let response = fixture.send(method.clone(), uri, body).await;
+        assert_eq!(response.status, status, "{method} {uri}: {}", response.text());
         let operation = &document["paths"][path][method.as_str().to_lowercase()];
         let content = operation["responses"][status.to_string()]["content"].as_object().expect(path);
         let (media_type, described) = content.iter().next().unwrap();
-        assert_eq!(answer.headers["content-type"], media_type.as_str(), "{method} {asked}");
-        check(&document, &described["schema"], &answer.json(), &format!("{method} {asked}"));
+        assert_eq!(response.headers["content-type"], media_type.as_str(), "{method} {uri}");
+        assert_valid(&document, &described["schema"], &response.json(), &format!("{method} {uri}"));
         if !body.is_empty() && status == 200 {
-            let asked_for = &operation["requestBody"]["content"]["application/json"]["schema"];
-            check(&document, asked_for, &serde_json::from_str(body).unwrap(), &format!("the body of {method} {path}"));
+            let request_schema = &operation["requestBody"]["content"]["application/json"]["schema"];
+            assert_valid(
+                &document,
+                request_schema,
+                &serde_json::from_str(body).unwrap(),
+                &format!("the body of {method} {path}"),
+            );
         }
     }
 }
 
-/// Holds a value against the part of JSON Schema that the document uses.
-fn check(document: &Value, schema: &Value, value: &Value, at: &str) {
-    if let Err(wrong) = fits(document, schema, value) {
-        panic!("{at}: {wrong} in {value}");
+/// Validates a value against the subset of JSON Schema that the document uses.
+fn assert_valid(document: &Value, schema: &Value, value: &Value, context: &str) {
+    if let Err(error) = validate(document, schema, value) {
+        panic!("{context}: {error} in {value}");
     }
 }
 
-fn fits(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
+fn validate(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
     if let Some(reference) = schema["$ref"].as_str() {
-        let name = reference.strip_prefix("#/components/schemas/").expect("a reference to a schema");
-        let referred = document["components"]["schemas"].get(name).ok_or(format!("{name} is not described"))?;
-        return fits(document, referred, value);
+        let name = reference.strip_prefix("#/components/schemas/").expect("local schema reference");
+        let target = document["components"]["schemas"].get(name).ok_or(format!("{name} is not described"))?;
+        return validate(document, target, value);
     }
-    if let Some(any) = schema["oneOf"].as_array() {
-        let fitting = any.iter().filter(|schema| fits(document, schema, value).is_ok()).count();
-        return if fitting == 1 { Ok(()) } else { Err(format!("{fitting} of the kinds fit {value}")) };
+    if let Some(variants) = schema["oneOf"].as_array() {
+        let matching = variants.iter().filter(|schema| validate(document, schema, value).is_ok()).count();
+        return if matching == 1 { Ok(()) } else { Err(format!("{matching} oneOf variants match {value}")) };
     }
     let kind = match value {
         Value::Null => "null",
@@ -126,7 +131,7 @@ fn fits(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
         return Err(format!("{value} is not one of {}", schema["enum"]));
     }
     for item in value.as_array().into_iter().flatten() {
-        fits(document, &schema["items"], item)?;
+        validate(document, &schema["items"], item)?;
     }
     let Some(members) = value.as_object() else { return Ok(()) };
     for required in schema["required"].as_array().into_iter().flatten() {
@@ -136,28 +141,29 @@ fn fits(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
     }
     for (name, member) in members {
         match (schema["properties"].get(name), &schema["additionalProperties"]) {
-            (Some(described), _) => fits(document, described, member).map_err(|wrong| format!("{name}: {wrong}"))?,
+            (Some(described), _) => {
+                validate(document, described, member).map_err(|error| format!("{name}: {error}"))?
+            }
             (None, Value::Bool(false)) => return Err(format!("{name} is not described")),
             (None, Value::Null) => {}
-            (None, rest) => fits(document, rest, member)?,
+            (None, rest) => validate(document, rest, member)?,
         }
     }
     Ok(())
 }
 
-/// A check that lets everything through checks nothing.
 #[tokio::test]
-async fn a_shape_that_differs_is_noticed() {
-    let document = document(&world().await).await;
+async fn control_schema_violations_are_detected() {
+    let document = document(&fixture().await).await;
     let schema = json!({"$ref": "#/components/schemas/ChangedMany"});
-    let right = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});
-    assert_eq!(fits(&document, &schema, &right), Ok(()));
+    let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});
+    assert_eq!(validate(&document, &schema, &valid), Ok(()));
     for (name, value) in [("matched", json!("1")), ("ids", json!([1])), ("more", Value::Null), ("extra", json!(1))] {
-        let mut wrong = right.clone();
-        wrong[name] = value;
-        assert!(fits(&document, &schema, &wrong).is_err(), "{wrong}");
+        let mut invalid = valid.clone();
+        invalid[name] = value;
+        assert!(validate(&document, &schema, &invalid).is_err(), "{invalid}");
     }
-    let mut short = right;
-    short.as_object_mut().unwrap().remove("retry");
-    assert!(fits(&document, &schema, &short).is_err());
+    let mut incomplete = valid;
+    incomplete.as_object_mut().unwrap().remove("retry");
+    assert!(validate(&document, &schema, &incomplete).is_err());
 }

@@ -9,69 +9,69 @@ use reqwest::Url;
 
 use crate::settings::{Environment, Purpose, Sources};
 
-/// What `tap` takes.
+/// Arguments of `tap`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TapArguments {
-    /// The gateway's admin listener [default: `admin.listen` of the configuration]
-    #[arg(value_name = "URL", value_parser = address)]
+    /// URL of the gateway's admin listener [default: the `admin.listen` setting]
+    #[arg(value_name = "URL", value_parser = parse_url)]
     pub(crate) url: Option<Url>,
-    /// The configuration file that names the admin listener and its token
+    /// The configuration file (TOML) to read the admin address and token from
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
     filter: TapFilterArguments,
-    /// Print JSON, a line each
+    /// Print one JSON object per line
     #[arg(long)]
     pub(crate) json: bool,
 }
 
-/// Which decisions. Nothing given: all.
+/// Request filter. An empty filter matches all requests.
 #[derive(Clone, Debug, Args)]
 struct TapFilterArguments {
-    /// Only requests of this route; `-`: those that none guards
+    /// Only requests for this route; `-` selects requests that match no route
     #[arg(long, value_name = "PATH", allow_hyphen_values = true)]
     route: Option<String>,
     /// Only these outcomes
     #[arg(long, value_parser = PossibleValuesParser::new(oncekey_tower::outcomes()), value_delimiter = ',')]
     outcome: Vec<String>,
-    /// Only requests of this method
+    /// Only requests with this method
     #[arg(long, value_name = "METHOD")]
     method: Option<String>,
-    /// Only requests of this scope
+    /// Only requests in this scope
     #[arg(long, value_name = "SCOPE")]
     scope: Option<String>,
     /// Only requests with this key
     #[arg(long, value_name = "KEY")]
     key: Option<String>,
-    /// Only requests about this record: its operation id
+    /// Only requests with this operation ID
     #[arg(long, value_name = "ID")]
     id: Option<RecordId>,
 }
 
 impl TapArguments {
-    /// Where its settings come from.
+    /// Returns the configuration sources.
     pub(crate) fn sources(&self, environment: Environment) -> Sources {
         Sources { file: self.config.clone(), flags: Vec::new(), environment, purpose: Purpose::Operate }
     }
 
-    /// The filter as the API's query has it.
+    /// Returns the filter as admin API query parameters.
     pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
         let TapFilterArguments { route, outcome, method, scope, key, id } = self.filter.clone();
         let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
         let id = id.map(|id| id.to_string());
-        let given =
+        let params =
             [("route", route), ("outcome", outcome), ("method", method), ("scope", scope), ("key", key), ("id", id)];
-        given.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+        params.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 }
 
-/// A listener's address, with or without `http://`.
-fn address(text: &str) -> Result<Url, String> {
+/// Parses a listener URL. The scheme defaults to `http://`.
+fn parse_url(text: &str) -> Result<Url, String> {
     let text = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
     let url: Url = text.parse().map_err(|error| format!("{error}"))?;
     match url.scheme() {
         "http" | "https" if url.has_host() => Ok(url),
-        _ => Err("it is no http:// or https:// URL".to_owned()),
+        _ => Err("expected an http:// or https:// URL".to_owned()),
     }
 }
 
@@ -81,26 +81,27 @@ mod tests {
 
     use crate::arguments::{Arguments, Command};
 
-    fn read(line: &str) -> Result<Vec<(&'static str, String)>, String> {
+    fn parse_query(line: &str) -> Result<Vec<(&'static str, String)>, String> {
         let line = format!("oncekey tap {line}");
         let arguments =
-            Arguments::read(line.split_whitespace().map(OsString::from)).map_err(|error| error.to_string())?;
+            Arguments::parse_args(line.split_whitespace().map(OsString::from)).map_err(|error| error.to_string())?;
         let Command::Tap(tap) = arguments.command else { panic!("not tap") };
         Ok(tap.query())
     }
 
     #[test]
-    fn filters_become_the_query_and_a_wrong_outcome_is_told_the_right_ones() {
-        let query = read("localhost:1 --outcome mismatch,unknown --outcome shadow_mismatch --route - --method POST");
-        let said =
+    fn filters_are_validated_and_become_query() {
+        let query =
+            parse_query("localhost:1 --outcome mismatch,unknown --outcome shadow_mismatch --route - --method POST");
+        let pairs =
             query.map(|query| query.into_iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>());
         assert_eq!(
-            said,
+            pairs,
             Ok(["route=-", "outcome=mismatch,unknown,shadow_mismatch", "method=POST"].map(str::to_owned).into())
         );
-        let refused = read("--outcome replyed").expect_err("no outcome");
-        assert!(oncekey_tower::outcomes().all(|outcome| refused.contains(outcome)), "{refused}");
-        assert!(read("--id 7").is_err());
-        assert!(read("ftp://gateway").is_err());
+        let error = parse_query("--outcome replyed").expect_err("invalid outcome");
+        assert!(oncekey_tower::outcomes().all(|outcome| error.contains(outcome)), "{error}");
+        assert!(parse_query("--id 7").is_err());
+        assert!(parse_query("ftp://gateway").is_err());
     }
 }

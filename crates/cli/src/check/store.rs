@@ -1,4 +1,4 @@
-//! The store as `check` sees it: there, of which version, usable by this role, promising what the routes require, and in step.
+//! Store checks: reachability, schema version, permissions, guarantee level and clock skew.
 
 use std::io;
 use std::path::Path;
@@ -10,256 +10,264 @@ use oncekey_store::{Clock as _, Store, StoreError, SystemClock};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
-use super::List;
+use super::Report;
 use crate::config::{Config, StoreConfig};
-use crate::exit::Exit;
-use crate::gateway::{classes_of, meets_requirements};
-use crate::opening;
+use crate::exit::ExitStatus;
+use crate::gateway::{check_requirements, guarantee_levels};
 use crate::settings::{PostgresUrl, RedisUrl, StoreUrl};
+use crate::store_factory;
 
-/// How far apart the clocks of this machine and of the store may be before that is worth a word.
-const APART: Duration = Duration::from_secs(5);
+/// Clock skew between this machine and the store above which `check` warns.
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 
-/// Looks at the store of a configuration.
-pub(super) async fn look(config: &Config, list: &mut List) {
-    let there = match &config.store.url {
+/// Runs all checks on the configured store.
+pub(super) async fn check(config: &Config, report: &mut Report) {
+    let usable = match &config.store.url {
         StoreUrl::Memory => {
-            let hint = "name a sqlite:, postgres:// or redis:// store for anything but a try";
-            list.warn("store", "memory: nothing survives the end of the process", Some(hint));
+            let hint = "use a sqlite:, postgres:// or redis:// store in production";
+            report.warn("store", "memory: all records are lost when the process exits", Some(hint));
             return;
         }
-        StoreUrl::Sqlite(path) => file(path, &config.store, list),
-        StoreUrl::Postgres(url) => server(url, &config.store, list).await,
-        StoreUrl::Redis(url) => redis(url, &config.store, list).await,
+        StoreUrl::Sqlite(path) => check_sqlite(path, &config.store, report),
+        StoreUrl::Postgres(url) => check_postgres(url, &config.store, report).await,
+        StoreUrl::Redis(url) => check_redis(url, &config.store, report).await,
     };
-    let there = there && fast(&config.store, list).await;
-    if there && let Some(store) = opened(&config.store, list).await {
-        promise(&*store, config, list).await;
+    let usable = usable && check_cache_tier(&config.store, report).await;
+    if usable && let Some(store) = open_store(&config.store, report).await {
+        check_guarantee(&*store, config, report).await;
     }
 }
 
-/// Whether the database is there; what may be done with its file and around it.
-fn file(path: &Path, config: &StoreConfig, list: &mut List) -> bool {
+/// Checks file and directory permissions. Returns whether the database exists and is writable.
+fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let hint = "let the gateway's user write the file and its directory";
-    // SQLite keeps two files beside its database.
-    let may = |path: &Path, what| access(path, what).map_err(io::Error::from);
-    if let Err(error) = may(directory, Access::WRITE_OK | Access::EXEC_OK) {
-        let found = format!("{}: the directory {} can't be written: {error}", config.url, directory.display());
-        list.fail("store rights", Exit::Usage, found, hint);
+    let hint = "give the gateway's user write access to the file and its directory";
+    // SQLite creates its WAL and shared-memory files in the same directory.
+    let check_access = |path: &Path, mode| access(path, mode).map_err(io::Error::from);
+    if let Err(error) = check_access(directory, Access::WRITE_OK | Access::EXEC_OK) {
+        let message = format!("{}: directory {} is not writable: {error}", config.url, directory.display());
+        report.fail("store rights", ExitStatus::Usage, message, hint);
         return false;
     }
-    match may(path, Access::READ_OK | Access::WRITE_OK) {
+    match check_access(path, Access::READ_OK | Access::WRITE_OK) {
         Ok(()) => {
-            list.ok("store rights", "the file and its directory can be written");
+            report.ok("store rights", "the file and its directory are writable");
             true
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            absent(config, format!("{}: there is no such file yet", config.url), list);
+            report_migration_needed(config, format!("{}: the file does not exist yet", config.url), report);
             false
         }
         Err(error) => {
-            list.fail("store rights", Exit::Usage, format_args!("{}: {error}", config.url), hint);
+            report.fail("store rights", ExitStatus::Usage, format_args!("{}: {error}", config.url), hint);
             false
         }
     }
 }
 
-/// Whether the server is there; what its role may do, and what its clock says.
-async fn server(url: &PostgresUrl, config: &StoreConfig, list: &mut List) -> bool {
-    let options = match opening::postgres(url, config) {
+/// Checks connectivity, privileges and clock skew. Returns whether the server is usable.
+async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Report) -> bool {
+    let options = match store_factory::postgres_options(url, config) {
         Ok(options) => options,
-        Err(failure) => {
-            list.fail("store", failure.exit(), failure, "correct the URL of the store");
+        Err(error) => {
+            report.fail("store", error.exit_status(), error, "correct the URL of the store");
             return false;
         }
     };
-    let asked = SystemClock.now();
-    let surveyed = timeout(config.timeout, oncekey_store_postgres::survey(&options)).await;
-    let answered = SystemClock.now();
-    let survey = match surveyed {
-        Ok(Ok(survey)) => survey,
+    let sent_at = SystemClock.now();
+    let result = timeout(config.timeout, oncekey_store_postgres::preflight(&options)).await;
+    let received_at = SystemClock.now();
+    let info = match result {
+        Ok(Ok(info)) => info,
         Ok(Err(error)) => {
-            let failure = opening::failure(&error);
-            list.fail("store", failure.exit(), failure, "start the server, or correct the URL and the role");
+            let error = store_factory::to_cli_error(&error);
+            report.fail("store", error.exit_status(), error, "start the server, or correct the URL and the role");
             return false;
         }
         Err(_) => {
-            let found = format!("{}: no answer within store_timeout", config.url);
-            list.fail("store", Exit::Unavailable, found, "see to the server and the way to it");
+            let message = format!("{}: no response within store_timeout", config.url);
+            report.fail("store", ExitStatus::Unavailable, message, "check the server and the network");
             return false;
         }
     };
-    if survey.missing.is_empty() {
-        list.ok("store rights", "the role may do what serving takes");
+    if info.missing.is_empty() {
+        report.ok("store rights", "the role has all required privileges");
     } else {
-        let found = format!("the role lacks {}", survey.missing.join(", "));
-        list.fail("store rights", Exit::Usage, found, "GRANT them to the role");
+        let message = format!("the role lacks {}", info.missing.join(", "));
+        report.fail("store rights", ExitStatus::Usage, message, "GRANT them to the role");
     }
-    if config.auto_migrate && !survey.may_create {
+    if config.auto_migrate && !info.may_create {
         let hint = "GRANT CREATE on the schema for the upgrade, or run `oncekey migrate` as another role";
-        list.warn("store rights", "the role may not make tables, which an upgrade needs", Some(hint));
+        report.warn("store rights", "the role cannot create tables, which migrations require", Some(hint));
     }
-    clock(asked, survey.now, answered, list);
-    survey.missing.is_empty()
+    check_clock(sent_at, info.now, received_at, report);
+    info.missing.is_empty()
 }
 
-/// Whether the servers are there; what the user may do on them, and what their clocks say.
-async fn redis(url: &RedisUrl, config: &StoreConfig, list: &mut List) -> bool {
-    let options = match opening::redis(url, config) {
+/// Checks connectivity, ACL permissions and clock skew. Returns whether the servers are usable.
+async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> bool {
+    let options = match store_factory::redis_options(url, config) {
         Ok(options) => options,
-        Err(failure) => {
-            list.fail("store", failure.exit(), failure, "correct the URL of the store");
-            return false;
-        }
-    };
-    let asked = SystemClock.now();
-    let survey = match oncekey_store_redis::survey(options).await {
-        Ok(survey) => survey,
         Err(error) => {
-            let failure = opening::failure(&error);
-            list.fail("store", failure.exit(), failure, "start the servers, or correct the URL and the user");
+            report.fail("store", error.exit_status(), error, "correct the URL of the store");
             return false;
         }
     };
-    let answered = SystemClock.now();
-    if survey.missing.is_empty() {
-        list.ok("store rights", "the user may do what serving takes");
+    let sent_at = SystemClock.now();
+    let info = match oncekey_store_redis::preflight(options).await {
+        Ok(info) => info,
+        Err(error) => {
+            let error = store_factory::to_cli_error(&error);
+            report.fail("store", error.exit_status(), error, "start the servers, or correct the URL and the user");
+            return false;
+        }
+    };
+    let received_at = SystemClock.now();
+    if info.missing.is_empty() {
+        report.ok("store rights", "the user has all required permissions");
     } else {
-        let found = format!("the user lacks {}", survey.missing.join(", "));
-        list.fail("store rights", Exit::Usage, found, "grant them to the user (ACL SETUSER)");
+        let message = format!("the user lacks {}", info.missing.join(", "));
+        report.fail("store rights", ExitStatus::Usage, message, "grant them to the user (ACL SETUSER)");
     }
-    clock(asked, survey.now, answered, list);
-    survey.missing.is_empty()
+    check_clock(sent_at, info.now, received_at, report);
+    info.missing.is_empty()
 }
 
-/// The Redis in front of the store. Where it only answers, it may be away.
-async fn fast(config: &StoreConfig, list: &mut List) -> bool {
+/// Checks the Redis cache tier. An outage is only a warning unless it is in lock mode.
+async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
     let Some(fast) = &config.fast else { return true };
     let url = format!("{:?}", fast.url);
-    let survey = match opening::redis(&fast.url, config) {
-        Ok(options) => oncekey_store_redis::survey(options).await.map_err(|error| opening::failure(&error)),
-        Err(failure) => Err(failure),
+    let info = match store_factory::redis_options(&fast.url, config) {
+        Ok(options) => {
+            oncekey_store_redis::preflight(options).await.map_err(|error| store_factory::to_cli_error(&error))
+        }
+        Err(error) => Err(error),
     };
-    match survey {
-        Ok(survey) if fast.decides && !survey.missing.is_empty() => {
-            let found = format!("{url}: the user lacks {}", survey.missing.join(", "));
-            list.fail("fast", Exit::Usage, found, "grant them to the user (ACL SETUSER)");
+    match info {
+        Ok(info) if fast.lock_mode && !info.missing.is_empty() => {
+            let message = format!("{url}: the user lacks {}", info.missing.join(", "));
+            report.fail("fast", ExitStatus::Usage, message, "grant them to the user (ACL SETUSER)");
             false
         }
         Ok(_) => {
-            list.ok("fast", format_args!("{url} answers"));
+            report.ok("fast", format_args!("{url} is reachable"));
             true
         }
-        Err(failure) if fast.decides => {
-            list.fail("fast", failure.exit(), failure, "start the servers, or correct the URL and the user");
+        Err(error) if fast.lock_mode => {
+            report.fail("fast", error.exit_status(), error, "start the servers, or correct the URL and the user");
             false
         }
-        Err(failure) => {
-            let hint = "start the servers; until then every duplicate asks the store";
-            list.warn("fast", format_args!("{url}: {failure}"), Some(hint));
+        Err(error) => {
+            let hint = "start the servers; until then every duplicate request queries the store";
+            report.warn("fast", format_args!("{url}: {error}"), Some(hint));
             true
         }
     }
 }
 
-/// The store's clock decides what lapses and expires; this machine's, which tokens are valid. What can't be told apart from
-/// the time that the question took is no difference.
-fn clock(asked: Timestamp, store: Timestamp, answered: Timestamp, list: &mut List) {
-    let (ahead, behind) = (store.since(answered), asked.since(store));
-    let hint = "let both take their time from the same source (NTP)";
-    if ahead > APART {
-        list.warn(
+/// Warns about skew, ignoring any difference that the round-trip time could explain. Leases and
+/// records expire by the store's clock, while JWTs are validated by the local one.
+fn check_clock(sent_at: Timestamp, store: Timestamp, received_at: Timestamp, report: &mut Report) {
+    let (ahead, behind) = (store.since(received_at), sent_at.since(store));
+    let hint = "synchronize both clocks with NTP";
+    if ahead > MAX_CLOCK_SKEW {
+        report.warn(
             "clock",
-            format_args!("the store's is at least {} s ahead of this machine's", ahead.as_secs()),
+            format_args!("the store's clock is at least {} s ahead of the local clock", ahead.as_secs()),
             Some(hint),
         );
-    } else if behind > APART {
-        list.warn(
+    } else if behind > MAX_CLOCK_SKEW {
+        report.warn(
             "clock",
-            format_args!("the store's is at least {} s behind this machine's", behind.as_secs()),
+            format_args!("the store's clock is at least {} s behind the local clock", behind.as_secs()),
             Some(hint),
         );
     } else {
-        list.ok("clock", "the store's and this machine's are in step");
+        report.ok("clock", "the store's clock matches the local clock");
     }
 }
 
-/// Opens the store without making or upgrading anything.
-async fn opened(config: &StoreConfig, list: &mut List) -> Option<Arc<dyn Store>> {
-    // Whether its keys are there is told apart from whether it is.
-    let bare = StoreConfig { encryption: None, ..config.clone() };
-    let error = match timeout(config.timeout, opening::as_it_is(&bare)).await {
+/// Opens the store without creating or upgrading its schema.
+async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<Arc<dyn Store>> {
+    // Encryption keys are checked separately.
+    let unencrypted = StoreConfig { encryption: None, ..config.clone() };
+    let error = match timeout(config.timeout, store_factory::open_existing(&unencrypted)).await {
         Ok(Ok(store)) => {
-            list.ok("store", format_args!("{} is there, in this version's schema", config.url));
+            report.ok("store", format_args!("{} is reachable and its schema is up to date", config.url));
             return Some(store);
         }
         Ok(Err(error)) => error,
         Err(_) => {
-            let found = format!("{}: no answer within store_timeout", config.url);
-            list.fail("store", Exit::Unavailable, found, "see to the store and the way to it");
+            let message = format!("{}: no response within store_timeout", config.url);
+            report.fail("store", ExitStatus::Unavailable, message, "check the store and the network");
             return None;
         }
     };
-    if opening::is_of_older_schema(&error) {
-        absent(config, error.to_string(), list);
+    if store_factory::needs_migration(&error) {
+        report_migration_needed(config, error.to_string(), report);
     } else {
-        let failure = opening::failure(&error);
-        list.fail("store", failure.exit(), failure, "name another store, or the version of oncekey that it belongs to");
+        let error = store_factory::to_cli_error(&error);
+        report.fail(
+            "store",
+            error.exit_status(),
+            error,
+            "use another store, or the oncekey version that matches its schema",
+        );
     }
     None
 }
 
-/// No schema yet, or an older one.
-fn absent(config: &StoreConfig, found: String, list: &mut List) {
+/// Reports a missing or outdated schema.
+fn report_migration_needed(config: &StoreConfig, message: String, report: &mut Report) {
     if config.auto_migrate {
-        list.warn("store", found, Some("`serve` makes or upgrades it at its start; `oncekey migrate` does it now"));
+        report.warn("store", message, Some("`serve` migrates the schema at startup; `oncekey migrate` does it now"));
     } else {
-        list.fail("store", Exit::Unavailable, found, "run `oncekey migrate`, or set auto_migrate = true");
+        report.fail("store", ExitStatus::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
     }
 }
 
-/// What the store's settings promise, and what that leaves to the routes (G1, G2).
-async fn promise(store: &dyn Store, config: &Config, list: &mut List) {
-    let read = timeout(config.store.timeout, store.promise()).await;
-    let promise = match read.unwrap_or_else(|_| Err(StoreError::NotApplied("no answer within store_timeout".into()))) {
-        Ok(promise) => promise,
-        Err(error) => {
-            let failure = opening::failure(&error);
-            list.fail("promise", failure.exit(), failure, "see to the store");
-            return;
-        }
-    };
-    let class = classes_of(&config.routes, &promise).lowest();
-    list.ok("promise", format_args!("{} by the store, {class} by the weakest route", promise.class));
-    for shortfall in &promise.shortfalls {
-        list.warn("promise", shortfall, None);
+/// Reports the guarantee levels of the store and routes, and checks them against `require`.
+async fn check_guarantee(store: &dyn Store, config: &Config, report: &mut Report) {
+    let result = timeout(config.store.timeout, store.guarantee()).await;
+    let guarantee =
+        match result.unwrap_or_else(|_| Err(StoreError::NotApplied("no response within store_timeout".into()))) {
+            Ok(guarantee) => guarantee,
+            Err(error) => {
+                let error = store_factory::to_cli_error(&error);
+                report.fail("promise", error.exit_status(), error, "check the store");
+                return;
+            }
+        };
+    let class = guarantee_levels(&config.routes, &guarantee).lowest();
+    report.ok("promise", format_args!("store: {}, weakest route: {class}", guarantee.level));
+    for limit in &guarantee.limits {
+        report.warn("promise", limit, None);
     }
-    if let Err(unmet) = meets_requirements(&config.routes, &promise) {
-        list.fail("promise", Exit::Usage, unmet, "change the setting that is named, or `require`");
+    if let Err(error) = check_requirements(&config.routes, &guarantee) {
+        report.fail("promise", ExitStatus::Usage, error, "change the limiting setting, or lower `require`");
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Mark;
+    use crate::check::Status;
 
     #[test]
-    fn clocks_are_apart_by_more_than_the_question_took() {
+    fn clock_skew_excludes_round_trip_time() {
         let at = |seconds: i64| Timestamp::from_micros((1_000 + seconds) * 1_000_000);
-        for (asked, store, answered, found) in [
-            (0, 0, 0, Mark::Ok),
-            (0, 5, 0, Mark::Ok),
-            (0, 6, 0, Mark::Warning),
-            (0, -6, 0, Mark::Warning),
-            // A slow answer proves no difference.
-            (0, 15, 10, Mark::Ok),
-            (0, 16, 10, Mark::Warning),
+        for (sent_at, store, received_at, expected) in [
+            (0, 0, 0, Status::Ok),
+            (0, 5, 0, Status::Ok),
+            (0, 6, 0, Status::Warning),
+            (0, -6, 0, Status::Warning),
+            // A slow round trip is not evidence of skew.
+            (0, 15, 10, Status::Ok),
+            (0, 16, 10, Status::Warning),
         ] {
-            let mut list = List::default();
-            clock(at(asked), at(store), at(answered), &mut list);
-            assert_eq!(list.checks[0].result, found, "{asked} {store} {answered}: {list:?}");
+            let mut report = Report::default();
+            check_clock(at(sent_at), at(store), at(received_at), &mut report);
+            assert_eq!(report.checks[0].result, expected, "{sent_at} {store} {received_at}: {report:?}");
         }
     }
 }

@@ -1,42 +1,42 @@
-//! Builds a [`Config`] out of what was stated. Each value suits its setting by now; what can still be wrong is how routes
-//! stand beside each other.
+//! Builds a [`Config`] from merged settings. Individual values are already valid, so only conflicts
+//! between routes can cause an error.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use http::{HeaderMap, StatusCode};
-use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, Recording, Timing};
-use oncekey_core::problem::{Profile, Style};
-use oncekey_core::{KeyFormat, PromiseClass, Recipe};
-use oncekey_store_sealed::Clear;
-use oncekey_tower::{Accepting, Guard, Mode, OwnAnswers, Route, Routes};
+use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, Timing};
+use oncekey_core::problem::{ProblemFormat, Profile};
+use oncekey_core::{GuaranteeLevel, KeyFormat, Recipe};
+use oncekey_store_sealed::PlaintextPolicy;
+use oncekey_tower::{AsyncMode, Mode, RequestRules, ResponseOptions, Route, Routes};
 
 use super::{
-    AdminConfig, Config, Drain, EncryptionConfig, FastConfig, GuardedRoute, Limits, ProbeConfig, StoreConfig,
+    AdminConfig, Config, DrainConfig, EncryptionConfig, FastConfig, Limits, ProbeConfig, RouteConfig, StoreConfig,
     SweepConfig, TlsConfig, UpstreamConfig, UpstreamHttp, UpstreamTlsConfig,
 };
-use crate::front::FrontOptions;
 use crate::jwt::JwtConfig;
-use crate::settings::{Layer, ProbeHeaders, Remark, Stated, StatedRoute, Value, Values, built_in_route};
+use crate::server::ServerOptions;
+use crate::settings::{Diagnostic, Layer, MergedConfig, ProbeHeaders, RouteSection, Value, Values, built_in_route};
 
 impl Config {
-    /// The configuration that was stated, or what is wrong with its routes.
-    pub(crate) fn build(stated: &Stated) -> Result<Self, Remark> {
-        let top = Values::new([&stated.top]);
-        let defaults = Values::new([&stated.defaults, &stated.top]);
+    /// Builds the configuration. Fails if the routes conflict.
+    pub(crate) fn build(merged: &MergedConfig) -> Result<Self, Diagnostic> {
+        let top = Values::new([&merged.top]);
+        let defaults = Values::new([&merged.defaults, &merged.top]);
         Ok(Self {
             listen: top.address("listen"),
-            front: front(&top),
+            server: server_options(&top),
             tls: tls(&top),
             upstream: UpstreamConfig {
                 url: top.upstream("upstream"),
-                http: match top.word("upstream_http") {
-                    "1.1" => UpstreamHttp::One,
-                    "2" => UpstreamHttp::Two,
+                http: match top.keyword("upstream_http") {
+                    "1.1" => UpstreamHttp::Http1,
+                    "2" => UpstreamHttp::Http2,
                     _ => UpstreamHttp::Auto,
                 },
                 tls: upstream_tls(&top),
-                idle: top.duration("upstream_idle"),
+                max_idle: top.duration("upstream_idle"),
                 connect_timeout: defaults.duration("connect_timeout"),
             },
             admin: AdminConfig {
@@ -45,30 +45,30 @@ impl Config {
                 read_token: top.secret("admin.read_token"),
             },
             store: store(&top),
-            sweep: SweepConfig { every: top.duration("sweep.every"), batch: narrowed(top.count("sweep.batch")) },
+            sweep: SweepConfig { interval: top.duration("sweep.every"), batch: narrow(top.count("sweep.batch")) },
             limits: Limits {
-                inflight: narrowed(top.count("max_inflight")),
+                inflight: narrow(top.count("max_inflight")),
                 buffered: top.count("max_buffered"),
-                waiters: narrowed(top.count("max_waiters_all")),
+                waiters: narrow(top.count("max_waiters_all")),
                 records_per_scope: top.count("max_records_per_scope"),
-                workers: narrowed(top.count("async_workers")),
+                workers: narrow(top.count("async_workers")),
             },
-            drain: Drain { delay: top.duration("drain_delay"), limit: top.duration("drain") },
-            own_answers: own_answers(&defaults),
+            drain: DrainConfig { delay: top.duration("drain_delay"), timeout: top.duration("drain") },
+            response_options: response_options(&defaults),
             retry_after: defaults.duration("retry_after"),
             operations_path: top.text("operations_path"),
             jwt: jwt(&top),
-            routes: routes(stated)?,
+            routes: routes(merged)?,
         })
     }
 }
 
-fn front(top: &Values<'_>) -> FrontOptions {
-    FrontOptions {
-        max_connections: narrowed(top.count("max_connections")),
-        max_streams: narrowed(top.count("max_streams")),
-        max_header_bytes: narrowed(top.count("max_header_bytes")),
-        max_headers: narrowed(top.count("max_headers")),
+fn server_options(top: &Values<'_>) -> ServerOptions {
+    ServerOptions {
+        max_connections: narrow(top.count("max_connections")),
+        max_streams: narrow(top.count("max_streams")),
+        max_header_bytes: narrow(top.count("max_header_bytes")),
+        max_headers: narrow(top.count("max_headers")),
         head_timeout: top.duration("head_timeout"),
         body_timeout: top.duration("body_timeout"),
         write_timeout: top.duration("write_timeout"),
@@ -76,7 +76,7 @@ fn front(top: &Values<'_>) -> FrontOptions {
     }
 }
 
-/// What `[tls]` and `[client_cert]` say together; the checks refuse one half of a pair.
+/// Combines `[tls]` and `[client_cert]`. A later check rejects an incomplete certificate and key pair.
 fn tls(top: &Values<'_>) -> Option<TlsConfig> {
     let (cert, key) = (top.file("tls.cert")?, top.file("tls.key")?);
     Some(TlsConfig { cert, key, client_ca: top.file("client_cert.ca") })
@@ -96,11 +96,11 @@ fn store(top: &Values<'_>) -> StoreConfig {
     StoreConfig {
         url: top.store("store"),
         namespace: top.namespace("namespace"),
-        fast: top.redis("fast").map(|url| FastConfig { url, decides: top.word("fast_mode") == "lock" }),
+        fast: top.redis("fast").map(|url| FastConfig { url, lock_mode: top.keyword("fast_mode") == "lock" }),
         lease: top.duration("lease"),
         timeout: top.duration("store_timeout"),
-        connections: narrowed(top.count("store_connections")),
-        wait_replicas: narrowed(top.count("wait_replicas")),
+        connections: narrow(top.count("store_connections")),
+        wait_replicas: narrow(top.count("wait_replicas")),
         declared: top.declared(),
         encryption: encryption(top),
         start_timeout: top.duration("start_timeout"),
@@ -111,12 +111,16 @@ fn store(top: &Values<'_>) -> StoreConfig {
 }
 
 fn encryption(top: &Values<'_>) -> Option<EncryptionConfig> {
-    let from = top.secrets("encryption.keys");
-    let clear = if top.word("encryption.unencrypted") == "refuse" { Clear::Refuse } else { Clear::Read };
-    (!from.is_empty()).then_some(EncryptionConfig { from, keys: None, clear })
+    let key_refs = top.secrets("encryption.keys");
+    let plaintext = if top.keyword("encryption.unencrypted") == "refuse" {
+        PlaintextPolicy::Reject
+    } else {
+        PlaintextPolicy::Allow
+    };
+    (!key_refs.is_empty()).then_some(EncryptionConfig { key_refs, keys: None, plaintext })
 }
 
-/// Without a key set, no token can be verified, and what else is said of them counts for nothing.
+/// Returns `None` without `jwt.jwks`, since the other JWT settings then have no effect.
 fn jwt(top: &Values<'_>) -> Option<JwtConfig> {
     Some(JwtConfig {
         jwks: top.jwks("jwt.jwks")?,
@@ -126,73 +130,78 @@ fn jwt(top: &Values<'_>) -> Option<JwtConfig> {
     })
 }
 
-/// A count whose bounds in the table fit the narrower type.
-fn narrowed<T: TryFrom<u64>>(count: u64) -> T {
-    T::try_from(count).ok().expect("the table bounds every count far below u32::MAX")
+/// Converts a count whose range in the settings table fits in `T`.
+fn narrow<T: TryFrom<u64>>(count: u64) -> T {
+    T::try_from(count).ok().expect("the settings table limits counts to less than u32::MAX")
 }
 
-/// The routes, checked against each other. Without any, there is one that guards every path.
-fn routes(stated: &Stated) -> Result<Vec<GuardedRoute>, Remark> {
-    let bare = built_in_route();
-    let route = |own: &Layer| guarded(&Values::new([own, &stated.defaults, &stated.top, &bare]));
-    if stated.routes.is_empty() {
+/// Builds and validates the routes. If none is configured, a default route protects every path.
+fn routes(merged: &MergedConfig) -> Result<Vec<RouteConfig>, Diagnostic> {
+    let built_in = built_in_route();
+    let route = |overrides: &Layer| build_route(&Values::new([overrides, &merged.defaults, &merged.top, &built_in]));
+    if merged.routes.is_empty() {
         return Ok(vec![route(&BTreeMap::new())]);
     }
-    let all: Vec<_> = stated.routes.iter().map(|stated| route(&stated.own)).collect();
-    check(&all, &stated.routes)?;
+    let all: Vec<_> = merged.routes.iter().map(|merged| route(&merged.overrides)).collect();
+    check_conflicts(&all, &merged.routes)?;
     Ok(all)
 }
 
-/// The router refuses all routes together; the first one with which it does is the one to point at.
-fn check(all: &[GuardedRoute], stated: &[StatedRoute]) -> Result<(), Remark> {
-    let upto = |count: usize| Routes::new(all[..count].iter().map(|guarded| guarded.route.clone()).collect());
-    if upto(all.len()).is_ok() {
+/// The router only validates a whole set, so this adds routes one at a time to find the one to report.
+fn check_conflicts(all: &[RouteConfig], merged: &[RouteSection]) -> Result<(), Diagnostic> {
+    let build_first =
+        |count: usize| Routes::new(all[..count].iter().map(|route_config| route_config.route.clone()).collect());
+    if build_first(all.len()).is_ok() {
         return Ok(());
     }
-    for (index, route) in stated.iter().enumerate() {
-        if let Err(error) = upto(index + 1) {
-            let at = route.own.get("path").or_else(|| route.own.get("methods"));
-            let place = at.map_or(&route.place, |assigned| &assigned.place);
-            return Err(Remark::new(place, "route", error.to_string()));
+    for (index, route) in merged.iter().enumerate() {
+        if let Err(error) = build_first(index + 1) {
+            let entry = route.overrides.get("path").or_else(|| route.overrides.get("methods"));
+            let source = entry.map_or(&route.source, |entry| &entry.source);
+            return Err(Diagnostic::new(source, "route", error.to_string()));
         }
     }
     Ok(())
 }
 
-fn guarded(values: &Values<'_>) -> GuardedRoute {
+fn build_route(values: &Values<'_>) -> RouteConfig {
     let path = values.optional("path").map(|value| match value {
         Value::Text(path) => path.clone(),
-        other => unreachable!("the table makes `path` a text, not {other:?}"),
+        other => unreachable!("`path` must be a string, got {other:?}"),
     });
     let policy = Policy {
         route: path.as_deref().unwrap_or("*").into(),
         timing: timing(values),
         recording: recording(values),
-        max_waiters: narrowed(values.count("max_waiters")),
-        on_store_error: if values.word("on_store_error") == "open" { OnStoreError::Open } else { OnStoreError::Closed },
+        max_waiters: narrow(values.count("max_waiters")),
+        on_store_error: if values.keyword("on_store_error") == "open" {
+            OnStoreError::Open
+        } else {
+            OnStoreError::Closed
+        },
         on_unknown: on_unknown(values),
-        max_attempts: narrowed(values.count("max_attempts")),
+        max_attempts: narrow(values.count("max_attempts")),
     };
     let route = Route {
         methods: values.methods("methods"),
         path,
-        guard: guard(values),
+        rules: request_rules(values),
         policy: Arc::new(policy),
-        own_answers: own_answers(values),
+        response_options: response_options(values),
         probe: None,
         transactions: None,
-        mode: if values.word("mode") == "shadow" { Mode::Shadow } else { Mode::Enforce },
-        accepting: match values.word("async") {
-            "allowed" => Accepting::Allowed,
-            "always" => Accepting::Always,
-            _ => Accepting::Never,
+        mode: if values.keyword("mode") == "shadow" { Mode::Shadow } else { Mode::Enforce },
+        async_mode: match values.keyword("async") {
+            "allowed" => AsyncMode::Allowed,
+            "always" => AsyncMode::Always,
+            _ => AsyncMode::Never,
         },
     };
-    GuardedRoute { route, scope: values.scope("scope"), probe: probe(values), require: require(values) }
+    RouteConfig { route, scope: values.scope("scope"), probe: probe(values), require: require(values) }
 }
 
 fn on_unknown(values: &Values<'_>) -> OnUnknown {
-    match values.word("on_unknown") {
+    match values.keyword("on_unknown") {
         "retry" => OnUnknown::Retry,
         "probe" => OnUnknown::Probe {
             settle: match values.optional("probe_settle") {
@@ -209,39 +218,39 @@ fn probe(values: &Values<'_>) -> Option<ProbeConfig> {
         Some(Value::ProbeHeaders(headers)) => headers.clone(),
         _ => ProbeHeaders::default(),
     };
-    match (values.word("on_unknown"), values.optional("probe_url")) {
+    match (values.keyword("on_unknown"), values.optional("probe_url")) {
         ("probe", Some(Value::ProbeUrl(url))) => {
-            Some(ProbeConfig { url: url.clone(), headers, fields: HeaderMap::new() })
+            Some(ProbeConfig { url: url.clone(), headers, resolved_headers: HeaderMap::new() })
         }
         _ => None,
     }
 }
 
-fn own_answers(values: &Values<'_>) -> OwnAnswers {
-    let profile = Profile::named(values.word("profile")).expect("the table lists the names of the profiles");
+fn response_options(values: &Values<'_>) -> ResponseOptions {
+    let profile = Profile::from_name(values.keyword("profile")).expect("profile name was validated");
     let in_progress = values.optional("in_progress_status").map(|value| match value {
-        Value::Count(status) => StatusCode::from_u16(narrowed(*status)).expect("the table lists statuses"),
-        other => unreachable!("the table makes `in_progress_status` a number, not {other:?}"),
+        Value::Count(status) => StatusCode::from_u16(narrow(*status)).expect("status was validated"),
+        other => unreachable!("`in_progress_status` must be a number, got {other:?}"),
     });
-    let style = Style::of(profile);
+    let style = ProblemFormat::new(profile);
     let in_progress = in_progress.unwrap_or(style.in_progress);
-    let style = Style { in_progress, type_base: values.text("problem_type_base"), ..style };
-    OwnAnswers { style, fields: values.fields("answer_headers") }
+    let style = ProblemFormat { in_progress, type_base: values.text("problem_type_base"), ..style };
+    ResponseOptions { style, headers: values.header_map("answer_headers") }
 }
 
-fn guard(values: &Values<'_>) -> Guard {
-    Guard {
-        key_required: values.word("key") == "required",
+fn request_rules(values: &Values<'_>) -> RequestRules {
+    RequestRules {
+        key_required: values.keyword("key") == "required",
         key_header: values.header("key_header"),
-        key_format: match values.word("key_format") {
+        key_format: match values.keyword("key_format") {
             "uuid" => KeyFormat::Uuid,
             "uuid4" => KeyFormat::Uuid4,
             _ => KeyFormat::Any,
         },
         scope: Vec::new(),
         recipe: Recipe::new(&values.headers("fingerprint.headers"))
-            .expect("the kind asks Recipe about each header")
-            .ignoring(values.pointers("fingerprint.ignore")),
+            .expect("fingerprint headers were validated")
+            .with_ignored(values.pointers("fingerprint.ignore")),
         max_request: values.count("max_request"),
         forward_key_as: values.headers("forward_key_as"),
     }
@@ -260,8 +269,8 @@ fn timing(values: &Values<'_>) -> Timing {
     }
 }
 
-fn recording(values: &Values<'_>) -> Recording {
-    Recording {
+fn recording(values: &Values<'_>) -> RecordingPolicy {
+    RecordingPolicy {
         retry_status: values.statuses("retry_status"),
         unknown_status: values.statuses("unknown_status"),
         max_response: values.count("max_response"),
@@ -272,9 +281,9 @@ fn recording(values: &Values<'_>) -> Recording {
     }
 }
 
-fn require(values: &Values<'_>) -> Option<PromiseClass> {
+fn require(values: &Values<'_>) -> Option<GuaranteeLevel> {
     values.optional("require").map(|value| match value {
-        Value::Word(word) => word.parse().expect("the table lists the names of the classes"),
-        other => unreachable!("the table makes `require` a word, not {other:?}"),
+        Value::Keyword(word) => word.parse().expect("guarantee level was validated"),
+        other => unreachable!("`require` must be a keyword, got {other:?}"),
     })
 }

@@ -1,5 +1,5 @@
-//! The orders API of the demo: a small API as anyone might have it. It keeps orders in memory and takes every POST for a
-//! new order; that it runs once is oncekey's doing, which is what the demo shows. So it says each time it ran.
+//! The demo's in-memory orders API. Every POST creates an order and prints a line, which shows how
+//! often the gateway lets a request execute.
 
 use std::collections::{HashMap, VecDeque};
 use std::io;
@@ -17,14 +17,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::net::TcpListener;
 
-/// Orders kept; past them the oldest goes.
-const MOST_ORDERS: usize = 10_000;
-/// Largest order, in bytes of JSON.
-const LARGEST_ORDER: usize = 64 * 1024;
-/// Most items of an order.
-const MOST_ITEMS: usize = 100;
+/// The oldest order is evicted beyond this limit.
+const MAX_ORDERS: usize = 10_000;
+const MAX_ORDER_BYTES: usize = 64 * 1024;
+const MAX_ITEMS: usize = 100;
 
-/// Serves the API until `shutdown` ends, then finishes what runs. Dropping the future stops it at once.
+/// Serves the API until `shutdown` completes, then finishes in-flight requests. Dropping the future
+/// stops it immediately.
 pub(crate) async fn serve(
     listener: TcpListener,
     shutdown: impl Future<Output = ()> + Send + 'static,
@@ -36,24 +35,23 @@ fn router() -> Router {
     Router::new()
         .route("/orders", post(create))
         .route("/orders/{id}", get(read))
-        .layer(DefaultBodyLimit::max(LARGEST_ORDER))
+        .layer(DefaultBodyLimit::max(MAX_ORDER_BYTES))
         .with_state(Arc::default())
 }
 
-type Orders = Arc<Mutex<Book>>;
+type Orders = Arc<Mutex<OrderBook>>;
 
-/// The orders, and how often one was created.
 #[derive(Debug, Default)]
-struct Book {
+struct OrderBook {
     orders: HashMap<String, Arc<Order>>,
     oldest_first: VecDeque<String>,
     runs: u64,
 }
 
-impl Book {
-    /// Adds an order; tells how many there have been.
+impl OrderBook {
+    /// Adds an order and returns the total number created so far.
     fn add(&mut self, order: Arc<Order>) -> u64 {
-        if self.oldest_first.len() == MOST_ORDERS
+        if self.oldest_first.len() == MAX_ORDERS
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.orders.remove(&oldest);
@@ -65,7 +63,7 @@ impl Book {
     }
 }
 
-/// What a client orders. The amount stays the text that was sent: money is no float.
+/// The request body. The amount is kept as raw JSON to avoid floating-point rounding.
 #[derive(Debug, Deserialize)]
 struct NewOrder {
     items: Vec<Item>,
@@ -80,7 +78,7 @@ struct Item {
 }
 
 #[derive(Debug, Serialize)]
-#[expect(clippy::struct_field_names, reason = "the fields are the API's")]
+#[expect(clippy::struct_field_names, reason = "field names are part of the JSON API")]
 struct Order {
     order_id: String,
     account_id: String,
@@ -90,26 +88,25 @@ struct Order {
     status: &'static str,
 }
 
-/// An answer to a request that can't be met.
-struct Refusal(StatusCode, String);
+struct ApiError(StatusCode, String);
 
-impl From<Refusal> for Response {
-    fn from(Refusal(status, error): Refusal) -> Self {
+impl From<ApiError> for Response {
+    fn from(ApiError(status, error): ApiError) -> Self {
         json(status, &serde_json::json!({ "error": error }))
     }
 }
 
-fn unprocessable(error: impl Into<String>) -> Refusal {
-    Refusal(StatusCode::UNPROCESSABLE_ENTITY, error.into())
+fn unprocessable(error: impl Into<String>) -> ApiError {
+    ApiError(StatusCode::UNPROCESSABLE_ENTITY, error.into())
 }
 
 async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<Bytes, BytesRejection>) -> Response {
     let order = match body
-        .map_err(|rejection| Refusal(rejection.status(), rejection.body_text()))
+        .map_err(|rejection| ApiError(rejection.status(), rejection.body_text()))
         .and_then(|body| new_order(&headers, &body))
     {
         Ok(order) => Arc::new(order),
-        Err(refusal) => return refusal.into(),
+        Err(error) => return error.into(),
     };
     let run = orders.lock().add(Arc::clone(&order));
     eprintln!(
@@ -126,32 +123,32 @@ async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<B
 async fn read(State(orders): State<Orders>, headers: HeaderMap, Path(id): Path<String>) -> Response {
     let account = match account(&headers) {
         Ok(account) => account,
-        Err(refusal) => return refusal.into(),
+        Err(error) => return error.into(),
     };
     let found = orders.lock().orders.get(&id).filter(|order| order.account_id == account).cloned();
     match found {
         Some(order) => json(StatusCode::OK, &*order),
-        None => Refusal(StatusCode::NOT_FOUND, "this account has no such order".to_owned()).into(),
+        None => ApiError(StatusCode::NOT_FOUND, "this account has no such order".to_owned()).into(),
     }
 }
 
-fn new_order(headers: &HeaderMap, body: &[u8]) -> Result<Order, Refusal> {
+fn new_order(headers: &HeaderMap, body: &[u8]) -> Result<Order, ApiError> {
     let account_id = account(headers)?;
     let new: NewOrder =
-        serde_json::from_slice(body).map_err(|error| Refusal(StatusCode::BAD_REQUEST, error.to_string()))?;
-    if new.items.is_empty() || new.items.len() > MOST_ITEMS {
-        return Err(unprocessable(format!("an order has 1 to {MOST_ITEMS} items")));
+        serde_json::from_slice(body).map_err(|error| ApiError(StatusCode::BAD_REQUEST, error.to_string()))?;
+    if new.items.is_empty() || new.items.len() > MAX_ITEMS {
+        return Err(unprocessable(format!("an order has 1 to {MAX_ITEMS} items")));
     }
     if new.items.iter().any(|item| item.sku.is_empty() || item.qty == 0) {
         return Err(unprocessable("an item needs a sku and a qty of at least 1"));
     }
     if !new.amount.get().starts_with(|c: char| c.is_ascii_digit()) {
-        return Err(unprocessable("amount must be a number that isn't negative"));
+        return Err(unprocessable("amount must be a non-negative number"));
     }
     if new.currency.len() != 3 || !new.currency.bytes().all(|byte| byte.is_ascii_uppercase()) {
         return Err(unprocessable("currency must be three letters, like EUR"));
     }
-    let number = getrandom::u64().map_err(|error| Refusal(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
+    let number = getrandom::u64().map_err(|error| ApiError(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
     Ok(Order {
         order_id: format!("ord_{number:016x}"),
         account_id,
@@ -162,11 +159,11 @@ fn new_order(headers: &HeaderMap, body: &[u8]) -> Result<Order, Refusal> {
     })
 }
 
-fn account(headers: &HeaderMap) -> Result<String, Refusal> {
+fn account(headers: &HeaderMap) -> Result<String, ApiError> {
     let value = headers.get("x-account-id").and_then(|value| value.to_str().ok()).map(str::trim);
     match value {
         Some(account) if !account.is_empty() => Ok(account.to_owned()),
-        _ => Err(Refusal(StatusCode::BAD_REQUEST, "X-Account-Id is missing".to_owned())),
+        _ => Err(ApiError(StatusCode::BAD_REQUEST, "X-Account-Id is missing".to_owned())),
     }
 }
 
@@ -196,15 +193,15 @@ mod tests {
         body: &str,
     ) -> (StatusCode, HeaderMap, String) {
         let request = Request::builder().method(method).uri(path).header("X-Account-Id", account);
-        let request = request.body(Body::from(body.to_owned())).expect("a request");
+        let request = request.body(Body::from(body.to_owned())).expect("valid request");
         let response = router.clone().oneshot(request).await.expect("infallible");
         let (head, body) = response.into_parts();
-        let body = body.collect().await.expect("a body").to_bytes();
+        let body = body.collect().await.expect("read body").to_bytes();
         (head.status, head.headers, String::from_utf8(body.to_vec()).expect("UTF-8"))
     }
 
     #[tokio::test]
-    async fn an_order_is_created_with_its_amount_as_sent_and_read_back() {
+    async fn order_round_trips_with_exact_amount() {
         let router = router();
         for amount in ["1200.10", "1.2e3", "9007199254740993", "0.30000000000000000000000001"] {
             let order = ORDER.replace("1200.10", amount);
@@ -224,7 +221,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_post_is_a_new_order() {
+    async fn every_post_creates_order() {
         let router = router();
         let (_, _, first) = send(&router, "POST", "/orders", "acc-1", ORDER).await;
         let (_, _, second) = send(&router, "POST", "/orders", "acc-1", ORDER).await;
@@ -232,9 +229,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_order_is_refused_as_json() {
+    async fn invalid_order_returns_json_error() {
         let router = router();
-        let large = ORDER.replace("EUR", &"E".repeat(LARGEST_ORDER));
+        let large = ORDER.replace("EUR", &"E".repeat(MAX_ORDER_BYTES));
         let cases = [
             ("not json", 400),
             ("{}", 400),
@@ -247,33 +244,33 @@ mod tests {
             (&large, 413),
         ];
         for (body, expected) in cases {
-            let (status, headers, answer) = send(&router, "POST", "/orders", "acc-1", body).await;
-            assert_eq!(status.as_u16(), expected, "{answer}");
+            let (status, headers, response) = send(&router, "POST", "/orders", "acc-1", body).await;
+            assert_eq!(status.as_u16(), expected, "{response}");
             assert_eq!(headers["content-type"], "application/json");
-            assert!(answer.starts_with("{\"error\":"), "{answer}");
+            assert!(response.starts_with("{\"error\":"), "{response}");
         }
         let (status, _, _) = send(&router, "POST", "/orders", " ", ORDER).await;
         assert_eq!(status, StatusCode::BAD_REQUEST);
     }
 
     #[test]
-    fn the_oldest_order_goes_when_there_are_too_many() {
+    fn oldest_order_is_evicted_at_capacity() {
         let mut headers = HeaderMap::new();
         headers.insert("x-account-id", HeaderValue::from_static("acc-1"));
-        let mut book = Book::default();
+        let mut book = OrderBook::default();
         let mut first = None;
-        for _ in 0..=MOST_ORDERS {
-            let order = Arc::new(new_order(&headers, ORDER.as_bytes()).ok().expect("an order"));
+        for _ in 0..=MAX_ORDERS {
+            let order = Arc::new(new_order(&headers, ORDER.as_bytes()).ok().expect("valid order"));
             first.get_or_insert_with(|| order.order_id.clone());
             book.add(order);
         }
-        assert_eq!(book.orders.len(), MOST_ORDERS);
-        assert!(!book.orders.contains_key(&first.expect("an order")));
+        assert_eq!(book.orders.len(), MAX_ORDERS);
+        assert!(!book.orders.contains_key(&first.expect("valid order")));
     }
 
     #[tokio::test]
-    async fn serving_ends_with_its_shutdown() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        serve(listener, std::future::ready(())).await.expect("an orderly end");
+    async fn server_stops_on_shutdown() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind listener");
+        serve(listener, std::future::ready(())).await.expect("graceful shutdown");
     }
 }

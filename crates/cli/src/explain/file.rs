@@ -1,4 +1,4 @@
-//! A request as somebody wrote it into a file, read by the parser and the rules that the gateway's clients meet (H1).
+//! Reads a request from a file with the same HTTP parser and validation as the gateway.
 
 use std::convert::Infallible;
 use std::io::Read as _;
@@ -15,69 +15,72 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tokio::io::{join, sink};
 
-use crate::exit::Failure;
-use crate::front::admission;
+use crate::exit::CliError;
+use crate::server::validate;
 
-/// Longest head that is read, in bytes: what `max_header_bytes` may be at most.
-const HEAD: usize = 1024 * 1024;
+/// Equal to the largest allowed `max_header_bytes`.
+const MAX_HEAD_BYTES: usize = 1024 * 1024;
 
-/// A request out of a file.
+/// A request read from a file.
 #[derive(Debug)]
-pub(super) struct Written {
+pub(super) struct ParsedRequest {
     pub(super) head: request::Parts,
-    /// `None`: it was cut short, or framed wrongly.
+    /// `None` if the body is truncated or has invalid framing.
     pub(super) body: Option<Bytes>,
-    /// Why the gateway refuses it before anything looks at its key.
-    pub(super) refused: Option<&'static str>,
-    /// What was added to it, or left out.
+    /// Why the gateway would reject the request as invalid HTTP.
+    pub(super) rejection: Option<&'static str>,
+    /// Notes for the user about parts that were added or ignored.
     pub(super) notes: Vec<String>,
 }
 
-/// Reads the request in a file, or on stdin (`-`), blocking: the command does nothing else. One that is no HTTP at all is
-/// wrong usage: there is nothing to explain.
-pub(super) async fn read(path: &Path) -> Result<Written, Failure> {
-    let unreadable = |error| Failure::usage(format_args!("{}: can't be read: {error}", path.display()));
+/// Reads a request from a file, or from stdin if `path` is `-`. Input that is not HTTP is a usage
+/// error. The read blocks, which is fine because the command has no other tasks.
+pub(super) async fn read(path: &Path) -> Result<ParsedRequest, CliError> {
+    let unreadable = |error| CliError::usage(format_args!("{}: cannot read file: {error}", path.display()));
     let mut bytes = Vec::new();
     if path.as_os_str() == "-" {
         std::io::stdin().read_to_end(&mut bytes).map_err(unreadable)?;
     } else {
         bytes = std::fs::read(path).map_err(unreadable)?;
     }
-    parse(&bytes).await.map_err(|what| Failure::usage(format_args!("{}: {what}", path.display())))
+    parse(&bytes).await.map_err(|message| CliError::usage(format_args!("{}: {message}", path.display())))
 }
 
 /// Parses the text of a request.
-pub(super) async fn parse(text: &[u8]) -> Result<Written, String> {
+pub(super) async fn parse(text: &[u8]) -> Result<ParsedRequest, String> {
     let mut notes = Vec::new();
-    let message = complete(text, &mut notes);
-    let taken = Arc::new(Mutex::new(None));
-    let take = |request: Request<Incoming>| {
-        let taken = Arc::clone(&taken);
+    let message = normalize(text, &mut notes);
+    let captured = Arc::new(Mutex::new(None));
+    let capture = |request: Request<Incoming>| {
+        let captured = Arc::clone(&captured);
         async move {
             let (head, body) = request.into_parts();
             let body = body.collect().await.map(http_body_util::Collected::to_bytes);
-            *taken.lock() = Some((head, body));
+            *captured.lock() = Some((head, body));
             Ok::<_, Infallible>(Response::new(Empty::<Bytes>::new()))
         }
     };
     let mut http = Builder::new();
-    // All of it is there at once, and then nothing more.
-    http.keep_alive(false).half_close(true).max_buf_size(HEAD);
-    let served = http.serve_connection(TokioIo::new(join(message.as_slice(), sink())), service_fn(take)).await;
-    let Some((head, body)) = taken.lock().take() else {
-        let why = served.err().map_or("it is empty".to_owned(), |error| error.to_string());
-        return Err(format!("no HTTP/1.1 request: {why}"));
+    // The input reaches EOF right after the request.
+    http.keep_alive(false).half_close(true).max_buf_size(MAX_HEAD_BYTES);
+    let result = http.serve_connection(TokioIo::new(join(message.as_slice(), sink())), service_fn(capture)).await;
+    let Some((head, body)) = captured.lock().take() else {
+        let reason = result.err().map_or("the input is empty".to_owned(), |error| error.to_string());
+        return Err(format!("invalid HTTP/1.1 request: {reason}"));
     };
     let mut request = Request::from_parts(head, ());
-    let refused = admission::admit(&mut request).err();
+    let rejection = validate::validate_http1(&mut request).err();
     if body.is_err() {
-        notes.push("its body isn't framed as its head says; without Content-Length, it is all that follows".to_owned());
+        notes.push(
+            "the body does not match its framing headers; omit them to use the rest of the file as the body".to_owned(),
+        );
     }
-    Ok(Written { head: request.into_parts().0, body: body.ok(), refused, notes })
+    Ok(ParsedRequest { head: request.into_parts().0, body: body.ok(), rejection, notes })
 }
 
-/// The message as a client sends it: line ends of the head in full, and the fields that people leave out.
-fn complete(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
+/// Converts a handwritten request to wire format: uses CRLF in the head and adds `Host` and
+/// `Content-Length` if they are missing.
+fn normalize(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
     let mut message = Vec::with_capacity(text.len() + 64);
     let (mut has_host, mut framed) = (false, false);
     let mut length = None;
@@ -89,12 +92,12 @@ fn complete(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
         if line.is_empty() {
             break;
         }
-        if let Some(value) = field(line, "content-length") {
+        if let Some(value) = header_value(line, "content-length") {
             length = std::str::from_utf8(value).ok().and_then(|value| value.parse::<usize>().ok());
             framed = true;
         }
-        framed |= field(line, "transfer-encoding").is_some();
-        has_host |= field(line, "host").is_some();
+        framed |= header_value(line, "transfer-encoding").is_some();
+        has_host |= header_value(line, "host").is_some();
         message.extend_from_slice(line);
         message.extend_from_slice(b"\r\n");
     }
@@ -102,7 +105,7 @@ fn complete(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
         return message;
     }
     if !has_host {
-        notes.push("it has no Host field, which a client sends; `localhost` is taken".to_owned());
+        notes.push("no Host header; assuming `localhost`".to_owned());
         message.extend_from_slice(b"Host: localhost\r\n");
     }
     if !framed {
@@ -111,16 +114,16 @@ fn complete(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
             message.extend_from_slice(format!("Content-Length: {}\r\n", rest.len()).as_bytes());
         }
     }
-    if let Some(over) = length.and_then(|length| rest.len().checked_sub(length)).filter(|over| *over > 0) {
-        notes.push(format!("{over} bytes after the body are left out: it ends where Content-Length says"));
+    if let Some(extra) = length.and_then(|length| rest.len().checked_sub(length)).filter(|extra| *extra > 0) {
+        notes.push(format!("ignoring {extra} bytes beyond Content-Length"));
     }
     message.extend_from_slice(b"\r\n");
     message.extend_from_slice(rest);
     message
 }
 
-/// The value of a field line of that name.
-fn field<'a>(line: &'a [u8], name: &str) -> Option<&'a [u8]> {
+/// Returns the value if `line` is a header called `name`.
+fn header_value<'a>(line: &'a [u8], name: &str) -> Option<&'a [u8]> {
     let colon = line.iter().position(|byte| *byte == b':')?;
     line[..colon].eq_ignore_ascii_case(name.as_bytes()).then(|| line[colon + 1..].trim_ascii())
 }

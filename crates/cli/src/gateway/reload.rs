@@ -1,8 +1,8 @@
-//! SIGHUP: the configuration read again while the gateway runs.
+//! Reloads the configuration on SIGHUP.
 //!
-//! A reload is whole or not at all: what is wrong with it is said in the log, and the configuration before stays. A request is
-//! answered by the configuration that was there when it began, an operation executes under it to its end. Which settings need
-//! a restart is the matter of [`crate::settings`].
+//! A reload is atomic: on error, it logs the problem and keeps the previous configuration. Requests
+//! and executions finish under the configuration they started with. [`crate::settings`] decides
+//! which settings require a restart.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,91 +14,89 @@ use oncekey_tower::ResponseBody;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 
-use super::assembly::{Assembly, Service};
-use super::classes::Promises;
-use crate::config::GuardedRoute;
-use crate::exit::Failure;
-use crate::front::Current;
-use crate::jwt::Verifier;
-use crate::opening;
-use crate::settings::{Loaded, Refused, Reloaded, Sources, reload};
+use super::guarantees::GuaranteeMonitor;
+use super::service::{Service, ServiceFactory};
+use crate::config::RouteConfig;
+use crate::exit::CliError;
+use crate::jwt::VerifierCache;
+use crate::server::SharedHandler;
+use crate::settings::{ConfigError, LoadedConfig, ReloadedConfig, Sources, reload};
+use crate::store_factory;
 use crate::tls::Tls;
 
-/// How long other keys of tokens may take to come.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long to keep retrying the fetch of a new JWT key set.
+const JWKS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What a reload reads, and what it replaces.
-pub(super) struct Reload {
-    /// Where settings come from; `None`: nowhere, and there is nothing to reload.
+/// The configuration sources and the state that a reload replaces.
+pub(super) struct Reloader {
+    /// `None` disables reloading.
     pub(super) sources: Option<Sources>,
-    /// The configuration that is in force.
-    pub(super) running: Loaded,
-    pub(super) assembly: Assembly,
-    pub(super) verifier: Verifier,
+    /// The current configuration.
+    pub(super) running: LoadedConfig,
+    pub(super) factory: ServiceFactory,
+    pub(super) verifiers: VerifierCache,
     pub(super) engine: Engine<Response<ResponseBody>>,
-    pub(super) promises: Arc<Promises>,
-    /// Who may ask the admin listener, and whether that is on a loopback address.
+    pub(super) guarantees: Arc<GuaranteeMonitor>,
+    /// The admin listener's access policy. It depends on whether the address is `loopback`.
     pub(super) access: watch::Sender<Access>,
     pub(super) loopback: bool,
-    /// What TLS runs on, and what its files are looked at for.
+    /// The current TLS state, shared with the task that watches the certificate files.
     pub(super) tls: watch::Sender<Tls>,
-    pub(super) current: Current<Service>,
+    pub(super) current: SharedHandler<Service>,
 }
 
-impl Reload {
-    /// Reads everything again, and lets it count if it is right.
+impl Reloader {
+    /// Reloads the configuration and applies it if it is valid.
     pub(super) async fn run(&mut self) {
         let Some(sources) = self.sources.clone() else { return };
         let outcome = self.try_run(sources).await;
         publish_reload(outcome.is_ok());
         match outcome {
             Ok(()) => tracing::info!("the configuration was reloaded"),
-            Err(refused) => {
-                for line in refused.to_string().lines() {
+            Err(error) => {
+                for line in error.to_string().lines() {
                     tracing::error!("{line}");
                 }
-                tracing::error!("the configuration was not reloaded; the one before stays in force");
+                tracing::error!("the configuration was not reloaded; keeping the previous one");
             }
         }
     }
 
-    /// Prepares everything first, and puts it in place when nothing can fail any more. What else is to be read again by the same
-    /// signal (certificates, secrets, key sets that the configuration names) is prepared here too.
-    async fn try_run(&mut self, sources: Sources) -> Result<(), Failure> {
+    /// Does all fallible work first, including reading certificates, secrets and key sets, and only
+    /// then applies the result.
+    async fn try_run(&mut self, sources: Sources) -> Result<(), CliError> {
         let running = self.running.clone();
-        let read = spawn_blocking(move || {
+        let result = spawn_blocking(move || {
             let mut reloaded = reload(&sources, &running)?;
-            reloaded.loaded.read_probe_fields(&sources.environment)?;
+            reloaded.loaded.resolve_probe_headers(&sources.environment)?;
             let tokens = reloaded.loaded.admin_tokens(&sources.environment)?;
-            let tls = reloaded.loaded.tls().map_err(|unusable| unusable.refused)?;
-            Ok::<_, Refused>((reloaded, tokens, tls))
+            let tls = reloaded.loaded.load_tls().map_err(|error| error.errors)?;
+            Ok::<_, ConfigError>((reloaded, tokens, tls))
         });
-        let read = read.await.map_err(Failure::failed)?;
-        let (Reloaded { loaded, kept }, admin_tokens, (tls, doubts)) = read.map_err(Failure::usage)?;
-        let access = super::access(admin_tokens, self.loopback)?;
-        let tokens = self.verifier.prepare(loaded.config.jwt.as_ref(), PATIENCE).await?;
-        let serving = self.assembly.serving(&loaded.config, tokens.as_ref(), &tls)?;
-        if loaded.config.routes.iter().any(GuardedRoute::is_in_shadow) {
-            self.engine.prepare_shadow().await.map_err(|error| opening::failure(&error))?;
+        let result = result.await.map_err(CliError::failed)?;
+        let (ReloadedConfig { loaded, needs_restart }, admin_tokens, (tls, tls_warnings)) =
+            result.map_err(CliError::usage)?;
+        let access = super::admin_access(admin_tokens, self.loopback)?;
+        let verifier = self.verifiers.prepare(loaded.config.jwt.as_ref(), JWKS_TIMEOUT).await?;
+        let service = self.factory.build(&loaded.config, verifier.as_ref(), &tls)?;
+        if loaded.config.routes.iter().any(RouteConfig::is_shadow) {
+            self.engine.prepare_shadow().await.map_err(|error| store_factory::to_cli_error(&error))?;
         }
-        self.promises.reroute(&loaded.config.routes)?;
+        self.guarantees.set_routes(&loaded.config.routes)?;
 
-        self.engine.adjust(&super::settings(&loaded.config));
+        self.engine.reconfigure(&super::engine_settings(&loaded.config));
         self.access.send_replace(access);
-        self.verifier.keep(loaded.config.jwt.as_ref(), tokens.as_ref());
-        self.current.replace(serving);
-        if super::accepts(&loaded.config) {
-            self.assembly.work_off(&self.engine, loaded.config.limits.workers, &self.current);
+        self.verifiers.commit(loaded.config.jwt.as_ref(), verifier.as_ref());
+        self.current.replace(service);
+        if super::has_async_routes(&loaded.config) {
+            self.factory.spawn_workers(&self.engine, loaded.config.limits.workers, &self.current);
         }
-        self.tls.send_modify(|running| running.take_over(tls));
-        for warning in loaded.warnings.iter().chain(&doubts) {
+        self.tls.send_modify(|running| running.update_from(tls));
+        for warning in loaded.warnings.iter().chain(&tls_warnings) {
             tracing::warn!("{warning}");
         }
-        if !kept.is_empty() {
-            tracing::warn!(
-                settings = kept.join(", "),
-                "changed settings that need a restart keep their values until then"
-            );
+        if !needs_restart.is_empty() {
+            tracing::warn!(settings = needs_restart.join(", "), "some changed settings need a restart to take effect");
         }
         self.running = loaded;
         Ok(())

@@ -1,79 +1,81 @@
-//! The signals that end the gateway (D4), and the one that asks it to read its configuration again.
+//! Shutdown and reload signals.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 
-/// SIGTERM, SIGINT and SIGHUP.
+/// Handlers for SIGTERM, SIGINT and SIGHUP.
 pub(super) struct Signals {
     terminate: Signal,
     interrupt: Signal,
-    hang_up: Option<Signal>,
+    hangup: Option<Signal>,
 }
 
-/// What a signal asks for.
+/// The action that a signal requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Asked {
-    /// To end.
-    End,
-    /// To read the configuration again. Signals that come while one is being read count as one.
+pub(super) enum SignalAction {
+    /// Shut down gracefully.
+    Shutdown,
+    /// Reload the configuration. Signals received during a reload are coalesced.
     Reload,
 }
 
 impl Signals {
-    /// From here on a signal asks instead of killing; SIGHUP only if there is something to reload.
-    pub(super) fn listen(reloads: bool) -> Result<Self, Failure> {
-        let listen = |kind| signal(kind).map_err(Failure::failed);
+    /// Installs the signal handlers. SIGHUP is handled only if `reloadable` is set.
+    pub(super) fn listen(reloadable: bool) -> Result<Self, CliError> {
+        let listen = |kind| signal(kind).map_err(CliError::failed);
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
-            hang_up: reloads.then(|| listen(SignalKind::hangup())).transpose()?,
+            hangup: reloadable.then(|| listen(SignalKind::hangup())).transpose()?,
         })
     }
 
-    /// Waits for a signal. One that asks to end goes first.
-    pub(super) async fn next(&mut self) -> Asked {
-        let Self { terminate, interrupt, hang_up } = self;
-        let hung_up = async {
-            match hang_up {
-                Some(hang_up) => hang_up.recv().await,
+    /// Waits for the next signal. Shutdown takes priority over reload.
+    pub(super) async fn next(&mut self) -> SignalAction {
+        let Self { terminate, interrupt, hangup } = self;
+        let reload = async {
+            match hangup {
+                Some(hangup) => hangup.recv().await,
                 None => std::future::pending().await,
             }
         };
         tokio::select! {
             biased;
-            _ = terminate.recv() => Asked::End,
-            _ = interrupt.recv() => Asked::End,
-            _ = hung_up => Asked::Reload,
+            _ = terminate.recv() => SignalAction::Shutdown,
+            _ = interrupt.recv() => SignalAction::Shutdown,
+            _ = reload => SignalAction::Reload,
         }
     }
 
-    /// Waits for a signal that asks to end; what else is asked meanwhile waits.
-    pub(super) async fn asked_to_end(&mut self) {
+    /// Waits for a shutdown signal. Reload signals stay pending.
+    pub(super) async fn wait_for_shutdown(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}
             _ = self.interrupt.recv() => {}
         }
     }
 
-    /// What `work` gives, or `None` if the gateway is asked to end before: there is nothing yet that would have to be finished.
-    pub(super) async fn unless_asked_to_end<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+    /// Runs `work`, or cancels it and returns `None` on a shutdown signal. Used during startup,
+    /// when there is nothing to drain.
+    pub(super) async fn run_until_shutdown<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;
-            () = self.asked_to_end() => {
-                tracing::info!("ended by a signal before it was ready");
+            () = self.wait_for_shutdown() => {
+                tracing::info!("received a shutdown signal during startup");
                 None
             }
             done = work => Some(done),
         }
     }
 
-    /// The next signal that asks to end ends the process at once: what isn't recorded by then lapses, as after `kill -9`.
-    pub(super) fn exit_at_the_next(mut self) {
-        #[expect(clippy::disallowed_methods, reason = "ends with the process, by design")]
+    /// Makes the next shutdown signal exit the process immediately. Claims without a recorded
+    /// outcome then expire, as after `kill -9`.
+    pub(super) fn exit_on_next_signal(mut self) {
+        #[expect(clippy::disallowed_methods, reason = "the task runs until the process exits")]
         tokio::spawn(async move {
-            self.asked_to_end().await;
-            tracing::warn!("ended at once by a second signal");
+            self.wait_for_shutdown().await;
+            tracing::warn!("received a second signal; exiting immediately");
             std::process::exit(1);
         });
     }

@@ -1,4 +1,4 @@
-//! Where a key set is, and getting it from there: whole, bounded in bytes and in time.
+//! Fetches a key set from a file or URL, with size and time limits.
 
 use std::fmt;
 use std::io::Read;
@@ -12,18 +12,17 @@ use tokio::task::spawn_blocking;
 
 use crate::tls;
 
-/// The largest key set, in bytes.
-const LARGEST: u64 = 1024 * 1024;
+const MAX_JWKS_BYTES: u64 = 1024 * 1024;
 
-/// How long whoever publishes a key set may take to give it.
-const PATIENCE: Duration = Duration::from_secs(10);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Where a key set is.
+/// The location of a key set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Jwks {
     /// `file:PATH`.
     File(PathBuf),
-    /// `https://…`; `http://…` on this machine only, since whoever can change the keys on their way can forge any scope.
+    /// An `https://` URL. `http://` is limited to loopback, because an attacker who can replace the
+    /// keys in transit can forge any scope.
     Url(Url),
 }
 
@@ -32,21 +31,23 @@ impl FromStr for Jwks {
 
     fn from_str(text: &str) -> Result<Self, String> {
         match text.split_once(':') {
-            Some(("file", "")) => return Err("it needs a path after the colon".to_owned()),
+            Some(("file", "")) => return Err("missing path after `file:`".to_owned()),
             Some(("file", path)) => return Ok(Self::File(path.into())),
             _ => {}
         }
-        let url: Url = text.parse().map_err(|_| "it is no URL")?;
+        let url: Url = text.parse().map_err(|_| "invalid URL")?;
         if !url.username().is_empty() || url.password().is_some() {
-            return Err("it can't hold credentials".to_owned());
+            return Err("the URL must not contain credentials".to_owned());
         }
         match url.scheme() {
             "https" => Ok(Self::Url(url)),
             "http" if is_loopback(&url) => Ok(Self::Url(url)),
-            "http" => Err("http:// is for this machine only: whoever can change the keys on their way can forge any \
-                           scope"
-                .to_owned()),
-            _ => Err("its scheme is none of a key set".to_owned()),
+            "http" => {
+                Err("http:// is only allowed for loopback addresses, because keys replaced in transit could forge \
+                 any scope"
+                    .to_owned())
+            }
+            _ => Err("unsupported URL scheme".to_owned()),
         }
     }
 }
@@ -66,16 +67,15 @@ impl fmt::Display for Jwks {
     }
 }
 
-/// Gets a key set from where it is.
-pub(super) enum Fetch {
+/// Fetches a key set from its location.
+pub(super) enum Fetcher {
     File(PathBuf),
     Url(Client, Url),
-    /// What a test says.
     #[cfg(test)]
     Test(Box<dyn Fn() -> Result<Vec<u8>, String> + Send + Sync>),
 }
 
-impl Fetch {
+impl Fetcher {
     pub(super) fn new(jwks: &Jwks) -> Result<Self, String> {
         match jwks {
             Jwks::File(path) => Ok(Self::File(path.clone())),
@@ -83,13 +83,13 @@ impl Fetch {
         }
     }
 
-    /// The set as it is now. May be repeated.
+    /// Fetches the current key set. Safe to retry.
     pub(super) async fn fetch(&self) -> Result<Vec<u8>, String> {
         match self {
             Self::File(path) => {
                 let path = path.clone();
                 let read = spawn_blocking(move || read(&path)).await.map_err(|error| error.to_string())?;
-                read.map_err(|error| format!("it can't be read: {error}")).and_then(bounded)
+                read.map_err(|error| format!("cannot read file: {error}")).and_then(check_size)
             }
             Self::Url(client, url) => get(client, url).await,
             #[cfg(test)]
@@ -97,51 +97,56 @@ impl Fetch {
         }
     }
 
-    /// Whether looking again costs next to nothing.
+    /// Returns whether the source is a file, which is cheap to poll.
     pub(super) fn is_file(&self) -> bool {
         matches!(self, Self::File(_))
     }
 }
 
-/// What a file holds, up to more than a key set may. Blocking.
+/// Reads at most one byte more than the size limit. Blocks on file I/O.
 pub(super) fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut text = Vec::new();
-    std::fs::File::open(path)?.take(LARGEST + 1).read_to_end(&mut text)?;
+    std::fs::File::open(path)?.take(MAX_JWKS_BYTES + 1).read_to_end(&mut text)?;
     Ok(text)
 }
 
-pub(super) fn bounded(text: Vec<u8>) -> Result<Vec<u8>, String> {
-    if text.len() as u64 > LARGEST { Err(format!("it is larger than {LARGEST} bytes")) } else { Ok(text) }
+pub(super) fn check_size(text: Vec<u8>) -> Result<Vec<u8>, String> {
+    if text.len() as u64 > MAX_JWKS_BYTES {
+        Err(format!("the key set is larger than {MAX_JWKS_BYTES} bytes"))
+    } else {
+        Ok(text)
+    }
 }
 
-/// A client that trusts what the system trusts (`SSL_CERT_FILE` included) and follows no redirect.
+/// Builds a client that uses the system roots (including `SSL_CERT_FILE`) and does not follow redirects.
 fn client(url: &Url) -> Result<Client, String> {
-    let tls = tls::client_config(true).map_err(|error| format!("the system's certificates can't be read: {error}"))?;
+    let tls =
+        tls::client_config(true).map_err(|error| format!("cannot load the system's root certificates: {error}"))?;
     let client = Client::builder()
         .tls_backend_preconfigured(tls)
         .redirect(redirect::Policy::none())
-        .timeout(PATIENCE)
+        .timeout(FETCH_TIMEOUT)
         .user_agent(concat!("oncekey/", env!("CARGO_PKG_VERSION")));
-    // No proxy knows the way to this machine.
+    // A proxy cannot reach this machine's loopback address.
     let client = if is_loopback(url) { client.no_proxy() } else { client };
     client.build().map_err(|error| error.to_string())
 }
 
 async fn get(client: &Client, url: &Url) -> Result<Vec<u8>, String> {
-    let failed = |error: reqwest::Error| {
+    let describe = |error: reqwest::Error| {
         let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
-        causes.fold("it can't be fetched".to_owned(), |text, cause| format!("{text}: {cause}"))
+        causes.fold("cannot fetch the key set".to_owned(), |text, cause| format!("{text}: {cause}"))
     };
-    let mut answer = client.get(url.clone()).send().await.map_err(failed)?;
-    if answer.status() != reqwest::StatusCode::OK {
-        return Err(format!("it was answered with {}", answer.status().as_u16()));
+    let mut response = client.get(url.clone()).send().await.map_err(describe)?;
+    if response.status() != reqwest::StatusCode::OK {
+        return Err(format!("unexpected status {}", response.status().as_u16()));
     }
     let mut text = Vec::new();
-    while let Some(piece) = answer.chunk().await.map_err(failed)? {
-        text.extend_from_slice(&piece);
-        if text.len() as u64 > LARGEST {
+    while let Some(chunk) = response.chunk().await.map_err(describe)? {
+        text.extend_from_slice(&chunk);
+        if text.len() as u64 > MAX_JWKS_BYTES {
             break;
         }
     }
-    bounded(text)
+    check_size(text)
 }

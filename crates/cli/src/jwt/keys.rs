@@ -1,4 +1,4 @@
-//! A set of keys (RFC 7517), and which of them may verify which token.
+//! JSON Web Key Sets (RFC 7517) and key selection.
 
 use std::fmt;
 
@@ -8,51 +8,54 @@ use jsonwebtoken::jwk::{
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
 
-/// The most keys of a set: each may be tried for a token that names none.
-const MOST: usize = 100;
+/// Limits verification work, since a token without `kid` may be tried against every key.
+const MAX_KEYS: usize = 100;
 
-/// The least length of a shared secret that isn't worth a warning, in bytes (RFC 7518, 3.2).
-const LEAST_SECRET: usize = 32;
+/// Shorter HMAC secrets cause a warning (RFC 7518, section 3.2).
+const MIN_SECRET_BYTES: usize = 32;
 
-/// The keys of a set that can verify a signature.
+/// The signature verification keys of a key set.
 pub(super) struct KeySet(Vec<Key>);
 
-/// A key, bound to the algorithms of its own type: a token's header never makes an RSA key the secret of an HMAC.
+/// A key restricted to the algorithms of its type, so that a token header cannot turn an RSA public
+/// key into an HMAC secret.
 struct Key {
     id: Option<String>,
     algorithms: Vec<Algorithm>,
-    verifies: DecodingKey,
+    decoding_key: DecodingKey,
 }
 
 #[derive(Deserialize)]
-struct Written {
+struct RawKeySet {
     keys: Vec<serde_json::Value>,
 }
 
 impl KeySet {
-    /// Reads a set. Keys of another use, type or curve are passed over; a set without any that can be used is an error.
+    /// Parses a key set, skipping keys with an unsupported use, type or curve. Fails if no usable
+    /// key remains.
     pub(super) fn parse(text: &[u8]) -> Result<Self, String> {
-        let written: Written = serde_json::from_slice(text).map_err(|_| "it is no JSON Web Key Set".to_owned())?;
-        if written.keys.len() > MOST {
-            return Err(format!("it holds {} keys; the most is {MOST}", written.keys.len()));
+        let raw: RawKeySet = serde_json::from_slice(text).map_err(|_| "invalid JSON Web Key Set".to_owned())?;
+        if raw.keys.len() > MAX_KEYS {
+            return Err(format!("the key set has {} keys; the limit is {MAX_KEYS}", raw.keys.len()));
         }
-        let known = written.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok());
-        let keys: Vec<_> = known.filter_map(|jwk| Key::of(&jwk)).collect();
+        let parsed = raw.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok());
+        let keys: Vec<_> = parsed.filter_map(|jwk| Key::from_jwk(&jwk)).collect();
         if keys.is_empty() {
-            return Err("it holds no key that can verify a token".to_owned());
+            return Err("the key set has no usable verification key".to_owned());
         }
         Ok(Self(keys))
     }
 
-    /// The keys that may verify a token: those that it names, and those without a name, of the type of its algorithm.
+    /// Returns the keys that support `algorithm` and match `id`. A missing ID, on the token or on
+    /// the key, matches any ID.
     pub(super) fn for_token<'a>(
         &'a self,
         id: Option<&'a str>,
         algorithm: Algorithm,
     ) -> impl Iterator<Item = &'a DecodingKey> {
-        let named = move |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
-        let fits = move |key: &&Key| key.algorithms.contains(&algorithm);
-        self.0.iter().filter(named).filter(fits).map(|key| &key.verifies)
+        let matches_id = move |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
+        let matches_algorithm = move |key: &&Key| key.algorithms.contains(&algorithm);
+        self.0.iter().filter(matches_id).filter(matches_algorithm).map(|key| &key.decoding_key)
     }
 }
 
@@ -63,29 +66,32 @@ impl fmt::Debug for KeySet {
 }
 
 impl Key {
-    fn of(jwk: &Jwk) -> Option<Self> {
+    fn from_jwk(jwk: &Jwk) -> Option<Self> {
         let algorithms = algorithms(jwk);
-        if algorithms.is_empty() || !verifies(jwk) {
+        if algorithms.is_empty() || !allows_verification(jwk) {
             return None;
         }
         let key = DecodingKey::from_jwk(jwk).ok()?;
-        if key.family() == AlgorithmFamily::Hmac && key.try_get_as_bytes().is_ok_and(|key| key.len() < LEAST_SECRET) {
-            tracing::warn!("a shared secret of the key set is shorter than {LEAST_SECRET} bytes, and can be guessed");
+        if key.family() == AlgorithmFamily::Hmac && key.try_get_as_bytes().is_ok_and(|key| key.len() < MIN_SECRET_BYTES)
+        {
+            tracing::warn!(
+                "an HMAC secret in the key set is shorter than {MIN_SECRET_BYTES} bytes and may be guessable"
+            );
         }
-        Some(Self { id: jwk.common.key_id.clone(), algorithms, verifies: key })
+        Some(Self { id: jwk.common.key_id.clone(), algorithms, decoding_key: key })
     }
 }
 
-/// Whether a key is there to verify with, as far as it says.
-fn verifies(jwk: &Jwk) -> bool {
+/// Returns whether the key's `use` and `key_ops` permit signature verification.
+fn allows_verification(jwk: &Jwk) -> bool {
     let used = jwk.common.public_key_use.as_ref().is_none_or(|used| *used == PublicKeyUse::Signature);
     let operations = jwk.common.key_operations.as_ref();
     used && operations.is_none_or(|operations| operations.contains(&KeyOperations::Verify))
 }
 
-/// The algorithms that a key may be used with: those of its type, or of them the one that it names.
+/// Returns the algorithms for the key's type, narrowed to its `alg` if it has one.
 fn algorithms(jwk: &Jwk) -> Vec<Algorithm> {
-    let of_type = match &jwk.algorithm {
+    let supported = match &jwk.algorithm {
         AlgorithmParameters::OctetKey(_) => AlgorithmFamily::Hmac.algorithms().to_vec(),
         AlgorithmParameters::RSA(_) => AlgorithmFamily::Rsa.algorithms().to_vec(),
         AlgorithmParameters::EllipticCurve(EllipticCurveKeyParameters { curve: EllipticCurve::P256, .. }) => {
@@ -98,9 +104,9 @@ fn algorithms(jwk: &Jwk) -> Vec<Algorithm> {
         _ => Vec::new(),
     };
     match jwk.common.key_algorithm {
-        None => of_type,
-        Some(named) => match Algorithm::try_from(named) {
-            Ok(named) => of_type.into_iter().filter(|algorithm| *algorithm == named).collect(),
+        None => supported,
+        Some(declared) => match Algorithm::try_from(declared) {
+            Ok(declared) => supported.into_iter().filter(|algorithm| *algorithm == declared).collect(),
             Err(_) => Vec::new(),
         },
     }

@@ -1,4 +1,4 @@
-//! Keeping a key set fresh: read again now and then, and soon after a token needed a key that isn't there.
+//! Refreshes the key set periodically, and soon after a token needs an unknown key.
 
 use std::fmt;
 use std::sync::{Arc, Weak};
@@ -7,93 +7,92 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::fetch::Fetch;
+use super::fetch::Fetcher;
 use super::keys::KeySet;
-use super::tokens::Tokens;
+use super::verify::JwtVerifier;
 
-/// How often a set behind a URL is fetched, and how soon again when that failed.
-const EVERY: (Duration, Duration) = (Duration::from_mins(5), Duration::from_secs(30));
+/// Refresh intervals for a URL: after a success and after a failure.
+const URL_INTERVALS: (Duration, Duration) = (Duration::from_mins(5), Duration::from_secs(30));
 
-/// How often a file is looked at.
-const LOOK: Duration = Duration::from_secs(2);
+const FILE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The least time between two readings, doubled up to the second value by each that brings nothing new: tokens that no key
-/// verifies cost whoever publishes the keys next to nothing.
-const GAP: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
+/// Initial and maximum backoff between refreshes. It doubles whenever a requested refresh finds no
+/// change, so invalid tokens cannot flood the JWKS endpoint.
+const BACKOFF: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
 
-/// What keeps the keys fresh; runs as a task, as long as anyone verifies tokens with them.
-pub(crate) struct Refresh {
-    tokens: Weak<Tokens>,
-    wanted: Arc<Notify>,
-    fetch: Fetch,
-    /// The set in force, as it was written.
+/// A background task that refreshes the keys for as long as their verifier is in use.
+pub(crate) struct Refresher {
+    verifier: Weak<JwtVerifier>,
+    refresh_requested: Arc<Notify>,
+    fetcher: Fetcher,
+    /// The raw bytes of the current key set.
     text: Vec<u8>,
-    gap: Duration,
+    backoff: Duration,
 }
 
-/// What reading the set again came to.
+/// The result of one refresh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Read {
+pub(super) enum RefreshResult {
     Changed,
-    Same,
+    Unchanged,
     Failed,
 }
 
-impl Refresh {
-    pub(super) fn new(tokens: &Arc<Tokens>, fetch: Fetch, text: Vec<u8>) -> Self {
-        let (tokens, wanted) = (Arc::downgrade(tokens), Arc::clone(&tokens.wanted));
-        Self { tokens, wanted, fetch, text, gap: GAP.0 }
+impl Refresher {
+    pub(super) fn new(verifier: &Arc<JwtVerifier>, fetcher: Fetcher, text: Vec<u8>) -> Self {
+        let (verifier, refresh_requested) = (Arc::downgrade(verifier), Arc::clone(&verifier.refresh_requested));
+        Self { verifier, refresh_requested, fetcher, text, backoff: BACKOFF.0 }
     }
 
-    /// Runs until it is dropped, or a reload has put other keys in place of these.
+    /// Runs until cancelled or until the verifier is dropped, for example after a reload.
     pub(crate) async fn run(mut self) {
-        let mut read = Read::Changed;
-        while self.tokens.strong_count() > 0 {
-            let begun = Instant::now();
-            let every = match read {
-                _ if self.fetch.is_file() => LOOK,
-                Read::Failed => EVERY.1,
-                Read::Changed | Read::Same => EVERY.0,
+        let mut result = RefreshResult::Changed;
+        while self.verifier.strong_count() > 0 {
+            let started = Instant::now();
+            let interval = match result {
+                _ if self.fetcher.is_file() => FILE_INTERVAL,
+                RefreshResult::Failed => URL_INTERVALS.1,
+                RefreshResult::Changed | RefreshResult::Unchanged => URL_INTERVALS.0,
             };
-            let asked = timeout_at(begun + every, self.wanted.notified()).await.is_ok();
-            sleep_until(begun + self.gap.min(every)).await;
-            read = self.read_again().await;
-            self.gap = match read {
-                Read::Changed => GAP.0,
-                Read::Same | Read::Failed if asked => GAP.1.min(self.gap * 2),
-                Read::Same | Read::Failed => self.gap,
+            let requested = timeout_at(started + interval, self.refresh_requested.notified()).await.is_ok();
+            sleep_until(started + self.backoff.min(interval)).await;
+            result = self.refresh().await;
+            self.backoff = match result {
+                RefreshResult::Changed => BACKOFF.0,
+                RefreshResult::Unchanged | RefreshResult::Failed if requested => BACKOFF.1.min(self.backoff * 2),
+                RefreshResult::Unchanged | RefreshResult::Failed => self.backoff,
             };
         }
     }
 
-    /// The last good set stays until there is another.
-    pub(super) async fn read_again(&mut self) -> Read {
-        let text = match self.fetch.fetch().await {
-            Ok(text) if text == self.text => return Read::Same,
+    /// Fetches the key set once. The current keys are kept on failure.
+    pub(super) async fn refresh(&mut self) -> RefreshResult {
+        let text = match self.fetcher.fetch().await {
+            Ok(text) if text == self.text => return RefreshResult::Unchanged,
             Ok(text) => text,
-            Err(error) => return failed(&error),
+            Err(error) => return log_failure(&error),
         };
         match KeySet::parse(&text) {
             Ok(keys) => {
-                if let Some(tokens) = self.tokens.upgrade() {
-                    tokens.replace_keys(keys);
+                if let Some(verifier) = self.verifier.upgrade() {
+                    verifier.replace_keys(keys);
                 }
                 self.text = text;
                 tracing::info!("the key set has changed");
-                Read::Changed
+                RefreshResult::Changed
             }
-            Err(error) => failed(&error),
+            Err(error) => log_failure(&error),
         }
     }
 }
 
-impl fmt::Debug for Refresh {
+impl fmt::Debug for Refresher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Refresh({} bytes)", self.text.len())
+        write!(f, "Refresher({} bytes)", self.text.len())
     }
 }
 
-fn failed(error: &str) -> Read {
-    tracing::warn!("jwt.jwks: {error}; the keys that are known stay");
-    Read::Failed
+fn log_failure(error: &str) -> RefreshResult {
+    tracing::warn!("jwt.jwks: {error}; keeping the current keys");
+    RefreshResult::Failed
 }

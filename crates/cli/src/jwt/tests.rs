@@ -1,7 +1,7 @@
-//! Tokens that are believed and tokens that aren't; and keys that come, change and go.
+//! Fixtures for the JWT tests.
 
-mod believing;
-mod refreshing;
+mod rotation;
+mod verification;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,10 +16,10 @@ use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256, PKCS_ECDSA_P384_SHA384, PKCS_ED2551
 use serde_json::{Value, json};
 
 use super::keys::KeySet;
-use super::tokens::Tokens;
+use super::verify::JwtVerifier;
 use super::{Jwks, JwtConfig};
 
-/// Whoever makes tokens: a private key and its name.
+/// Signs test tokens.
 struct Issuer {
     algorithm: Algorithm,
     id: Option<&'static str>,
@@ -29,24 +29,24 @@ struct Issuer {
 
 impl Issuer {
     fn new(algorithm: Algorithm, id: Option<&'static str>) -> Self {
-        let generated = |of| KeyPair::generate_for(of).unwrap();
+        let generate = |key_type| KeyPair::generate_for(key_type).unwrap();
         let key = match algorithm {
-            Algorithm::ES256 => EncodingKey::from_ec_der(&generated(&PKCS_ECDSA_P256_SHA256).serialize_der()),
-            Algorithm::ES384 => EncodingKey::from_ec_der(&generated(&PKCS_ECDSA_P384_SHA384).serialize_der()),
+            Algorithm::ES256 => EncodingKey::from_ec_der(&generate(&PKCS_ECDSA_P256_SHA256).serialize_der()),
+            Algorithm::ES384 => EncodingKey::from_ec_der(&generate(&PKCS_ECDSA_P384_SHA384).serialize_der()),
             Algorithm::EdDSA => {
-                let pair = generated(&PKCS_ED25519);
+                let pair = generate(&PKCS_ED25519);
                 let x = URL_SAFE_NO_PAD.encode(pair.der_bytes());
                 let public = json!({ "kty": "OKP", "crv": "Ed25519", "x": x, "alg": "EdDSA" });
                 return Self { algorithm, id, key: EncodingKey::from_ed_der(&pair.serialize_der()), public };
             }
             Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512 => EncodingKey::from_secret(&[7; 64]).unwrap(),
-            _ => EncodingKey::from_rsa_pem(generated(&PKCS_RSA_SHA256).serialize_pem().as_bytes()).unwrap(),
+            _ => EncodingKey::from_rsa_pem(generate(&PKCS_RSA_SHA256).serialize_pem().as_bytes()).unwrap(),
         };
         let public = serde_json::to_value(Jwk::from_encoding_key(&key, algorithm).unwrap()).unwrap();
         Self { algorithm, id, key, public }
     }
 
-    /// A member of a key set.
+    /// Returns the public key as a JWK.
     fn public(&self) -> Value {
         let mut key = self.public.clone();
         key["kid"] = json!(self.id);
@@ -63,16 +63,16 @@ impl Issuer {
     }
 }
 
-fn set(keys: &[Value]) -> Vec<u8> {
+fn key_set(keys: &[Value]) -> Vec<u8> {
     json!({ "keys": keys }).to_string().into_bytes()
 }
 
-/// The time at which all tests begin, in seconds.
+/// The initial time of the test clock, in Unix seconds.
 fn now() -> i64 {
     START.as_micros() / 1_000_000
 }
 
-/// Claims that are right for an hour.
+/// Claims that are valid for one hour.
 fn claims() -> Value {
     json!({ "sub": "acc-1", "exp": now() + 3600, "iss": "https://issuer.example", "aud": ["other", "orders"] })
 }
@@ -86,8 +86,8 @@ fn config() -> JwtConfig {
     }
 }
 
-fn tokens(keys: &[Value]) -> (Arc<Tokens>, Arc<ManualClock>) {
+fn new_verifier(keys: &[Value]) -> (Arc<JwtVerifier>, Arc<ManualClock>) {
     let clock = Arc::new(ManualClock::at(START));
-    let keys = KeySet::parse(&set(keys)).expect("keys");
-    (Arc::new(Tokens::new(&config(), keys, clock.clone())), clock)
+    let keys = KeySet::parse(&key_set(keys)).expect("valid key set");
+    (Arc::new(JwtVerifier::new(&config(), keys, clock.clone())), clock)
 }

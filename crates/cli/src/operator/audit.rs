@@ -1,62 +1,64 @@
-//! `oncekey records audit`: what operators did.
+//! `oncekey records audit`.
 
 use oncekey_admin::audit::{AuditListView, AuditView};
 use oncekey_store::{AuditFilter, Store};
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::screen::{table, visible};
 use crate::operator::store_failure;
+use crate::operator::terminal::{escape, table};
 
-/// Lines that are read at a time.
-const PART: u32 = 1000;
+const PAGE_SIZE: u32 = 1000;
 
-/// Prints the newest lines that match, at most `limit`: as a table, or as the API's listing.
+/// Prints up to `limit` matching audit entries, newest first.
 pub(crate) async fn audit(
     store: &dyn Store,
     filter: &AuditFilter,
     limit: u32,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    let (mut lines, mut cursor, mut left) = (Vec::new(), None, limit);
-    while left > 0 {
-        let page = store.audit(filter, cursor.take(), left.min(PART)).await.map_err(|error| store_failure(&error))?;
-        left = left.saturating_sub(u32::try_from(page.lines.len()).unwrap_or(u32::MAX));
-        lines.extend(page.lines.into_iter().map(AuditView::of));
+) -> Result<(), CliError> {
+    let (mut entries, mut cursor, mut remaining) = (Vec::new(), None, limit);
+    while remaining > 0 {
+        let page = store
+            .audit_log(filter, cursor.take(), remaining.min(PAGE_SIZE))
+            .await
+            .map_err(|error| store_failure(&error))?;
+        remaining = remaining.saturating_sub(u32::try_from(page.entries.len()).unwrap_or(u32::MAX));
+        entries.extend(page.entries.into_iter().map(AuditView::new));
         let Some(next) = page.next else { break };
         cursor = Some(next);
     }
     if console.json {
-        return console.print_json(&AuditListView { audit: lines, next: None }).map(drop);
+        return console.print_json(&AuditListView { audit: entries, next: None }).map(drop);
     }
-    if lines.is_empty() {
-        console.say("Nothing was changed by hand that matches.");
+    if entries.is_empty() {
+        console.note("No audit entries match.");
         return Ok(());
     }
-    console.print(&rows(&lines)).map(drop)
+    console.print(&render_table(&entries)).map(drop)
 }
 
-/// What people wrote stands last, so that it can't push the rest out of line.
-fn rows(lines: &[AuditView]) -> String {
-    let head = ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "WHO", "FROM", "REASON"].map(str::to_owned);
-    let or_none = |text: Option<&str>| text.map_or_else(|| "-".to_owned(), visible);
-    let rows = lines.iter().map(|line| {
-        let swept = line.deleted.zip(line.lapsed);
+/// Free-text columns come last so that they cannot misalign the others.
+fn render_table(entries: &[AuditView]) -> String {
+    let header = ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "WHO", "FROM", "REASON"].map(str::to_owned);
+    let or_dash = |text: Option<&str>| text.map_or_else(|| "-".to_owned(), escape);
+    let rows = entries.iter().map(|entry| {
+        let swept = entry.deleted.zip(entry.lapsed);
         [
-            line.at.clone(),
-            line.action.to_owned(),
-            or_none(line.id.as_deref()),
-            or_none(line.before),
+            entry.at.clone(),
+            entry.action.to_owned(),
+            or_dash(entry.id.as_deref()),
+            or_dash(entry.before),
             match swept {
-                Some((deleted, lapsed)) => format!("{deleted} deleted, {lapsed} lapsed"),
-                None => or_none(line.after),
+                Some((deleted, expired)) => format!("{deleted} deleted, {expired} marked unknown"),
+                None => or_dash(entry.after),
             },
-            visible(&line.call),
-            visible(&line.via),
-            visible(&line.who),
-            or_none(line.from.as_deref()),
-            or_none(line.reason.as_deref()),
+            escape(&entry.call),
+            escape(&entry.via),
+            escape(&entry.who),
+            or_dash(entry.from.as_deref()),
+            or_dash(entry.reason.as_deref()),
         ]
     });
-    table(&std::iter::once(head).chain(rows).collect::<Vec<_>>())
+    table(&std::iter::once(header).chain(rows).collect::<Vec<_>>())
 }

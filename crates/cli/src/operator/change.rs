@@ -1,189 +1,197 @@
-//! `oncekey records resolve` and `purge`: one record by its id, or those that a filter matches.
+//! `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_admin::changes::{Gathered, Work, gather, portions};
-use oncekey_admin::resolution::Verdict;
-use oncekey_admin::view::ChangedView;
+use oncekey_admin::changes::{Matches, RecordAction, batches, find_matches};
+use oncekey_admin::resolution::ResolveRequest;
+use oncekey_admin::view::BulkResultView;
 use oncekey_core::RecordId;
-use oncekey_store::{Acted, Filter, Operator, Store};
+use oncekey_store::{ActionResult, Filter, Operator, Store};
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
 use crate::operator::show::read;
 use crate::operator::store_failure;
 
-/// Ids that `--json` names; the counts are of all.
-const NAMED: usize = 100;
+/// Maximum number of IDs listed in JSON output. The counts cover all records.
+const MAX_LISTED_IDS: usize = 100;
 
-/// The records that are to be changed.
+/// The records to change.
 #[derive(Clone, Debug)]
 pub(crate) enum Selection {
-    /// One, by its operation id.
+    /// The record with this operation ID.
     Id(RecordId),
-    /// All that match.
+    /// All records that match the filter.
     Matching(Filter),
 }
 
-/// How a change is made.
+/// Options for changing records.
 #[derive(Clone, Debug)]
-pub(crate) struct Change {
+pub(crate) struct ChangeOptions {
     /// Only show what would be changed.
     pub(crate) dry_run: bool,
-    /// Don't ask before changing what a filter matches; a single id is never asked about.
+    /// Skip the confirmation prompt for filters. Selecting by ID never prompts.
     pub(crate) yes: bool,
-    /// Who does it, and why: for the trail.
+    /// The operator and reason to record in the audit log.
     pub(crate) operator: Operator,
 }
 
-/// Settles records that are `unknown` (A3), and says what the next retry will get. A filter matches unknown records only;
-/// asking for another state is wrong usage. A record that meanwhile isn't unknown any more is left as it is.
+/// Resolves `unknown` records and explains how the next retry will be handled.
+///
+/// Filtering by any other state is a usage error. Records that have left the `unknown` state in the
+/// meantime are skipped.
 pub(crate) async fn resolve(
     store: &dyn Store,
     selection: Selection,
-    verdict: &Verdict,
-    change: &Change,
+    resolution: &ResolveRequest,
+    options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    run(store, &selection, &Work::Resolve(verdict.clone()), change, console).await
+) -> Result<(), CliError> {
+    run(store, &selection, &RecordAction::Resolve(resolution.clone()), options, console).await
 }
 
-/// Deletes records, and says what the next request with such a key will meet. A record that is being executed is left as it
-/// is.
+/// Deletes records and explains how the next request with their keys will be handled. Records that
+/// are being executed are skipped.
 pub(crate) async fn purge(
     store: &dyn Store,
     selection: Selection,
-    change: &Change,
+    options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    run(store, &selection, &Work::Purge, change, console).await
+) -> Result<(), CliError> {
+    run(store, &selection, &RecordAction::Purge, options, console).await
 }
 
 async fn run(
     store: &dyn Store,
     selection: &Selection,
-    work: &Work,
-    change: &Change,
+    action: &RecordAction,
+    options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     match selection {
-        Selection::Id(id) if change.dry_run => {
+        Selection::Id(id) if options.dry_run => {
             let (record, _) = read(store, *id).await?;
-            if work.applies_to(record.state) {
-                return report_dry_run(work, &[*id], console);
+            if action.applies_to(record.state) {
+                return report_dry_run(action, &[*id], console);
             }
-            let acted = record.state.parse().map_or(Acted::NotFound, |state| match work {
-                Work::Resolve(_) => Acted::NotUnknown(state),
-                Work::Purge => Acted::Live,
+            let result = record.state.parse().map_or(ActionResult::NotFound, |state| match action {
+                RecordAction::Resolve(_) => ActionResult::NotUnknown(state),
+                RecordAction::Purge => ActionResult::Live,
             });
-            Err(Failure::failed(work.left(*id, acted).unwrap_or_default()))
+            Err(CliError::failed(action.skip_reason(*id, result).unwrap_or_default()))
         }
-        Selection::Id(id) => change_one(store, *id, work, change, console).await,
+        Selection::Id(id) => change_one(store, *id, action, options, console).await,
         Selection::Matching(filter) => {
-            if let Some(why) = work.refuses(filter) {
-                return Err(Failure::usage(why));
+            if let Some(reason) = action.validation_error(filter) {
+                return Err(CliError::usage(reason));
             }
-            // Gathered before the first change: what was asked about is what is changed.
-            let gathered = gather(store, filter, work, true, usize::MAX).await;
-            let Gathered { ids, .. } = gathered.map_err(|error| store_failure(&error))?;
-            if change.dry_run {
-                return report_dry_run(work, &ids, console);
+            // Collect the IDs first, so that only the records the user confirmed are changed.
+            let collected = find_matches(store, filter, action, true, usize::MAX).await;
+            let Matches { ids, .. } = collected.map_err(|error| store_failure(&error))?;
+            if options.dry_run {
+                return report_dry_run(action, &ids, console);
             }
-            if ids.is_empty() || change.yes || console.confirm(&question(work, &ids))? {
-                return change_all(store, filter, &ids, work, change, console).await;
+            if ids.is_empty() || options.yes || console.confirm(&prompt(action, &ids))? {
+                return change_all(store, filter, &ids, action, options, console).await;
             }
-            Err(Failure::failed("Nothing was changed."))
+            Err(CliError::failed("Nothing was changed."))
         }
     }
 }
 
-fn question(work: &Work, ids: &[RecordId]) -> String {
-    format!("{} {}?", if matches!(work, Work::Purge) { "Purge" } else { "Resolve" }, count(ids.len()))
+fn prompt(action: &RecordAction, ids: &[RecordId]) -> String {
+    format!("{} {}?", if matches!(action, RecordAction::Purge) { "Purge" } else { "Resolve" }, format_count(ids.len()))
 }
 
 async fn change_one(
     store: &dyn Store,
     id: RecordId,
-    work: &Work,
-    change: &Change,
+    action: &RecordAction,
+    options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    let order = work.order(change.operator.clone()).map_err(Failure::failed)?;
-    let acted = store.operate(&[id], &order).await.map_err(|error| store_failure(&error))?;
-    if let Some(why) = work.left(id, acted.first().copied().unwrap_or(Acted::NotFound)) {
-        return Err(Failure::failed(why));
+) -> Result<(), CliError> {
+    let command = action.command(options.operator.clone()).map_err(CliError::failed)?;
+    let result = store.apply(&[id], &command).await.map_err(|error| store_failure(&error))?;
+    if let Some(reason) = action.skip_reason(id, result.first().copied().unwrap_or(ActionResult::NotFound)) {
+        return Err(CliError::failed(reason));
     }
-    log(work, 1, change);
-    report(work, 1, &[id], console)
+    log(action, 1, options);
+    report(action, 1, &[id], console)
 }
 
 async fn change_all(
     store: &dyn Store,
     filter: &Filter,
     ids: &[RecordId],
-    work: &Work,
-    change: &Change,
+    action: &RecordAction,
+    options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    let order = work.order_for(filter, change.operator.clone()).map_err(Failure::failed)?;
+) -> Result<(), CliError> {
+    let command = action.filtered_command(filter, options.operator.clone()).map_err(CliError::failed)?;
     let mut changed = Vec::new();
     let mut failed = None;
-    for portion in portions(ids) {
-        match store.operate(portion, &order).await {
-            Ok(acted) => {
-                for (id, acted) in portion.iter().zip(acted) {
-                    match work.left(*id, acted) {
+    for batch in batches(ids) {
+        match store.apply(batch, &command).await {
+            Ok(result) => {
+                for (id, result) in batch.iter().zip(result) {
+                    match action.skip_reason(*id, result) {
                         None => changed.push(*id),
-                        Some(why) => console.say(&why),
+                        Some(reason) => console.note(&reason),
                     }
                 }
             }
-            // What was changed stays changed, so it is told before the command fails.
+            // Earlier batches are already applied, so report them before failing.
             Err(error) => {
                 failed = Some(store_failure(&error));
                 break;
             }
         }
     }
-    log(work, changed.len(), change);
-    report(work, ids.len(), &changed, console)?;
+    log(action, changed.len(), options);
+    report(action, ids.len(), &changed, console)?;
     failed.map_or(Ok(()), Err)
 }
 
-/// Escaped: the reason is free text and must not forge a log line.
-fn log(work: &Work, changed: usize, change: &Change) {
-    let operator = &change.operator;
-    tracing::info!(change = work.verb(), changed, call = operator.call, reason = ?operator.reason.as_deref().unwrap_or_default(), "an operator changed records");
+/// Logs the change. The reason is free text and is escaped to prevent log injection.
+fn log(action: &RecordAction, changed: usize, options: &ChangeOptions) {
+    let operator = &options.operator;
+    tracing::info!(change = action.verb(), changed, call = operator.call_id, reason = ?operator.reason.as_deref().unwrap_or_default(), "an operator changed records");
 }
 
-fn report(work: &Work, matched: usize, changed: &[RecordId], console: &mut Console<'_>) -> Result<(), Failure> {
-    print(work, matched, changed.len(), changed, console)?;
+fn report(
+    action: &RecordAction,
+    matched: usize,
+    changed: &[RecordId],
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    print(action, matched, changed.len(), changed, console)?;
     if matched != 1 || changed.len() != 1 {
-        console.say(&format!("{} of {} changed.", changed.len(), count(matched)));
+        console.note(&format!("{} of {} changed.", changed.len(), format_count(matched)));
     }
     if !changed.is_empty() {
-        let done = work.state().map_or_else(|| "Purged.".to_owned(), |state| format!("Resolved as {state}."));
-        console.say(&format!("{done} {}", work.retry()));
+        let done = action.target_state().map_or_else(|| "Purged.".to_owned(), |state| format!("Resolved as {state}."));
+        console.note(&format!("{done} {}", action.retry_message()));
     }
     Ok(())
 }
 
-fn report_dry_run(work: &Work, ids: &[RecordId], console: &mut Console<'_>) -> Result<(), Failure> {
-    print(work, ids.len(), 0, ids, console)?;
-    let as_state = work.state().map_or_else(String::new, |state| format!(" as {state}"));
-    let (verb, count) = (work.verb(), count(ids.len()));
-    console.say(&format!("Would {verb} {count}{as_state}; nothing was changed. After that: {}", work.retry()));
+fn report_dry_run(action: &RecordAction, ids: &[RecordId], console: &mut Console<'_>) -> Result<(), CliError> {
+    print(action, ids.len(), 0, ids, console)?;
+    let as_state = action.target_state().map_or_else(String::new, |state| format!(" as {state}"));
+    let (verb, count) = (action.verb(), format_count(ids.len()));
+    console
+        .note(&format!("Would {verb} {count}{as_state}; nothing was changed. After that: {}", action.retry_message()));
     Ok(())
 }
 
 fn print(
-    work: &Work,
+    action: &RecordAction,
     matched: usize,
     changed: usize,
     ids: &[RecordId],
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     if console.json {
-        let ids = ids.iter().take(NAMED).map(RecordId::to_string).collect();
-        console.print_json(&ChangedView { matched, changed, ids, more: false, retry: work.retry() })?;
+        let ids = ids.iter().take(MAX_LISTED_IDS).map(RecordId::to_string).collect();
+        console.print_json(&BulkResultView { matched, changed, ids, more: false, retry: action.retry_message() })?;
     } else {
         let lines: String = ids.iter().flat_map(|id| [id.to_string(), "\n".to_owned()]).collect();
         console.print(&lines)?;
@@ -191,6 +199,6 @@ fn print(
     Ok(())
 }
 
-fn count(records: usize) -> String {
+fn format_count(records: usize) -> String {
     if records == 1 { "1 record".to_owned() } else { format!("{records} records") }
 }

@@ -1,46 +1,50 @@
 //! `oncekey rekey`.
 
-use oncekey_store_sealed::{Rekeyed, Sealed};
+use oncekey_store_sealed::{EncryptedStore, RekeyStats};
 use serde::Serialize;
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::screen::table;
 use crate::operator::store_failure;
+use crate::operator::terminal::table;
 
-/// Records of one step.
-const STEP: u32 = 100;
+const BATCH_SIZE: u32 = 100;
 
-/// Passes, at most. A record is met by another one if it changed under the pass before; by more of them only while a node goes on
-/// encrypting with another key.
-const PASSES: u32 = 5;
+/// A record that changes during a pass needs a second one. Further passes only find work if a node
+/// is still encrypting with another key.
+const MAX_PASSES: u32 = 5;
 
 #[derive(Serialize)]
 struct RekeyView {
-    /// Records of the last pass.
+    /// Records scanned in the last pass.
     records: u64,
-    /// Records encrypted anew; one can be it several times, as it goes on.
+    /// Total re-encryptions. A record that keeps changing may be counted more than once.
     rekeyed: u64,
-    /// Records of the last pass that can't be read.
+    /// Unreadable records in the last pass.
     unreadable: u64,
-    /// The key that encrypts.
+    /// The ID of the active encryption key.
     key: String,
 }
 
-/// Encrypts all records with the first key, and says how many; with `dry_run`, only how many there are to encrypt. Fails if
-/// not all of them are when it ends.
-pub(crate) async fn rekey(store: &Sealed, dry_run: bool, console: &mut Console<'_>) -> Result<(), Failure> {
-    let (mut rekeyed, mut last) = (0, Rekeyed::default());
-    let mut settled = false;
-    for _ in 0..if dry_run { 1 } else { PASSES } {
-        last = pass(store, dry_run).await?;
-        rekeyed += last.resealed;
-        settled = last.resealed == 0 && last.changed == 0;
-        if settled {
+/// Re-encrypts all records with the first key and prints the counts. With `dry_run`, it only
+/// counts. Fails if any record is unreadable or still uses another key afterwards.
+pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut Console<'_>) -> Result<(), CliError> {
+    let (mut rekeyed, mut last) = (0, RekeyStats::default());
+    let mut converged = false;
+    for _ in 0..if dry_run { 1 } else { MAX_PASSES } {
+        last = run_pass(store, dry_run).await?;
+        rekeyed += last.reencrypted;
+        converged = last.reencrypted == 0 && last.changed == 0;
+        if converged {
             break;
         }
     }
-    let view = RekeyView { records: last.seen, rekeyed, unreadable: last.unreadable, key: store.sealing().to_string() };
+    let view = RekeyView {
+        records: last.scanned,
+        rekeyed,
+        unreadable: last.unreadable,
+        key: store.primary_key_id().to_string(),
+    };
     if console.json {
         console.print_json(&view)?;
     } else {
@@ -49,29 +53,30 @@ pub(crate) async fn rekey(store: &Sealed, dry_run: bool, console: &mut Console<'
         console.print(&table(&rows.into_iter().chain([["key".to_owned(), view.key]]).collect::<Vec<_>>()))?;
     }
     if dry_run {
-        console.say("Nothing was changed.");
-    } else if !settled {
-        return Err(Failure::failed(
-            "Records are still being encrypted with another key: give every node this order of keys, then rekey again.",
+        console.note("Nothing was changed.");
+    } else if !converged {
+        return Err(CliError::failed(
+            "Records are still being encrypted with another key. Configure the same key order on every node, \
+             then run rekey again.",
         ));
     }
     if last.unreadable > 0 {
-        return Err(Failure::failed(format_args!(
-            "{} can't be read, and are as they were; the log names them. Keep the old keys.",
+        return Err(CliError::failed(format_args!(
+            "{} record(s) are unreadable and were left unchanged; see the log for their IDs. Keep the old keys.",
             last.unreadable
         )));
     }
     Ok(())
 }
 
-async fn pass(store: &Sealed, dry_run: bool) -> Result<Rekeyed, Failure> {
-    let (mut all, mut cursor) = (Rekeyed::default(), None);
+async fn run_pass(store: &EncryptedStore, dry_run: bool) -> Result<RekeyStats, CliError> {
+    let (mut total, mut cursor) = (RekeyStats::default(), None);
     loop {
-        let (done, next) = store.rekey(cursor, STEP, dry_run).await.map_err(|error| store_failure(&error))?;
-        all += done;
+        let (batch, next) = store.rekey(cursor, BATCH_SIZE, dry_run).await.map_err(|error| store_failure(&error))?;
+        total += batch;
         cursor = next;
         if cursor.is_none() {
-            return Ok(all);
+            return Ok(total);
         }
     }
 }

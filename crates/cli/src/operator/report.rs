@@ -1,30 +1,30 @@
-//! `oncekey report`: what shadow mode has counted, by route.
+//! `oncekey report`: shadow mode counts by route.
 
 use std::collections::BTreeMap;
 
 use oncekey_core::{Namespace, Timestamp};
-use oncekey_engine::{OTHER_SCOPE, Would};
+use oncekey_engine::{OTHER_SCOPE, ShadowOutcome};
 use oncekey_store::Store;
 use serde::Serialize;
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::screen::{table, visible};
 use crate::operator::store_failure;
+use crate::operator::terminal::{escape, table};
 
-const MICROS_OF_A_DAY: i64 = 86_400_000_000;
+const MICROS_PER_DAY: i64 = 86_400_000_000;
 
-/// What was counted, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct ReportView {
     namespace: String,
-    /// The first and the last day, UTC.
+    /// The first day covered, in UTC. `until` is the last.
     since: String,
     until: String,
     routes: Vec<RouteView>,
 }
 
-/// What would have become of one route's requests. Each of them counts once, but under `other_scope`, which is beside the rest.
+/// Shadow outcomes for one route. Each request is counted once, except that `other_scope` overlaps
+/// the other counts.
 #[derive(Debug, Default, Serialize)]
 struct RouteView {
     route: String,
@@ -37,7 +37,7 @@ struct RouteView {
     failed: u64,
     other_scope: u64,
     no_key: u64,
-    /// By the code of the problem.
+    /// Rejections by problem code.
     refused: BTreeMap<String, u64>,
     store_error: u64,
     missed: u64,
@@ -51,69 +51,66 @@ impl RouteView {
         }
         self.requests += count;
         let known = [
-            (Would::Execute, &mut self.executed),
-            (Would::Replay, &mut self.replayed),
-            (Would::Wait, &mut self.waited),
-            (Would::Mismatch, &mut self.mismatch),
-            (Would::Unknown, &mut self.unknown),
-            (Would::Fail, &mut self.failed),
-            (Would::Pass, &mut self.no_key),
-            (Would::StoreError, &mut self.store_error),
-            (Would::Missed, &mut self.missed),
+            (ShadowOutcome::Execute, &mut self.executed),
+            (ShadowOutcome::Replay, &mut self.replayed),
+            (ShadowOutcome::Wait, &mut self.waited),
+            (ShadowOutcome::Mismatch, &mut self.mismatch),
+            (ShadowOutcome::Unknown, &mut self.unknown),
+            (ShadowOutcome::Fail, &mut self.failed),
+            (ShadowOutcome::Pass, &mut self.no_key),
+            (ShadowOutcome::StoreError, &mut self.store_error),
+            (ShadowOutcome::Missed, &mut self.missed),
         ];
-        match known.into_iter().find(|(would, _)| would.kind() == kind) {
+        match known.into_iter().find(|(outcome, _)| outcome.kind() == kind) {
             Some((_, total)) => *total += count,
             None => *self.refused.entry(kind.to_owned()).or_default() += count,
         }
     }
 }
 
-/// Prints what all nodes have counted in a namespace on the last `days` days, `now`'s included.
+/// Prints a namespace's counts from all nodes for the last `days` days, including the current one.
 pub(crate) async fn report(
     store: &dyn Store,
     namespace: &Namespace,
     (now, days): (Timestamp, u32),
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    let today = u32::try_from(now.as_micros().div_euclid(MICROS_OF_A_DAY)).unwrap_or(0);
+) -> Result<(), CliError> {
+    let today = u32::try_from(now.as_micros().div_euclid(MICROS_PER_DAY)).unwrap_or(0);
     let since = today.saturating_sub(days.saturating_sub(1));
-    let counts = store.shadow_counts(namespace, since).await.map_err(|error| store_failure(&error))?;
+    let counts = store.load_shadow_counts(namespace, since).await.map_err(|error| store_failure(&error))?;
     let mut routes = BTreeMap::<String, RouteView>::new();
-    for counted in counts {
-        let route = counted.route;
+    for entry in counts {
+        let route = entry.route;
         let view = routes.entry(route.clone()).or_insert_with(|| RouteView { route, ..RouteView::default() });
-        view.add(&counted.kind, counted.count);
+        view.add(&entry.kind, entry.count);
     }
     let view = ReportView {
         namespace: namespace.as_str().to_owned(),
-        since: date(since),
-        until: date(today),
+        since: format_date(since),
+        until: format_date(today),
         routes: routes.into_values().collect(),
     };
     if console.json {
         return console.print_json(&view).map(drop);
     }
     if view.routes.is_empty() {
-        console.say(&format!(
-            "Nothing was counted in shadow mode in the namespace `{}` since {}.",
-            view.namespace, view.since
-        ));
+        console.note(&format!("No shadow-mode requests in the namespace `{}` since {}.", view.namespace, view.since));
         return Ok(());
     }
-    console.print(&rows(&view.routes))?;
-    console.say(&in_words(&view));
+    console.print(&render_table(&view.routes))?;
+    console.note(&summarize(&view));
     Ok(())
 }
 
-fn date(day: u32) -> String {
-    let mut text = Timestamp::from_micros(i64::from(day) * MICROS_OF_A_DAY).to_string();
+fn format_date(day: u32) -> String {
+    let mut text = Timestamp::from_micros(i64::from(day) * MICROS_PER_DAY).to_string();
     text.truncate("2026-01-01".len());
     text
 }
 
-/// What operators chose stands last, so that it can't push the rest out of line.
-fn rows(routes: &[RouteView]) -> String {
-    let head = [
+/// The route comes last so that a long pattern cannot misalign the other columns.
+fn render_table(routes: &[RouteView]) -> String {
+    let header = [
         "REQUESTS",
         "EXECUTED",
         "REPLAYED",
@@ -143,25 +140,24 @@ fn rows(routes: &[RouteView]) -> String {
             number(&view.other_scope),
             number(&view.store_error),
             number(&view.missed),
-            visible(&view.route),
+            escape(&view.route),
         ]
     });
-    table(&std::iter::once(head.map(str::to_owned)).chain(rows).collect::<Vec<_>>())
+    table(&std::iter::once(header.map(str::to_owned)).chain(rows).collect::<Vec<_>>())
 }
 
-/// What it comes to, for people.
-fn in_words(view: &ReportView) -> String {
-    let sum = |part: fn(&RouteView) -> u64| view.routes.iter().map(part).sum::<u64>();
-    let (requests, caught) = (sum(|route| route.requests), sum(|route| route.replayed + route.waited));
-    let mut refused = BTreeMap::<&str, u64>::new();
+fn summarize(view: &ReportView) -> String {
+    let sum = |field: fn(&RouteView) -> u64| view.routes.iter().map(field).sum::<u64>();
+    let (requests, duplicates) = (sum(|route| route.requests), sum(|route| route.replayed + route.waited));
+    let mut rejected = BTreeMap::<&str, u64>::new();
     for (code, count) in view.routes.iter().flat_map(|route| &route.refused) {
-        *refused.entry(code).or_default() += count;
+        *rejected.entry(code).or_default() += count;
     }
-    let refused: Vec<_> = refused.iter().map(|(code, count)| format!("{code} {count}")).collect();
-    let refused = if refused.is_empty() { "none".to_owned() } else { refused.join(", ") };
+    let rejected: Vec<_> = rejected.iter().map(|(code, count)| format!("{code} {count}")).collect();
+    let rejected = if rejected.is_empty() { "none".to_owned() } else { rejected.join(", ") };
     format!(
-        "{} to {}: of {requests} requests, {caught} were duplicates that were executed again, {} came with a key of another \
-         request. Before anything is claimed would have been refused: {refused}.",
+        "{} to {}: of {requests} requests, {duplicates} were duplicates that were executed again and {} \
+         reused the key of a different request. Would have been rejected before claiming: {rejected}.",
         view.since,
         view.until,
         sum(|route| route.mismatch)

@@ -3,98 +3,100 @@
 use oncekey_admin::history;
 use oncekey_admin::view::{BodyView, EventView, RecordDetail, RecordView, ResponseView};
 use oncekey_core::RecordId;
-use oncekey_store::{AuditFilter, Filter, Found, Store};
+use oncekey_store::{AuditFilter, Filter, RecordSnapshot, Store};
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::list::Parts;
-use crate::operator::screen::{table, visible, visible_lines};
+use crate::operator::list::Pages;
 use crate::operator::store_failure;
+use crate::operator::terminal::{escape, escape_lines, table};
 
-/// The record that is meant.
+/// Identifies the record to show.
 #[derive(Clone, Debug)]
-pub(crate) enum One {
-    /// By its operation id.
+pub(crate) enum RecordRef {
+    /// By operation ID.
     Id(RecordId),
-    /// By scope and key; a filter, since the scope's source is not named.
-    Named(Filter),
+    /// By scope and key. This needs a search, because the scope source is not given.
+    ByKey(Filter),
 }
 
-/// How much of the record is shown.
+/// How much of the record to show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// All but the recorded response.
+    /// Omit the recorded response.
     Record,
-    /// The recorded response too (A4).
+    /// Include the recorded response.
     WithResponse,
 }
 
-/// Prints one record; without it, or with several under that scope and key, the command fails.
+/// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
     store: &dyn Store,
-    one: &One,
+    target: &RecordRef,
     detail: Detail,
     console: &mut Console<'_>,
-) -> Result<(), Failure> {
-    let id = match one {
-        One::Id(id) => *id,
-        One::Named(filter) => the_only(store, filter).await?,
+) -> Result<(), CliError> {
+    let id = match target {
+        RecordRef::Id(id) => *id,
+        RecordRef::ByKey(filter) => find_unique(store, filter).await?,
     };
-    let (record, found) = read(store, id).await?;
-    let about = AuditFilter { id: Some(id), ..AuditFilter::default() };
-    let trail = store.audit(&about, None, history::LINES).await.map_err(|error| store_failure(&error))?;
-    let history = history::history(&found.record, &record, &trail.lines);
-    let response = (detail == Detail::WithResponse).then(|| found.response.as_deref().map(ResponseView::of));
-    let shown = RecordDetail { record, history, response };
+    let (record, snapshot) = read(store, id).await?;
+    let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
+    let audit_log =
+        store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await.map_err(|error| store_failure(&error))?;
+    let history = history::history(&snapshot.record, &record, &audit_log.entries);
+    let response = (detail == Detail::WithResponse).then(|| snapshot.response.as_deref().map(ResponseView::new));
+    let view = RecordDetail { record, history, response };
     if console.json {
-        return console.print_json(&shown).map(drop);
+        return console.print_json(&view).map(drop);
     }
-    let response = shown.response.as_ref().map_or_else(String::new, |response| exchange(response.as_ref()));
-    console.print(&(fields(&shown.record) + &story(&shown.history) + &response)).map(drop)
+    let response = view.response.as_ref().map_or_else(String::new, |response| render_response(response.as_ref()));
+    console.print(&(render_fields(&view.record) + &render_history(&view.history) + &response)).map(drop)
 }
 
-/// Reads a record as it counts now; an expired one is absent (E9).
-pub(super) async fn read(store: &dyn Store, id: RecordId) -> Result<(RecordView, Found), Failure> {
-    let found = store.read(id).await.map_err(|error| store_failure(&error))?;
-    let seen = found.and_then(|found| Some((RecordView::of_found(&found, true)?, found)));
-    seen.ok_or_else(|| Failure::failed(format_args!("There is no record {id}, or it has expired.")))
+/// Reads a record in its effective state. An expired record is treated as missing.
+pub(super) async fn read(store: &dyn Store, id: RecordId) -> Result<(RecordView, RecordSnapshot), CliError> {
+    let snapshot = store.get(id).await.map_err(|error| store_failure(&error))?;
+    let view = snapshot.and_then(|snapshot| Some((RecordView::from_snapshot(&snapshot, true)?, snapshot)));
+    view.ok_or_else(|| CliError::failed(format_args!("Record {id} does not exist or has expired.")))
 }
 
-/// One scope value read from two sources is two scopes (S1), so a scope and a key may name several records.
-async fn the_only(store: &dyn Store, filter: &Filter) -> Result<RecordId, Failure> {
-    let mut parts = Parts::of(store, filter);
+/// A scope value and key can match several records, because equal values from different sources are
+/// different scopes.
+async fn find_unique(store: &dyn Store, filter: &Filter) -> Result<RecordId, CliError> {
+    let mut pages = Pages::new(store, filter);
     let mut ids = Vec::new();
-    while let Some(records) = parts.next().await? {
+    while let Some(records) = pages.next().await? {
         ids.extend(records.into_iter().map(|record| record.identity.id));
     }
     match ids.as_slice() {
-        [] => Err(Failure::failed("There is no record of this scope and key, or it has expired.")),
-        [id] => id.parse().map_err(Failure::failed),
+        [] => Err(CliError::failed("No unexpired record has this scope and key.")),
+        [id] => id.parse().map_err(CliError::failed),
         several => {
-            Err(Failure::failed(format_args!("Several records match; name one by its id: {}", several.join(", "))))
+            Err(CliError::failed(format_args!("Several records match; select one by ID: {}", several.join(", "))))
         }
     }
 }
 
-fn fields(record: &RecordView) -> String {
+fn render_fields(record: &RecordView) -> String {
     let (identity, origin, times) = (&record.identity, &record.origin, &record.times);
-    let or_none = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
+    let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
     let rows = [
         ("id", identity.id.clone()),
         ("namespace", identity.namespace.clone()),
-        ("scope", visible(&identity.scope)),
-        ("scope_source", visible(&identity.scope_source)),
-        ("key", visible(&identity.key)),
+        ("scope", escape(&identity.scope)),
+        ("scope_source", escape(&identity.scope_source)),
+        ("key", escape(&identity.key)),
         ("state", record.state.to_owned()),
-        ("route", visible(&origin.route)),
-        ("method", visible(&origin.method)),
-        ("path", visible(&origin.path)),
+        ("route", escape(&origin.route)),
+        ("method", escape(&origin.method)),
+        ("path", escape(&origin.path)),
         ("fingerprint", origin.fingerprint.clone()),
         ("created_at", times.created_at.clone()),
-        ("started_at", or_none(times.started_at.clone())),
-        ("completed_at", or_none(times.completed_at.clone())),
-        ("expires_at", or_none(times.expires_at.clone())),
-        ("response_status", or_none(record.response_status.map(|status| status.to_string()))),
+        ("started_at", or_dash(times.started_at.clone())),
+        ("completed_at", or_dash(times.completed_at.clone())),
+        ("expires_at", or_dash(times.expires_at.clone())),
+        ("response_status", or_dash(record.response_status.map(|status| status.to_string()))),
         ("attempts", record.attempts.to_string()),
         ("replays", record.replays.to_string()),
         ("owner", record.owner.clone()),
@@ -102,27 +104,29 @@ fn fields(record: &RecordView) -> String {
     table(&rows.map(|(name, value)| [name.to_owned(), value]))
 }
 
-fn story(events: &[EventView]) -> String {
+fn render_history(events: &[EventView]) -> String {
     let rows: Vec<_> = events
         .iter()
         .map(|event| {
-            [event.at.clone().unwrap_or_else(|| "-".to_owned()), event.event.to_owned(), visible(&event.detail)]
+            [event.at.clone().unwrap_or_else(|| "-".to_owned()), event.event.to_owned(), escape(&event.detail)]
         })
         .collect();
     format!("\n{}", table(&rows))
 }
 
-fn exchange(response: Option<&ResponseView>) -> String {
+fn render_response(response: Option<&ResponseView>) -> String {
     let Some(response) = response else { return "\nNo response is recorded.\n".to_owned() };
     let lines = |lines: &[(String, String)]| -> String {
-        lines.iter().map(|(name, value)| [name, ": ", &visible(value), "\n"].concat()).collect()
+        lines.iter().map(|(name, value)| [name, ": ", &escape(value), "\n"].concat()).collect()
     };
     let head = lines(&response.headers);
     let body = match &response.body {
-        BodyView::Body(body) => visible_lines(body),
+        BodyView::Body(body) => escape_lines(body),
         BodyView::BodyBase64(body) => format!("(base64) {body}"),
-        BodyView::BodyReadable(_) => "(encrypted, and no key here opens it, or damaged; the log says which)".to_owned(),
-        BodyView::BodyStored(_) => "(the body was not kept)".to_owned(),
+        BodyView::BodyReadable(_) => {
+            "(unreadable: the encryption key is missing or the data is corrupt; see the log)".to_owned()
+        }
+        BodyView::BodyStored(_) => "(the body was not stored)".to_owned(),
     };
     let trailers = match &response.trailers[..] {
         [] => String::new(),

@@ -3,89 +3,89 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use oncekey_admin::tap::{DecisionView, SILENCE, TapLine};
+use oncekey_admin::tap::{KEEPALIVE_INTERVAL, TapEvent, TapLine};
 use reqwest::{Client, Response, StatusCode, Url, redirect};
 use serde::Deserialize;
 
-use crate::exit::Failure;
+use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::screen::visible;
+use crate::operator::terminal::escape;
 use crate::settings::Secret;
 use crate::tls;
 
-/// How long a gateway may take to be reached.
-const CONNECT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The longest line that is taken, in bytes.
-const LONGEST: usize = 1024 * 1024;
+const MAX_LINE_BYTES: usize = 1024 * 1024;
 
-/// At what somebody looks on.
-pub(crate) struct Looking {
+/// Connection and filter options for a tap.
+pub(crate) struct TapOptions {
     /// The gateway's admin listener.
     pub(crate) listener: Url,
     pub(crate) token: Option<Secret>,
-    /// Which decisions are wanted.
+    /// The filter, as query parameters.
     pub(crate) query: Vec<(&'static str, String)>,
 }
 
-/// The URL of a listener on this machine, which may listen on all its addresses.
-pub(crate) fn local(listens: SocketAddr) -> Url {
-    let ip = match listens.ip() {
+/// Returns the URL of a local listener, replacing a wildcard address with loopback.
+pub(crate) fn local_url(address: SocketAddr) -> Url {
+    let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
         ip => ip,
     };
-    format!("http://{}", SocketAddr::new(ip, listens.port())).parse().expect("an address makes a URL")
+    format!("http://{}", SocketAddr::new(ip, address.port())).parse().expect("socket address forms a valid URL")
 }
 
-/// Prints decisions until the reader leaves, or the gateway does.
-pub(crate) async fn tap(looking: Looking, console: &mut Console<'_>) -> Result<(), Failure> {
-    let listener = looking.listener.clone();
-    let mut answer = open(looking).await?;
-    console.say(&format!("Looking on at {listener}; Ctrl-C ends it."));
-    let mut text = Vec::new();
+/// Prints request events until stdout is closed or the gateway disconnects.
+pub(crate) async fn tap(options: TapOptions, console: &mut Console<'_>) -> Result<(), CliError> {
+    let listener = options.listener.clone();
+    let mut response = connect(options).await?;
+    console.note(&format!("Streaming requests from {listener}; press Ctrl-C to stop."));
+    let mut buffer = Vec::new();
     loop {
-        match answer.chunk().await {
-            Ok(Some(more)) => text.extend_from_slice(&more),
-            Ok(None) => return Err(Failure::unavailable(format_args!("the gateway at {listener} has ended"))),
+        match response.chunk().await {
+            Ok(Some(chunk)) => buffer.extend_from_slice(&chunk),
+            Ok(None) => return Err(CliError::unavailable(format_args!("the gateway at {listener} has shut down"))),
             Err(error) if error.is_timeout() => {
-                return Err(Failure::unavailable(format_args!("the gateway at {listener} has gone silent")));
+                return Err(CliError::unavailable(format_args!("the gateway at {listener} stopped responding")));
             }
             Err(error) => {
-                let why = error.without_url();
-                return Err(Failure::unavailable(format_args!("the gateway at {listener} has broken off: {why}")));
+                let reason = error.without_url();
+                return Err(CliError::unavailable(format_args!(
+                    "lost the connection to the gateway at {listener}: {reason}"
+                )));
             }
         }
-        while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
-            let line: Vec<_> = text.drain(..=end).collect();
-            if !show(&line, console)? {
+        while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
+            let line: Vec<_> = buffer.drain(..=end).collect();
+            if !print_line(&line, console)? {
                 return Ok(());
             }
         }
-        if text.len() > LONGEST {
-            return Err(Failure::failed(format_args!("{listener} says what is no decision")));
+        if buffer.len() > MAX_LINE_BYTES {
+            return Err(CliError::failed(format_args!("{listener} sent an oversized tap event")));
         }
     }
 }
 
-async fn open(looking: Looking) -> Result<Response, Failure> {
-    let Looking { listener, token, query } = looking;
-    let mut url = listener.join("/api/tap").map_err(Failure::usage)?;
+async fn connect(options: TapOptions) -> Result<Response, CliError> {
+    let TapOptions { listener, token, query } = options;
+    let mut url = listener.join("/api/tap").map_err(CliError::usage)?;
     if !query.is_empty() {
         url.query_pairs_mut().extend_pairs(query);
     }
-    let client = client(&url).map_err(Failure::failed)?;
+    let client = client(&url).map_err(CliError::failed)?;
     let mut request = client.get(url);
     if let Some(token) = token {
         request = request.bearer_auth(token.expose());
     }
-    let answer = request.send().await.map_err(|error| {
+    let response = request.send().await.map_err(|error| {
         let error = error.without_url();
         let cause = std::iter::successors(std::error::Error::source(&error), |cause| cause.source()).last();
-        let why = cause.map_or_else(|| error.to_string(), ToString::to_string);
-        Failure::unavailable(format_args!("no gateway can be asked at {listener}: {why}"))
+        let reason = cause.map_or_else(|| error.to_string(), ToString::to_string);
+        CliError::unavailable(format_args!("cannot connect to the gateway at {listener}: {reason}"))
     })?;
-    if answer.status() == StatusCode::OK { Ok(answer) } else { Err(refused(answer, &listener).await) }
+    if response.status() == StatusCode::OK { Ok(response) } else { Err(response_error(response, &listener).await) }
 }
 
 fn client(url: &Url) -> Result<Client, String> {
@@ -94,47 +94,48 @@ fn client(url: &Url) -> Result<Client, String> {
         .tls_backend_preconfigured(tls)
         .redirect(redirect::Policy::none())
         .no_proxy()
-        .connect_timeout(CONNECT)
-        .read_timeout(SILENCE * 3);
+        .connect_timeout(CONNECT_TIMEOUT)
+        .read_timeout(KEEPALIVE_INTERVAL * 3);
     client.build().map_err(|error| error.to_string())
 }
 
 #[derive(Deserialize)]
-struct Refusal {
+struct ErrorBody {
     detail: String,
 }
 
-/// What the listener says about why not, and which code that is.
-async fn refused(answer: Response, listener: &Url) -> Failure {
-    let status = answer.status();
-    let said = answer.bytes().await.ok().and_then(|body| serde_json::from_slice::<Refusal>(&body).ok());
-    let said = said.map_or_else(|| format!("HTTP {}", status.as_u16()), |refusal| visible(&refusal.detail));
-    let told = format!("{listener}: {said}");
+/// Converts an error response into an error with a suitable exit status.
+async fn response_error(response: Response, listener: &Url) -> CliError {
+    let status = response.status();
+    let detail = response.bytes().await.ok().and_then(|body| serde_json::from_slice::<ErrorBody>(&body).ok());
+    let detail = detail.map_or_else(|| format!("HTTP {}", status.as_u16()), |error| escape(&error.detail));
+    let message = format!("{listener}: {detail}");
     match status {
-        StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Failure::usage(told),
-        StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => Failure::unavailable(told),
-        _ => Failure::failed(told),
+        StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => CliError::usage(message),
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => CliError::unavailable(message),
+        _ => CliError::failed(message),
     }
 }
 
-/// Shows a line; false if the reader has gone. JSON goes on as it came, whatever a newer gateway says in it.
-fn show(line: &[u8], console: &mut Console<'_>) -> Result<bool, Failure> {
-    let read: TapLine = serde_json::from_slice(line)
-        .map_err(|error| Failure::failed(format_args!("the gateway says what is no decision: {error}")))?;
-    match read {
+/// Prints one line of the stream. Returns `false` if stdout is closed. JSON is passed through
+/// verbatim to preserve fields added by newer gateways.
+fn print_line(line: &[u8], console: &mut Console<'_>) -> Result<bool, CliError> {
+    let parsed: TapLine = serde_json::from_slice(line)
+        .map_err(|error| CliError::failed(format_args!("the gateway sent an invalid tap event: {error}")))?;
+    match parsed {
         TapLine::Skipped { skipped: 0 } => Ok(true),
         _ if console.json => console.print(&String::from_utf8_lossy(line)),
         TapLine::Skipped { skipped } => {
-            console.print(&format!("… {skipped} left out: they came faster than they were read\n"))
+            console.print(&format!("… {skipped} events dropped because the reader is too slow\n"))
         }
-        TapLine::Decision(decision) => console.print(&row(&decision)),
+        TapLine::Event(event) => console.print(&format_event(&event)),
     }
 }
 
-/// A decision in a line. What clients chose stands last, so that it can't push the rest out of line.
-fn row(decision: &DecisionView) -> String {
-    let DecisionView { time, decided, identity, tried, times, node: _ } = decision;
-    let status = decided.status.map_or_else(|| "-".to_owned(), |status| status.to_string());
+/// Formats an event as one line. Client-controlled values come last so that they cannot misalign the others.
+fn format_event(event: &TapEvent) -> String {
+    let TapEvent { time, request: summary, identity, execution, durations: times, node: _ } = event;
+    let status = summary.status.map_or_else(|| "-".to_owned(), |status| status.to_string());
     let mut notes = vec![format!("{:.1} ms", times.took_ms)];
     if times.waited_ms > 0.0 {
         notes.push(format!("waited {:.1} ms", times.waited_ms));
@@ -142,17 +143,17 @@ fn row(decision: &DecisionView) -> String {
     if times.executed_ms > 0.0 {
         notes.push(format!("executed {:.1} ms", times.executed_ms));
     }
-    if let (Some(attempt), Some(follows)) = (tried.attempt, &tried.follows) {
-        notes.push(format!("attempt {attempt} after {follows}"));
+    if let (Some(attempt), Some(previous)) = (execution.attempt, &execution.follows) {
+        notes.push(format!("attempt {attempt} after {previous}"));
     }
-    notes.extend(decided.problem.clone());
-    let about = identity.as_ref().map_or_else(
-        || visible(&decided.path),
+    notes.extend(summary.problem.clone());
+    let target = identity.as_ref().map_or_else(
+        || escape(&summary.path),
         |identity| {
-            let [path, scope, key] = [&decided.path, &identity.scope, &identity.key].map(|text| visible(text));
+            let [path, scope, key] = [&summary.path, &identity.scope, &identity.key].map(|text| escape(text));
             format!("{path}  {}  {scope}  {key}", identity.id)
         },
     );
-    let (time, outcome, method) = (visible(time), visible(&decided.outcome), visible(&decided.method));
-    format!("{time}  {outcome:<11} {status:>3}  {}  {method} {about}\n", notes.join(", "))
+    let (time, outcome, method) = (escape(time), escape(&summary.outcome), escape(&summary.method));
+    format!("{time}  {outcome:<11} {status:>3}  {}  {method} {target}\n", notes.join(", "))
 }

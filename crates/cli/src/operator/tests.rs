@@ -1,92 +1,92 @@
-//! The operator's commands on a memory store: what is printed, what is changed, how they end.
+//! Tests of the operator commands against a memory store.
 
-mod auditing;
-mod changing;
-mod looking;
-mod maintaining;
-mod reporting;
+mod audit_log;
+mod changes;
+mod maintenance;
+mod queries;
+mod shadow_report;
 
 use std::sync::Arc;
 
-use oncekey_admin::resolution::Verdict;
+use oncekey_admin::resolution::ResolveRequest;
 use oncekey_core::{RecordId, State};
 use oncekey_store::{Filter, MemoryStore, Outcome};
 use oncekey_store_test::{Fixture, samples};
 use serde_json::Value;
 
-use crate::exit::{Exit, Failure};
-use crate::operator::{Change, Console};
+use crate::exit::{CliError, ExitStatus};
+use crate::operator::{ChangeOptions, Console};
 
-fn desk() -> Fixture {
+fn fixture() -> Fixture {
     Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))
 }
 
-async fn ended(desk: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
-    let claim = desk.claimed(scope, key).await;
-    desk.store.record(claim.identity.id(), claim.token, outcome).await.unwrap();
+async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
+    let claim = fixture.claimed(scope, key).await;
+    fixture.store.record_outcome(claim.identity.id(), claim.token, outcome).await.unwrap();
     claim.identity.id()
 }
 
-async fn state(desk: &Fixture, id: RecordId) -> Option<State> {
-    desk.store.read(id).await.unwrap().map(|found| found.record.state)
+async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
+    fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
 }
 
-/// The two ends of a console, and what somebody types at it.
+/// A console with captured output and scripted input.
 #[derive(Default)]
-struct Session {
-    out: Vec<u8>,
-    talk: Vec<u8>,
-    typed: Option<&'static [u8]>,
+struct TestConsole {
+    stdout: Vec<u8>,
+    stderr: Vec<u8>,
+    input: Option<&'static [u8]>,
     json: bool,
 }
 
-impl Session {
+impl TestConsole {
     fn json() -> Self {
         Self { json: true, ..Self::default() }
     }
 
-    fn typing(answer: &'static str) -> Self {
-        Self { typed: Some(answer.as_bytes()), ..Self::default() }
+    fn with_input(input: &'static str) -> Self {
+        Self { input: Some(input.as_bytes()), ..Self::default() }
     }
 
     fn console(&mut self) -> Console<'_> {
-        let answers = self.typed.as_mut().map(|typed| typed as &mut dyn std::io::BufRead);
-        Console { out: &mut self.out, talk: &mut self.talk, answers, json: self.json }
+        let stdin = self.input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
+        Console { stdout: &mut self.stdout, stderr: &mut self.stderr, stdin, json: self.json }
     }
 
-    fn out(&self) -> &str {
-        std::str::from_utf8(&self.out).unwrap()
+    fn stdout(&self) -> &str {
+        std::str::from_utf8(&self.stdout).unwrap()
     }
 
-    fn talk(&self) -> &str {
-        std::str::from_utf8(&self.talk).unwrap()
+    fn stderr(&self) -> &str {
+        std::str::from_utf8(&self.stderr).unwrap()
     }
 
-    fn value(&self) -> Value {
-        serde_json::from_slice(&self.out).expect("stdout is JSON")
+    fn stdout_json(&self) -> Value {
+        serde_json::from_slice(&self.stdout).expect("stdout is JSON")
     }
 }
 
-fn ends(result: Result<(), Failure>) -> Exit {
-    result.map_or_else(|failure| failure.exit(), |()| Exit::Fine)
+fn exit_status(result: Result<(), CliError>) -> ExitStatus {
+    result.map_or_else(|error| error.exit_status(), |()| ExitStatus::Success)
 }
 
-fn failed() -> Verdict {
-    Verdict { response: None }
+fn failed() -> ResolveRequest {
+    ResolveRequest { response: None }
 }
 
-fn asking() -> Change {
-    Change { dry_run: false, yes: false, operator: samples::operator("call-1") }
+fn interactive() -> ChangeOptions {
+    ChangeOptions { dry_run: false, yes: false, operator: samples::operator("call-1") }
 }
 
-fn yes() -> Change {
-    Change { yes: true, ..asking() }
+fn confirmed() -> ChangeOptions {
+    ChangeOptions { yes: true, ..interactive() }
 }
 
-fn dry_run() -> Change {
-    Change { dry_run: true, ..asking() }
+fn dry_run() -> ChangeOptions {
+    ChangeOptions { dry_run: true, ..interactive() }
 }
 
-fn of_scope(scope: &str) -> Filter {
+fn scope_filter(scope: &str) -> Filter {
     Filter { scope: Some(scope.to_owned()), ..Filter::default() }
 }

@@ -1,22 +1,24 @@
-//! Who runs a command: what the trail says of it.
+//! Identifies the current user for the audit log.
 
 use std::path::Path;
 
 use crate::settings::Environment;
 
-/// The user of this process, as the machine knows it. Behind `sudo` also whose session it was, as far as that is believed.
-pub(crate) fn user(environment: &Environment) -> String {
+/// Describes the user running this process. Includes the unverified `SUDO_USER`, if set.
+pub(crate) fn current_user(environment: &Environment) -> String {
     let uid = rustix::process::getuid().as_raw();
-    let name = std::fs::read_to_string(Path::new("/etc/passwd")).ok().and_then(|users| name(&users, uid));
+    let name = std::fs::read_to_string(Path::new("/etc/passwd")).ok().and_then(|users| lookup_name(&users, uid));
     let user = name.map_or_else(|| format!("uid {uid}"), |name| format!("{name} (uid {uid})"));
     match environment.get("SUDO_USER") {
-        Ok(Some(by)) if !by.is_empty() && !by.contains('\0') => format!("{user}, by sudo of {by}"),
+        Ok(Some(sudo_user)) if !sudo_user.is_empty() && !sudo_user.contains('\0') => {
+            format!("{user}, via sudo from {sudo_user}")
+        }
         _ => user,
     }
 }
 
-/// The name beside a uid in the lines of `/etc/passwd`; users kept elsewhere have none there.
-fn name(users: &str, uid: u32) -> Option<String> {
+/// Looks up `uid` in the contents of `/etc/passwd`. Users from other databases are not found.
+fn lookup_name(users: &str, uid: u32) -> Option<String> {
     users.lines().find_map(|line| {
         let mut fields = line.split(':');
         let (name, _, number) = (fields.next()?, fields.next()?, fields.next()?);
@@ -29,13 +31,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_user_is_named_by_its_number_and_by_whoever_became_it() {
+    fn user_includes_uid_and_sudo_user() {
         let users = "root:x:0:0:root:/:/bin/sh\nbroken\nalice:x:1000:1000::/:/bin/sh\n";
-        assert_eq!(name(users, 1000).as_deref(), Some("alice"));
-        assert_eq!(name(users, 10), None);
+        assert_eq!(lookup_name(users, 1000).as_deref(), Some("alice"));
+        assert_eq!(lookup_name(users, 10), None);
         let uid = rustix::process::getuid().as_raw();
-        assert!(user(&Environment::default()).contains(&format!("uid {uid}")));
-        let by_sudo = user(&Environment::from([("SUDO_USER", "alice")]));
-        assert!(by_sudo.ends_with(", by sudo of alice"), "{by_sudo}");
+        assert!(current_user(&Environment::default()).contains(&format!("uid {uid}")));
+        let by_sudo = current_user(&Environment::from([("SUDO_USER", "alice")]));
+        assert!(by_sudo.ends_with(", via sudo from alice"), "{by_sudo}");
     }
 }

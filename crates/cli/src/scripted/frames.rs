@@ -1,4 +1,4 @@
-//! A raw peer that speaks HTTP/2 frame by frame, so that a test decides which frame comes when, or doesn't.
+//! A raw HTTP/2 peer that gives tests control over every frame.
 
 use super::Peer;
 
@@ -21,12 +21,12 @@ pub(crate) const WINDOW: u16 = 4;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// One end of an HTTP/2 connection: the upstream's, or a client's of the gateway.
-pub(crate) struct Frames {
+/// The client or server end of an HTTP/2 connection.
+pub(crate) struct Http2Peer {
     peer: Peer,
-    /// Whether PINGs are answered.
-    pub(crate) answers_pings: bool,
-    /// PINGs that have come.
+    /// Whether to acknowledge PING frames.
+    pub(crate) ack_pings: bool,
+    /// Number of PING frames received.
     pub(crate) pings: usize,
 }
 
@@ -39,53 +39,53 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
-    /// Whether the client's side of the stream ends with it.
-    pub(crate) fn ends(&self) -> bool {
+    /// Returns whether the END_STREAM flag is set.
+    pub(crate) fn is_end_stream(&self) -> bool {
         [DATA, HEADERS].contains(&self.kind) && self.flags & END_STREAM != 0
     }
 
-    /// The code of a RST_STREAM.
+    /// Returns the error code of a RST_STREAM frame.
     pub(crate) fn code(&self) -> u32 {
         u32::from_be_bytes(self.payload[..4].try_into().unwrap())
     }
 }
 
-impl Frames {
-    /// Takes the client's preface and sends settings.
-    pub(crate) async fn begin(mut peer: Peer, settings: &[(u16, u32)]) -> Self {
+impl Http2Peer {
+    /// Reads the client preface and sends `settings`.
+    pub(crate) async fn accept(mut peer: Peer, settings: &[(u16, u32)]) -> Self {
         assert_eq!(peer.bytes(PREFACE.len()).await, PREFACE);
-        let mut frames = Self { peer, answers_pings: true, pings: 0 };
+        let mut frames = Self { peer, ack_pings: true, pings: 0 };
         let payload =
             settings.iter().flat_map(|(name, value)| [&name.to_be_bytes()[..], &value.to_be_bytes()].concat());
         frames.send(SETTINGS, 0, 0, &payload.collect::<Vec<_>>()).await;
         frames
     }
 
-    /// Sends a client's preface.
-    pub(crate) async fn hail(mut peer: Peer) -> Self {
+    /// Sends the client preface.
+    pub(crate) async fn connect(mut peer: Peer) -> Self {
         peer.send(PREFACE).await;
-        let mut frames = Self { peer, answers_pings: true, pings: 0 };
+        let mut frames = Self { peer, ack_pings: true, pings: 0 };
         frames.send(SETTINGS, 0, 0, &[]).await;
         frames
     }
 
-    /// The connection itself.
+    /// Returns the underlying connection.
     pub(crate) fn into_peer(self) -> Peer {
         self.peer
     }
 
-    /// The next frame that isn't about the connection itself; `None` once it has ended.
+    /// Returns the next DATA, HEADERS, RST_STREAM or GOAWAY frame, or `None` at EOF.
     pub(crate) async fn next(&mut self) -> Option<Frame> {
         loop {
-            let frame = self.any().await?;
+            let frame = self.next_any().await?;
             if [DATA, HEADERS, RST_STREAM, GOAWAY].contains(&frame.kind) {
                 return Some(frame);
             }
         }
     }
 
-    /// The next frame of any kind, after it was answered if it needs to be.
-    pub(crate) async fn any(&mut self) -> Option<Frame> {
+    /// Returns the next frame of any type, acknowledging it if necessary.
+    pub(crate) async fn next_any(&mut self) -> Option<Frame> {
         let header = self.peer.try_bytes(9).await?;
         let length = u32::from_be_bytes([0, header[0], header[1], header[2]]) as usize;
         let stream = u32::from_be_bytes(header[5..9].try_into().unwrap());
@@ -95,7 +95,7 @@ impl Frames {
             SETTINGS if frame.flags & ACK == 0 => self.send(SETTINGS, ACK, 0, &[]).await,
             PING if frame.flags & ACK == 0 => {
                 self.pings += 1;
-                if self.answers_pings {
+                if self.ack_pings {
                     self.send(PING, ACK, 0, &frame.payload).await;
                 }
             }
@@ -104,8 +104,8 @@ impl Frames {
         Some(frame)
     }
 
-    /// The next request, read to its end: its stream and its body; `None` if the connection ends instead. One request at a
-    /// time.
+    /// Reads a complete request and returns its stream ID and body, or `None` at EOF. Does not
+    /// support interleaved requests.
     pub(crate) async fn try_request(&mut self) -> Option<(u32, Vec<u8>)> {
         let mut frame = self.next().await?;
         while frame.kind != HEADERS {
@@ -113,7 +113,7 @@ impl Frames {
         }
         let stream = frame.stream;
         let mut body = Vec::new();
-        while !frame.ends() {
+        while !frame.is_end_stream() {
             frame = self.next().await?;
             if frame.kind == DATA && frame.stream == stream {
                 body.extend_from_slice(&frame.payload);
@@ -123,33 +123,33 @@ impl Frames {
     }
 
     pub(crate) async fn request(&mut self) -> (u32, Vec<u8>) {
-        self.try_request().await.expect("a request comes")
+        self.try_request().await.expect("peer should send a request")
     }
 
     pub(crate) async fn send(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
         let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
         let frame = [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat();
-        // The client may have closed meanwhile; then the next read says so.
+        // If the client has disconnected, the next read reports it.
         self.peer.try_send(frame).await;
     }
 
-    /// The head of an answer. Fields are sent as literals, in as many frames as they take.
-    pub(crate) async fn head(&mut self, stream: u32, fields: &[(&str, &str)], end: bool) {
+    /// Sends a response head as HPACK literals, with CONTINUATION frames if needed.
+    pub(crate) async fn head(&mut self, stream: u32, headers: &[(&str, &str)], end: bool) {
         let mut block = Vec::new();
-        for (name, value) in fields {
+        for (name, value) in headers {
             block.push(0);
             for text in [name, value] {
-                literal(&mut block, text.as_bytes());
+                encode_literal(&mut block, text.as_bytes());
             }
         }
-        let mut pieces = block.chunks(16_000).peekable();
+        let mut chunks = block.chunks(16_000).peekable();
         let mut kind = HEADERS;
-        while let Some(piece) = pieces.next() {
-            let mut flags = if pieces.peek().is_none() { END_HEADERS } else { 0 };
+        while let Some(chunk) = chunks.next() {
+            let mut flags = if chunks.peek().is_none() { END_HEADERS } else { 0 };
             if kind == HEADERS && end {
                 flags |= END_STREAM;
             }
-            self.send(kind, flags, stream, piece).await;
+            self.send(kind, flags, stream, chunk).await;
             kind = CONTINUATION;
         }
     }
@@ -158,7 +158,7 @@ impl Frames {
         self.send(DATA, if end { END_STREAM } else { 0 }, stream, data).await;
     }
 
-    /// `200` and `ok`.
+    /// Sends a 200 response with the body `ok`.
     pub(crate) async fn ok(&mut self, stream: u32) {
         self.head(stream, &[(":status", "200"), ("content-length", "2")], false).await;
         self.data(stream, b"ok", true).await;
@@ -174,18 +174,18 @@ impl Frames {
     }
 
     /// Reads until the client closes.
-    pub(crate) async fn rest(mut self) {
+    pub(crate) async fn read_to_end(mut self) {
         while self.next().await.is_some() {}
     }
 
-    /// Closes with a reset of the TCP connection.
-    pub(crate) fn cut(self) {
+    /// Closes the connection with a TCP reset.
+    pub(crate) fn reset_connection(self) {
         self.peer.reset();
     }
 }
 
-/// A string as HPACK has it, without Huffman coding.
-fn literal(block: &mut Vec<u8>, text: &[u8]) {
+/// Encodes an HPACK string without Huffman coding.
+fn encode_literal(block: &mut Vec<u8>, text: &[u8]) {
     let mut length = text.len();
     if length < 127 {
         block.push(u8::try_from(length).unwrap());

@@ -1,4 +1,4 @@
-//! The process's environment: read here, once, and nowhere else.
+//! The process environment. It is read once, and only in this module.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -8,12 +8,12 @@ use std::ffi::OsString;
 pub(crate) struct Environment(BTreeMap<String, OsString>);
 
 impl Environment {
-    /// The variables of this process. Names that are not UTF-8 are nobody's settings and are left out.
-    pub(crate) fn of_process() -> Self {
+    /// Captures the process environment, skipping variables whose names are not UTF-8.
+    pub(crate) fn from_process() -> Self {
         Self(std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value))).collect())
     }
 
-    /// A variable's value; `None` if it isn't set.
+    /// Returns a variable's value, or `None` if it is unset. Fails if the value is not UTF-8.
     pub(crate) fn get(&self, name: &str) -> Result<Option<&str>, String> {
         match self.0.get(name) {
             None => Ok(None),
@@ -21,12 +21,12 @@ impl Environment {
         }
     }
 
-    /// Whether a variable is set, to whatever.
-    pub(crate) fn has(&self, name: &str) -> bool {
+    /// Returns whether a variable is set.
+    pub(crate) fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
-    /// The names of the variables, in order.
+    /// Returns the variable names in sorted order.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }

@@ -1,5 +1,5 @@
-//! The configuration file: its shape (top, sections, `[defaults]`, `[[route]]`), and where in it things stand. What a
-//! value may be is the table's matter.
+//! Parses the structure of the configuration file (top level, sections, `[defaults]`, `[[route]]`)
+//! and tracks positions for diagnostics.
 
 use std::ops::Range;
 use std::path::Path;
@@ -8,59 +8,58 @@ use std::sync::Arc;
 use toml::Spanned;
 use toml::de::{DeArray, DeString, DeTable, DeValue};
 
-use super::place::{Place, Remark};
-use super::stated::{Layer, Stated, StatedRoute, admit};
+use super::diagnostic::{ConfigSource, Diagnostic};
+use super::merged::{Layer, MergedConfig, RouteSection, parse_entry};
+use super::raw::{RawValue, item_span};
 use super::suggestion::suggest;
 use super::table::{Level, SETTINGS, Setting, find};
-use super::written::{Written, item_span};
 
-/// The largest file that is read, in bytes.
-const LARGEST_FILE: u64 = 4 * 1024 * 1024;
+const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// The most routes of a file.
-const MOST_ROUTES: usize = 1000;
+const MAX_ROUTES: usize = 1000;
 
-/// The most errors of syntax that are told: one that is missed makes many of what follows.
-const MOST_SYNTAX_ERRORS: usize = 10;
+/// Limits the reported syntax errors, since one mistake often causes many more.
+const MAX_SYNTAX_ERRORS: usize = 10;
 
-/// Reads the file's text.
-pub(crate) fn read(path: &Path) -> Result<String, Remark> {
-    let refuse = |text: String| Remark::new(&Place::WholeFile(path.display().to_string().into()), "", text);
-    let size = std::fs::metadata(path).map_err(|error| refuse(format!("can't be read: {error}")))?.len();
-    if size > LARGEST_FILE {
-        return Err(refuse(format!("{size} bytes are too many; the most is {LARGEST_FILE}")));
+/// Reads the configuration file.
+pub(crate) fn read(path: &Path) -> Result<String, Diagnostic> {
+    let to_error =
+        |text: String| Diagnostic::new(&ConfigSource::WholeFile(path.display().to_string().into()), "", text);
+    let size = std::fs::metadata(path).map_err(|error| to_error(format!("cannot read file: {error}")))?.len();
+    if size > MAX_FILE_BYTES {
+        return Err(to_error(format!("the file is {size} bytes; the limit is {MAX_FILE_BYTES}")));
     }
-    std::fs::read_to_string(path).map_err(|error| refuse(format!("can't be read: {error}")))
+    std::fs::read_to_string(path).map_err(|error| to_error(format!("cannot read file: {error}")))
 }
 
-/// Adds what a file says to `stated`. Returns everything that is wrong with it.
-pub(crate) fn apply(name: &str, text: &str, stated: &mut Stated) -> Vec<Remark> {
-    let mut file = File { name: name.into(), text, remarks: Vec::new() };
+/// Merges the file's settings into `merged` and returns all errors.
+pub(crate) fn apply(name: &str, text: &str, merged: &mut MergedConfig) -> Vec<Diagnostic> {
+    let mut parser = Parser { name: name.into(), text, errors: Vec::new() };
     let (document, errors) = DeTable::parse_recoverable(text);
     if errors.is_empty() {
-        file.document(document.get_ref(), stated);
+        parser.parse_document(document.get_ref(), merged);
     }
-    for error in errors.into_iter().take(MOST_SYNTAX_ERRORS) {
-        let place = file.place(&error.span().unwrap_or(0..0));
-        file.remarks.push(Remark::new(&place, "", format!("not TOML: {}", error.message())));
+    for error in errors.into_iter().take(MAX_SYNTAX_ERRORS) {
+        let source = parser.locate(&error.span().unwrap_or(0..0));
+        parser.errors.push(Diagnostic::new(&source, "", format!("invalid TOML: {}", error.message())));
     }
-    file.remarks.sort();
-    file.remarks
+    parser.errors.sort();
+    parser.errors
 }
 
-struct File<'a> {
+struct Parser<'a> {
     name: Arc<str>,
     text: &'a str,
-    remarks: Vec<Remark>,
+    errors: Vec<Diagnostic>,
 }
 
-/// A table of the file: what may stand in it, and what it is called.
+/// A TOML table and the settings allowed in it.
 #[derive(Clone, Copy)]
 struct Section<'a> {
     levels: &'a [Level],
-    /// What the settings' names begin with here: `admin.`, or nothing.
+    /// The prefix of setting names in this table, such as `admin.`. May be empty.
     prefix: &'a str,
-    /// What errors put before that: `defaults.`, `route.`, or nothing.
+    /// An additional prefix for diagnostics: `defaults.`, `route.` or empty.
     title: &'a str,
 }
 
@@ -71,11 +70,12 @@ impl Section<'_> {
 
     /// The settings whose names begin with `prefix`.
     fn settings<'p>(&'p self, prefix: &'p str) -> impl Iterator<Item = &'static Setting> + 'p {
-        let here = move |setting: &&Setting| self.levels.contains(&setting.level) && setting.name.starts_with(prefix);
-        SETTINGS.iter().filter(here)
+        let in_section =
+            move |setting: &&Setting| self.levels.contains(&setting.level) && setting.name.starts_with(prefix);
+        SETTINGS.iter().filter(in_section)
     }
 
-    /// The names that may stand here.
+    /// The keys allowed in this table.
     fn names(&self) -> Vec<&'static str> {
         let mut names: Vec<_> = self
             .settings(self.prefix)
@@ -89,57 +89,57 @@ impl Section<'_> {
     }
 }
 
-impl<'a> File<'a> {
-    fn place(&self, span: &Range<usize>) -> Place {
-        Place::in_file(&self.name, self.text, span)
+impl<'a> Parser<'a> {
+    fn locate(&self, span: &Range<usize>) -> ConfigSource {
+        ConfigSource::in_file(&self.name, self.text, span)
     }
 
-    fn refuse(&mut self, span: &Range<usize>, key: &str, text: impl Into<String>) {
-        let place = self.place(span);
-        self.remarks.push(Remark::new(&place, key, text));
+    fn error(&mut self, span: &Range<usize>, key: &str, text: impl Into<String>) {
+        let source = self.locate(span);
+        self.errors.push(Diagnostic::new(&source, key, text));
     }
 
-    fn document(&mut self, table: &DeTable<'a>, stated: &mut Stated) {
+    fn parse_document(&mut self, table: &DeTable<'a>, merged: &mut MergedConfig) {
         let top = Section { levels: &[Level::Top, Level::Everywhere], prefix: "", title: "" };
         let defaults = Section { levels: &[Level::Route, Level::Everywhere], prefix: "", title: "defaults." };
         for (key, value) in table {
             match (key.get_ref().as_ref(), value.get_ref()) {
-                ("defaults", DeValue::Table(inner)) => self.table(defaults, inner, &mut stated.defaults),
-                ("defaults", _) => self.refuse(&value.span(), "defaults", "it must be a table: [defaults]"),
-                ("route", DeValue::Array(routes)) => stated.routes = self.routes(routes),
-                ("route", _) => self.refuse(&key.span(), "route", "each route is a table of its own: [[route]]"),
-                _ => self.setting(top, key, value, &mut stated.top),
+                ("defaults", DeValue::Table(inner)) => self.table(defaults, inner, &mut merged.defaults),
+                ("defaults", _) => self.error(&value.span(), "defaults", "expected a table: [defaults]"),
+                ("route", DeValue::Array(routes)) => merged.routes = self.parse_routes(routes),
+                ("route", _) => self.error(&key.span(), "route", "expected an array of tables: [[route]]"),
+                _ => self.parse_setting(top, key, value, &mut merged.top),
             }
         }
     }
 
-    fn routes(&mut self, routes: &DeArray<'a>) -> Vec<StatedRoute> {
+    fn parse_routes(&mut self, parse_routes: &DeArray<'a>) -> Vec<RouteSection> {
         let section =
-            Section { levels: &[Level::OneRoute, Level::Route, Level::Everywhere], prefix: "", title: "route." };
-        let mut read = Vec::new();
-        for (index, route) in routes.iter().enumerate() {
+            Section { levels: &[Level::RouteOnly, Level::Route, Level::Everywhere], prefix: "", title: "route." };
+        let mut parsed = Vec::new();
+        for (index, route) in parse_routes.iter().enumerate() {
             let Some(table) = route.get_ref().as_table() else {
-                self.refuse(&route.span(), "route", "it must be a table: [[route]]");
+                self.error(&route.span(), "route", "expected a table: [[route]]");
                 continue;
             };
-            if index == MOST_ROUTES {
-                self.refuse(&route.span(), "route", format!("more than {MOST_ROUTES} routes"));
+            if index == MAX_ROUTES {
+                self.error(&route.span(), "route", format!("more than {MAX_ROUTES} routes"));
                 break;
             }
-            let mut own = Layer::new();
-            self.table(section, table, &mut own);
-            read.push(StatedRoute { place: self.place(&route.span()), own });
+            let mut overrides = Layer::new();
+            self.table(section, table, &mut overrides);
+            parsed.push(RouteSection { source: self.locate(&route.span()), overrides });
         }
-        read
+        parsed
     }
 
     fn table(&mut self, section: Section<'_>, table: &DeTable<'a>, layer: &mut Layer) {
         for (key, value) in table {
-            self.setting(section, key, value, layer);
+            self.parse_setting(section, key, value, layer);
         }
     }
 
-    fn setting(
+    fn parse_setting(
         &mut self,
         section: Section<'_>,
         key: &Spanned<DeString<'a>>,
@@ -147,54 +147,54 @@ impl<'a> File<'a> {
         layer: &mut Layer,
     ) {
         let name = format!("{}{}", section.prefix, key.get_ref());
-        let shown = format!("{}{name}", section.title);
+        let full_name = format!("{}{name}", section.title);
         if let Some(setting) = section.setting(&name) {
-            self.assign(setting, &shown, value, layer);
+            self.assign(setting, &full_name, value, layer);
             return;
         }
         let prefix = format!("{name}.");
         match (section.settings(&prefix).next(), value.get_ref()) {
-            (None, _) => self.unknown(section, key, &name, &shown),
+            (None, _) => self.report_unknown(section, key, &name, &full_name),
             (_, DeValue::Table(inner)) => self.table(Section { prefix: &prefix, ..section }, inner, layer),
             (_, other) => {
-                let what = Written::from_toml(other).what();
-                self.refuse(&value.span(), &shown, format!("it must be a table, not {what}"));
+                let found = RawValue::from_toml(other).type_name();
+                self.error(&value.span(), &full_name, format!("expected a table, not {found}"));
             }
         }
     }
 
-    fn assign(&mut self, setting: &'static Setting, shown: &str, value: &Spanned<DeValue<'a>>, layer: &mut Layer) {
-        let place = self.place(&value.span());
-        match admit(setting, Written::from_toml(value.get_ref()), &place) {
-            Ok(assigned) => {
-                layer.insert(setting.name, assigned);
+    fn assign(&mut self, setting: &'static Setting, full_name: &str, value: &Spanned<DeValue<'a>>, layer: &mut Layer) {
+        let source = self.locate(&value.span());
+        match parse_entry(setting, RawValue::from_toml(value.get_ref()), &source) {
+            Ok(entry) => {
+                layer.insert(setting.name, entry);
             }
-            Err(wrong) => {
-                let item = wrong.item.and_then(|index| item_span(value.get_ref(), index));
-                self.refuse(&item.unwrap_or_else(|| value.span()), shown, wrong.what);
+            Err(error) => {
+                let item = error.item.and_then(|index| item_span(value.get_ref(), index));
+                self.error(&item.unwrap_or_else(|| value.span()), full_name, error.message);
             }
         }
     }
 
-    fn unknown(&mut self, section: Section<'_>, key: &Spanned<DeString<'a>>, name: &str, shown: &str) {
+    fn report_unknown(&mut self, section: Section<'_>, key: &Spanned<DeString<'a>>, name: &str, full_name: &str) {
         let names = section.names();
         let mut hint = suggest(key.get_ref(), names.iter().copied());
         if hint.is_empty() {
-            hint = elsewhere(key.get_ref())
-                .or_else(|| elsewhere(name))
+            hint = misplaced_hint(key.get_ref())
+                .or_else(|| misplaced_hint(name))
                 .unwrap_or_else(|| format!("; allowed here: {}", names.join(", ")));
         }
-        self.refuse(&key.span(), shown, format!("no such setting{hint}"));
+        self.error(&key.span(), full_name, format!("no such setting{hint}"));
     }
 }
 
-/// Where a setting belongs that stands in the wrong table.
-fn elsewhere(name: &str) -> Option<String> {
+/// Returns a hint for a known setting that appears in the wrong table.
+fn misplaced_hint(name: &str) -> Option<String> {
     let setting = SETTINGS.iter().find(|setting| setting.name == name)?;
     Some(match setting.level {
         Level::Top => format!(" here; `{name}` belongs at the top of the file, before any [section]"),
         Level::Route => format!(" here; `{name}` belongs in [defaults] or a [[route]]"),
         Level::Everywhere => format!(" here; `{name}` belongs at the top of the file, in [defaults] or in a [[route]]"),
-        Level::OneRoute => format!(" here; `{name}` belongs in a [[route]]"),
+        Level::RouteOnly => format!(" here; `{name}` belongs in a [[route]]"),
     })
 }

@@ -1,53 +1,53 @@
-//! The kinds of values that settings take: how each is read, and what it allows.
+//! Setting types: how each is parsed and which values it allows.
 
-mod fields;
+mod headers;
 mod lists;
 mod scalars;
 
 use oncekey_core::Namespace;
 
-use fields::{answer_headers, probe_headers, type_base};
+use headers::{probe_headers, response_headers, type_base};
 use lists::{
-    added_header, fingerprint_header, header, items, method, pointer, scope_source, some, some_text, statuses,
+    added_header, fingerprint_header, header, items, method, non_empty, non_empty_text, pointer, scope_source, statuses,
 };
 use scalars::{
-    address, duration, file, folder, key_header, number, one_of, parsed, path, server_name, size, text, whole_seconds,
-    within, word, wrong_type,
+    address, duration, file, from_str, in_range, key_header, keyword, number, one_of, path, path_prefix, server_name,
+    size, text, whole_seconds, wrong_type,
 };
 
+use super::raw::RawValue;
 use super::value::Value;
-use super::written::Written;
 
-/// A kind of value, with its bounds. Durations and sizes are spelled as in the file.
+/// The type and range of a setting. Duration and size limits use the configuration file syntax.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind {
-    /// A duration within bounds.
+    /// A duration in an inclusive range.
     Duration(&'static str, &'static str),
-    /// A duration within bounds, in whole seconds, since it goes into a header field.
+    /// A whole number of seconds in an inclusive range, for use in a header.
     Seconds(&'static str, &'static str),
-    /// A number of bytes within bounds.
+    /// A byte size in an inclusive range.
     Size(&'static str, &'static str),
-    /// A whole number within bounds.
+    /// An integer in an inclusive range.
     Count(u64, u64),
     /// One of these numbers.
     Number(&'static [u64]),
     /// `true` or `false`.
-    Flag,
-    /// One of these words.
-    Word(&'static [&'static str]),
+    Bool,
+    /// One of these keywords.
+    Keyword(&'static [&'static str]),
     /// See [`Namespace`].
     Namespace,
-    /// The pattern of a route's path.
+    /// A route path pattern.
     Path,
-    /// What paths begin with.
-    Folder,
+    /// A URL path prefix.
+    PathPrefix,
     /// An IP address and a port.
     Address,
-    /// See [`super::address::Upstream`].
+    /// See [`super::address::UpstreamUrl`].
     Upstream,
     /// The path of a file, relative to the working directory.
     File,
-    /// The name of a TLS server: a DNS name or an address.
+    /// A TLS server name: a DNS name or an IP address.
     ServerName,
     /// See [`super::address::StoreUrl`].
     Store,
@@ -55,7 +55,7 @@ pub(crate) enum Kind {
     Redis,
     /// See [`super::address::SecretRef`].
     Secret,
-    /// Several of them, at least one.
+    /// A non-empty list of secret references.
     Secrets,
     /// A header name that can carry a key.
     KeyHeader,
@@ -63,21 +63,21 @@ pub(crate) enum Kind {
     KeyHeaders,
     /// Header names.
     Headers,
-    /// Header fields of oncekey's own answers.
-    AnswerHeaders,
+    /// Headers added to generated responses.
+    ResponseHeaders,
     /// See [`super::probe_url::ProbeUrl`].
     ProbeUrl,
-    /// Header fields of a probe.
+    /// Headers sent with a probe.
     ProbeHeaders,
-    /// What a problem's `type` begins with.
+    /// The prefix of a problem's `type`.
     TypeBase,
-    /// Header names that may go into a fingerprint.
+    /// Header names to include in the fingerprint.
     FingerprintHeaders,
-    /// Pointers to what doesn't go into a fingerprint.
+    /// JSON pointers to exclude from the fingerprint.
     Pointers,
-    /// A text that isn't empty.
+    /// A non-empty string.
     Text,
-    /// A text that isn't empty, or several.
+    /// One or more non-empty strings.
     Texts,
     /// See [`crate::jwt::Jwks`].
     Jwks,
@@ -85,40 +85,40 @@ pub(crate) enum Kind {
     Scope,
     /// Status codes and classes.
     Statuses,
-    /// Methods that may be guarded, at least one.
+    /// A non-empty list of methods to protect.
     Methods,
 }
 
-/// Why a written value doesn't suit its setting.
+/// An invalid value for a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Wrong {
-    /// What is wrong with it.
-    pub(crate) what: String,
-    /// The item of a list that is meant.
+pub(crate) struct ValueError {
+    /// The error message.
+    pub(crate) message: String,
+    /// The index of the offending item, if the value is a list.
     pub(crate) item: Option<usize>,
 }
 
-impl From<String> for Wrong {
-    fn from(what: String) -> Self {
-        Self { what, item: None }
+impl From<String> for ValueError {
+    fn from(message: String) -> Self {
+        Self { message, item: None }
     }
 }
 
 impl Kind {
-    /// What it allows, as the end of an error or a cell of the reference.
+    /// Describes the allowed values, for error messages and the reference documentation.
     pub(crate) fn allowed(self) -> String {
         match self {
-            Self::Duration(least, most) => format!("a duration from {least} to {most}"),
-            Self::Seconds(least, most) => format!("whole seconds from {least} to {most}"),
-            Self::Size(least, most) => format!("a size from {least} to {most}"),
-            Self::Count(least, most) => format!("a whole number from {least} to {most}"),
+            Self::Duration(min, max) => format!("a duration from {min} to {max}"),
+            Self::Seconds(min, max) => format!("whole seconds from {min} to {max}"),
+            Self::Size(min, max) => format!("a size from {min} to {max}"),
+            Self::Count(min, max) => format!("a whole number from {min} to {max}"),
             Self::Number(numbers) => join(numbers),
-            Self::Flag => "true, false".to_owned(),
-            Self::Word(words) => words.join(", "),
-            Self::Text => "a text".to_owned(),
-            Self::Folder => "a path from `/` on, which doesn't end with one".to_owned(),
+            Self::Bool => "true, false".to_owned(),
+            Self::Keyword(words) => words.join(", "),
+            Self::Text => "a string".to_owned(),
+            Self::PathPrefix => "a path with a leading `/` and no trailing `/`".to_owned(),
             Self::Namespace => "1 to 64 characters out of A-Z a-z 0-9 . _ -".to_owned(),
-            Self::Path => "a path from `/` on; {name} takes one segment, {*rest} the tail".to_owned(),
+            Self::Path => "a path starting with `/`; {name} matches one segment and {*rest} the remainder".to_owned(),
             Self::Address => "IP:PORT, like 127.0.0.1:8080 or [::1]:8080".to_owned(),
             Self::Upstream => "http://HOST[:PORT] or https://HOST[:PORT]".to_owned(),
             Self::File => "the path of a file".to_owned(),
@@ -127,22 +127,22 @@ impl Kind {
             Self::Redis => "redis://HOST, rediss://HOST, redis-cluster://HOST,HOST, redis-sentinel://HOST,HOST/MASTER".to_owned(),
             Self::Secret => "env:NAME, file:PATH".to_owned(),
             Self::Secrets => "a list of env:NAME, file:PATH".to_owned(),
-            Self::KeyHeader => "a header name that doesn't frame the message or carry a credential".to_owned(),
-            Self::KeyHeaders => "a list of header names that don't frame the message or carry a credential".to_owned(),
+            Self::KeyHeader => "a header name, except framing and credential headers".to_owned(),
+            Self::KeyHeaders => "a list of header names, except framing and credential headers".to_owned(),
             Self::Headers => "a list of header names".to_owned(),
-            Self::AnswerHeaders => {
-                "a table of header names and values, or a list of \"NAME: VALUE\"; none that oncekey sets itself"
+            Self::ResponseHeaders => {
+                "a table of header names and values, or a list of \"NAME: VALUE\", except headers that oncekey sets"
                     .to_owned()
             }
             Self::ProbeUrl => {
-                "http://HOST[:PORT]/PATH or https://…; {key}, {scope} and {operation_id} stand for values".to_owned()
+                "http://HOST[:PORT]/PATH or https://…, with the placeholders {key}, {scope} and {operation_id}".to_owned()
             }
             Self::ProbeHeaders => "a table of header names and values; a value may be env:NAME or file:PATH".to_owned(),
-            Self::TypeBase => "a URI or a path, to which the code is added".to_owned(),
+            Self::TypeBase => "a URI or path to which the problem code is appended".to_owned(),
             Self::FingerprintHeaders => "a list of header names, without Authorization".to_owned(),
             Self::Pointers => "a list of JSON pointers (RFC 6901), like \"/meta/trace\"".to_owned(),
-            Self::Texts => "a text, or a list of texts".to_owned(),
-            Self::Jwks => "file:PATH, https://HOST/PATH, or http:// on this machine".to_owned(),
+            Self::Texts => "a string or a list of strings".to_owned(),
+            Self::Jwks => "file:PATH, https://HOST/PATH, or http:// on loopback".to_owned(),
             Self::Scope => {
                 "a list of header:NAME, cookie:NAME, authorization, jwt:CLAIM, client-cert, static:VALUE".to_owned()
             }
@@ -151,10 +151,10 @@ impl Kind {
         }
     }
 
-    /// The bare text of a flag, an environment variable or the table of settings, as it would be written in a file.
-    pub(crate) fn written(self, text: &str) -> Written {
+    /// Converts a flag, environment variable or default into the equivalent file value.
+    pub(crate) fn raw_value(self, text: &str) -> RawValue {
         match self {
-            Self::Size(..) | Self::Count(..) | Self::Number(_) | Self::Flag => Written::scalar(text),
+            Self::Size(..) | Self::Count(..) | Self::Number(_) | Self::Bool => RawValue::scalar(text),
             Self::KeyHeaders
             | Self::Secrets
             | Self::Headers
@@ -163,55 +163,55 @@ impl Kind {
             | Self::Texts
             | Self::Scope
             | Self::Statuses
-            | Self::Methods => Written::list(text),
-            Self::AnswerHeaders | Self::ProbeHeaders => Written::table_or_lines(text),
-            _ => Written::Text(text.to_owned()),
+            | Self::Methods => RawValue::list(text),
+            Self::ResponseHeaders | Self::ProbeHeaders => RawValue::table_or_lines(text),
+            _ => RawValue::Text(text.to_owned()),
         }
     }
 
-    /// Reads a value of this kind.
-    pub(crate) fn read(self, written: &Written) -> Result<Value, Wrong> {
+    /// Parses and validates a value of this kind.
+    pub(crate) fn parse(self, raw: &RawValue) -> Result<Value, ValueError> {
         match self {
-            Self::Duration(least, most) => duration(written, least, most).map(Value::Duration),
-            Self::Seconds(least, most) => whole_seconds(duration(written, least, most)?).map(Value::Duration),
-            Self::Size(least, most) => size(written, least, most).map(Value::Count),
-            Self::Count(least, most) => within(number(written)?, least, most).map(Value::Count),
-            Self::Number(numbers) => one_of(number(written)?, numbers).map(Value::Count),
-            Self::Flag => match written {
-                Written::Flag(flag) => Ok(Value::Flag(*flag)),
+            Self::Duration(min, max) => duration(raw, min, max).map(Value::Duration),
+            Self::Seconds(min, max) => whole_seconds(duration(raw, min, max)?).map(Value::Duration),
+            Self::Size(min, max) => size(raw, min, max).map(Value::Count),
+            Self::Count(min, max) => in_range(number(raw)?, min, max).map(Value::Count),
+            Self::Number(numbers) => one_of(number(raw)?, numbers).map(Value::Count),
+            Self::Bool => match raw {
+                RawValue::Bool(flag) => Ok(Value::Bool(*flag)),
                 other => Err(wrong_type(other, "true or false")),
             },
-            Self::Word(words) => word(written, words),
-            Self::Namespace => parsed::<Namespace, _>(written).map(Value::Namespace),
-            Self::Path => path(text(written)?).map(Value::Text),
-            Self::Folder => folder(text(written)?).map(Value::Text),
-            Self::Address => address(text(written)?),
-            Self::Upstream => parsed(written).map(Value::Upstream),
-            Self::File => file(text(written)?).map(Value::Text),
-            Self::ServerName => server_name(text(written)?).map(Value::Text),
-            Self::Store => parsed(written).map(Value::Store),
-            Self::Redis => parsed(written).map(Value::Redis),
-            Self::Secret => parsed(written).map(Value::Secret),
-            Self::Secrets => some(items(written, str::parse)?).map(Value::Secrets),
-            Self::KeyHeader => key_header(text(written)?).map(Value::Header),
-            Self::KeyHeaders => items(written, added_header).map(Value::Headers),
-            Self::Headers => items(written, header).map(Value::Headers),
-            Self::AnswerHeaders => answer_headers(written).map(Value::Fields),
-            Self::ProbeUrl => parsed(written).map(Value::ProbeUrl),
-            Self::ProbeHeaders => probe_headers(written).map(Value::ProbeHeaders),
-            Self::TypeBase => type_base(text(written)?).map(Value::Text),
-            Self::FingerprintHeaders => items(written, fingerprint_header).map(Value::Headers),
-            Self::Pointers => items(written, pointer).map(Value::Pointers),
-            Self::Text => Ok(Value::Text(some_text(text(written)?)?)),
-            Self::Texts => match written {
-                Written::Text(_) => items(&Written::List(vec![written.clone()]), some_text),
-                _ => some(items(written, some_text)?),
+            Self::Keyword(words) => keyword(raw, words),
+            Self::Namespace => from_str::<Namespace, _>(raw).map(Value::Namespace),
+            Self::Path => path(text(raw)?).map(Value::Text),
+            Self::PathPrefix => path_prefix(text(raw)?).map(Value::Text),
+            Self::Address => address(text(raw)?),
+            Self::Upstream => from_str(raw).map(Value::Upstream),
+            Self::File => file(text(raw)?).map(Value::Text),
+            Self::ServerName => server_name(text(raw)?).map(Value::Text),
+            Self::Store => from_str(raw).map(Value::Store),
+            Self::Redis => from_str(raw).map(Value::Redis),
+            Self::Secret => from_str(raw).map(Value::Secret),
+            Self::Secrets => non_empty(items(raw, str::parse)?).map(Value::Secrets),
+            Self::KeyHeader => key_header(text(raw)?).map(Value::Header),
+            Self::KeyHeaders => items(raw, added_header).map(Value::Headers),
+            Self::Headers => items(raw, header).map(Value::Headers),
+            Self::ResponseHeaders => response_headers(raw).map(Value::HeaderMap),
+            Self::ProbeUrl => from_str(raw).map(Value::ProbeUrl),
+            Self::ProbeHeaders => probe_headers(raw).map(Value::ProbeHeaders),
+            Self::TypeBase => type_base(text(raw)?).map(Value::Text),
+            Self::FingerprintHeaders => items(raw, fingerprint_header).map(Value::Headers),
+            Self::Pointers => items(raw, pointer).map(Value::Pointers),
+            Self::Text => Ok(Value::Text(non_empty_text(text(raw)?)?)),
+            Self::Texts => match raw {
+                RawValue::Text(_) => items(&RawValue::List(vec![raw.clone()]), non_empty_text),
+                _ => non_empty(items(raw, non_empty_text)?),
             }
             .map(Value::Texts),
-            Self::Jwks => parsed(written).map(Value::Jwks),
-            Self::Scope => some(items(written, scope_source)?).map(Value::Scope),
-            Self::Statuses => statuses(written).map(Value::Statuses),
-            Self::Methods => some(items(written, method)?).map(Value::Methods),
+            Self::Jwks => from_str(raw).map(Value::Jwks),
+            Self::Scope => non_empty(items(raw, scope_source)?).map(Value::Scope),
+            Self::Statuses => statuses(raw).map(Value::Statuses),
+            Self::Methods => non_empty(items(raw, method)?).map(Value::Methods),
         }
     }
 }

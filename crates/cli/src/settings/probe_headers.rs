@@ -1,4 +1,4 @@
-//! The fields that a probe is sent with: literal, or from where secrets are kept.
+//! Probe request headers, given as literals or secret references.
 
 use std::fmt;
 
@@ -7,53 +7,54 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use super::address::SecretRef;
 use super::environment::Environment;
 
-/// Where a field's value comes from.
+/// The source of a header value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum FieldFrom {
-    /// It stands in the configuration.
+pub(crate) enum HeaderSource {
+    /// A value written in the configuration.
     Literal(HeaderValue),
-    /// It is kept elsewhere, since it is a secret.
+    /// A reference to a secret.
     Secret(SecretRef),
 }
 
-/// Fields by name.
+/// The configured probe headers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ProbeHeaders(pub(crate) Vec<(HeaderName, FieldFrom)>);
+pub(crate) struct ProbeHeaders(pub(crate) Vec<(HeaderName, HeaderSource)>);
 
 impl ProbeHeaders {
-    /// Reads the secrets. An error says which is missing, never what was found.
-    pub(crate) fn read(&self, environment: &Environment) -> Result<HeaderMap, String> {
-        let mut fields = HeaderMap::new();
-        for (name, from) in &self.0 {
-            let value = match from {
-                FieldFrom::Literal(value) => value.clone(),
-                FieldFrom::Secret(kept) => {
-                    let secret = kept.read_field(environment).map_err(|why| format!("`{name}`: {why}"))?;
-                    let mut value =
-                        HeaderValue::from_str(secret.expose()).map_err(|_| format!("`{name}` can't be sent"))?;
+    /// Reads the secrets and returns the complete headers. Errors never include secret values.
+    pub(crate) fn resolve(&self, environment: &Environment) -> Result<HeaderMap, String> {
+        let mut headers = HeaderMap::new();
+        for (name, source) in &self.0 {
+            let value = match source {
+                HeaderSource::Literal(value) => value.clone(),
+                HeaderSource::Secret(secret_ref) => {
+                    let secret =
+                        secret_ref.read_header_value(environment).map_err(|reason| format!("`{name}`: {reason}"))?;
+                    let mut value = HeaderValue::from_str(secret.expose())
+                        .map_err(|_| format!("`{name}`: invalid header value"))?;
                     value.set_sensitive(true);
                     value
                 }
             };
-            fields.insert(name.clone(), value);
+            headers.insert(name.clone(), value);
         }
-        Ok(fields)
+        Ok(headers)
     }
 
-    /// The environment variables that are named.
+    /// Returns the referenced environment variables.
     pub(crate) fn variables(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter_map(|(_, from)| match from {
-            FieldFrom::Secret(SecretRef::Environment(name)) => Some(name.as_str()),
+        self.0.iter().filter_map(|(_, source)| match source {
+            HeaderSource::Secret(SecretRef::Environment(name)) => Some(name.as_str()),
             _ => None,
         })
     }
 }
 
-impl fmt::Display for FieldFrom {
+impl fmt::Display for HeaderSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Literal(value) => f.write_str(value.to_str().unwrap_or_default()),
-            Self::Secret(kept) => kept.fmt(f),
+            Self::Secret(secret_ref) => secret_ref.fmt(f),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Durations (`48h`, `1h30m`, `500ms`) and sizes (`1MiB`, `10MB`) as people write them.
+//! Parses durations (`48h`, `1h30m`, `500ms`) and sizes (`1MiB`, `10MB`).
 
 use std::time::Duration;
 
@@ -15,45 +15,46 @@ const SIZE_UNITS: [(&str, u64); 7] = [
     ("GiB", 1 << 30),
 ];
 
-/// Reads a duration: one or more whole numbers, each with its unit.
+/// Parses a duration: one or more integers, each followed by a unit.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let mut millis: u64 = 0;
     let mut rest = text;
     while !rest.is_empty() {
-        let (number, unit, after) = part(rest);
-        let number: u64 = number.parse().map_err(|_| format!("`{text}` is no duration"))?;
+        let (number, unit, after) = split_quantity(rest);
+        let number: u64 = number.parse().map_err(|_| format!("`{text}` is not a valid duration"))?;
         if unit.is_empty() {
             return Err(format!("`{text}` needs a unit: ms, s, m, h or d"));
         }
         let (_, factor) = DURATION_UNITS
             .into_iter()
             .find(|(name, _)| *name == unit)
-            .ok_or_else(|| format!("`{unit}` is no unit of time; units are ms, s, m, h and d"))?;
+            .ok_or_else(|| format!("`{unit}` is not a time unit; units are ms, s, m, h and d"))?;
         millis = number
             .checked_mul(factor)
             .and_then(|more| millis.checked_add(more))
             .ok_or_else(|| format!("`{text}` is out of range"))?;
         rest = after;
     }
-    if text.is_empty() { Err("an empty text is no duration".to_owned()) } else { Ok(Duration::from_millis(millis)) }
+    if text.is_empty() { Err("the duration is empty".to_owned()) } else { Ok(Duration::from_millis(millis)) }
 }
 
-/// Reads a size in bytes: a whole number with its unit; without one it is bytes.
+/// Parses a size: an integer with an optional unit, which defaults to bytes.
 pub(crate) fn size(text: &str) -> Result<u64, String> {
-    let (number, unit, after) = part(text);
-    let number: u64 = number.parse().ok().filter(|_| after.is_empty()).ok_or_else(|| format!("`{text}` is no size"))?;
+    let (number, unit, after) = split_quantity(text);
+    let number: u64 =
+        number.parse().ok().filter(|_| after.is_empty()).ok_or_else(|| format!("`{text}` is not a valid size"))?;
     if unit.is_empty() {
         return Ok(number);
     }
     let (_, factor) = SIZE_UNITS
         .into_iter()
         .find(|(name, _)| *name == unit)
-        .ok_or_else(|| format!("`{unit}` is no unit of size; units are B, KB, MB, GB, KiB, MiB and GiB"))?;
+        .ok_or_else(|| format!("`{unit}` is not a size unit; units are B, KB, MB, GB, KiB, MiB and GiB"))?;
     number.checked_mul(factor).ok_or_else(|| format!("`{text}` is out of range"))
 }
 
 /// Splits `30s5m` into `30`, `s` and `5m`.
-fn part(text: &str) -> (&str, &str, &str) {
+fn split_quantity(text: &str) -> (&str, &str, &str) {
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, rest) = text.split_at(digits);
     let letters = rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len());
@@ -66,14 +67,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_numbers_with_units() {
+    fn parses_durations() {
         for (text, millis) in [("500ms", 500), ("1s", 1000), ("1h30m", 5_400_000), ("48h", 172_800_000), ("0s", 0)] {
             assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
     }
 
     #[test]
-    fn what_is_no_duration_is_refused() {
+    fn rejects_invalid_durations() {
         for text in ["", "1", "s", "1.5s", "-1s", "1M", "1 s", " 1s", "1s ", "1 month", "99999999999999999999s", "ms5"]
         {
             assert!(duration(text).is_err(), "{text}");
@@ -82,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_numbers_with_units_or_bytes() {
+    fn parses_sizes() {
         for (text, bytes) in [("0", 0), ("7", 7), ("7B", 7), ("64KiB", 65536), ("1MiB", 1 << 20), ("10MB", 10_000_000)]
         {
             assert_eq!(size(text), Ok(bytes), "{text}");
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_size_is_refused() {
+    fn rejects_invalid_sizes() {
         for text in ["", "MiB", "1.5MiB", "-1", "1mb", "1M", "1 MiB", "1MiB2KiB", "99999999999999999999", "1TiB"] {
             assert!(size(text).is_err(), "{text}");
         }

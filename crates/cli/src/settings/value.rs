@@ -1,4 +1,4 @@
-//! A value once it is known to suit its setting.
+//! Validated setting values.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -8,59 +8,59 @@ use oncekey_core::Namespace;
 use oncekey_core::fingerprint::Pointer;
 use oncekey_core::policy::StatusSet;
 
-use super::address::{RedisUrl, SecretRef, StoreUrl, Upstream};
+use super::address::{RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
 use super::probe_headers::ProbeHeaders;
 use super::probe_url::ProbeUrl;
 use crate::jwt::Jwks;
-use crate::scopes::ScopeFrom;
+use crate::scopes::ScopeConfig;
 
-/// A value, by what it is for the program.
+/// A parsed and validated value.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Value {
     /// A duration.
     Duration(Duration),
-    /// A number, of bytes or of anything else.
+    /// A count or a size in bytes.
     Count(u64),
-    /// True or false.
-    Flag(bool),
-    /// One of the words that the setting allows.
-    Word(&'static str),
-    /// Any other text.
+    /// A boolean.
+    Bool(bool),
+    /// One of the setting's keywords.
+    Keyword(&'static str),
+    /// A string.
     Text(String),
     /// The namespace.
     Namespace(Namespace),
-    /// Where to listen.
+    /// A listen address.
     Address(SocketAddr),
     /// The proxied API.
-    Upstream(Upstream),
-    /// Which store.
+    Upstream(UpstreamUrl),
+    /// A store URL.
     Store(StoreUrl),
-    /// Which Redis.
+    /// A Redis URL.
     Redis(RedisUrl),
-    /// Where a secret is kept.
+    /// A secret reference.
     Secret(SecretRef),
-    /// Where several are kept, at least one.
+    /// One or more secret references.
     Secrets(Vec<SecretRef>),
-    /// A header's name.
+    /// A header name.
     Header(HeaderName),
-    /// Names of headers.
+    /// Header names.
     Headers(Vec<HeaderName>),
-    /// Pointers into JSON.
+    /// JSON pointers.
     Pointers(Vec<Pointer>),
-    /// Header fields.
-    Fields(HeaderMap),
-    /// Texts, at least one.
+    /// Headers with their values.
+    HeaderMap(HeaderMap),
+    /// One or more strings.
     Texts(Vec<String>),
-    /// Where a key set is.
+    /// The location of a key set.
     Jwks(Jwks),
-    /// Where to ask about unknown outcomes.
+    /// A probe URL template.
     ProbeUrl(ProbeUrl),
-    /// Header fields of a probe, with the places of their secrets.
+    /// Probe headers, with secrets as references.
     ProbeHeaders(ProbeHeaders),
-    /// Sources of the scope, in order.
-    Scope(Vec<ScopeFrom>),
+    /// Scope sources, in order of preference.
+    Scope(Vec<ScopeConfig>),
     /// Status codes.
     Statuses(StatusSet),
-    /// Methods.
+    /// HTTP methods.
     Methods(Vec<Method>),
 }

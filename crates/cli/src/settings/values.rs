@@ -1,4 +1,4 @@
-//! Values by name and type, found in the first of several layers that has them.
+//! Typed lookup of settings across layers.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,108 +10,108 @@ use oncekey_core::Namespace;
 use oncekey_core::fingerprint::Pointer;
 use oncekey_core::policy::StatusSet;
 
-use super::address::{RedisUrl, SecretRef, StoreUrl, Upstream};
-use super::place::Place;
-use super::stated::{Assigned, Layer};
-use super::table::{DECLARE, SETTINGS};
+use super::address::{RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
+use super::diagnostic::ConfigSource;
+use super::merged::{Entry, Layer};
+use super::table::{DECLARE_PREFIX, SETTINGS};
 use super::value::Value;
 use crate::jwt::Jwks;
-use crate::scopes::ScopeFrom;
+use crate::scopes::ScopeConfig;
 
-/// A view on layers, the first one first.
+/// A stack of layers. The first layer that contains a setting provides its value.
 pub(crate) struct Values<'a>(Vec<&'a Layer>);
 
 impl<'a> Values<'a> {
-    /// A view on these layers.
+    /// Creates a view of `layers`, highest precedence first.
     pub(crate) fn new<const N: usize>(layers: [&'a Layer; N]) -> Self {
         Self(layers.into())
     }
 
-    fn assigned(&self, name: &str) -> Option<&'a Assigned> {
+    fn entry(&self, name: &str) -> Option<&'a Entry> {
         self.0.iter().find_map(|layer| layer.get(name))
     }
 
-    /// The value of a setting that may have none.
+    /// Returns a setting's value, if set.
     pub(crate) fn optional(&self, name: &str) -> Option<&'a Value> {
-        self.assigned(name).map(|assigned| &assigned.value)
+        self.entry(name).map(|entry| &entry.value)
     }
 
-    /// Where a setting's value stands.
-    pub(crate) fn place(&self, name: &str) -> &'a Place {
-        self.assigned(name).map_or(&Place::Default, |assigned| &assigned.place)
+    /// Returns the source of a setting's value.
+    pub(crate) fn source(&self, name: &str) -> &'a ConfigSource {
+        self.entry(name).map_or(&ConfigSource::Default, |entry| &entry.source)
     }
 
-    /// What a route's setting is called where it stands: in the route itself, or in `[defaults]`. What is built in stands
-    /// nowhere; that it doesn't suit is the route's matter.
-    pub(crate) fn titled(&self, name: &str) -> String {
-        let is_own = self.0.first().is_some_and(|layer| layer.contains_key(name));
-        let title = if is_own || *self.place(name) == Place::Default { "route" } else { "defaults" };
-        format!("{title}.{name}")
+    /// Returns `route.NAME` or `defaults.NAME`, depending on where the value was set. Built-in
+    /// defaults are attributed to the route.
+    pub(crate) fn qualified_name(&self, name: &str) -> String {
+        let in_route = self.0.first().is_some_and(|layer| layer.contains_key(name));
+        let section = if in_route || *self.source(name) == ConfigSource::Default { "route" } else { "defaults" };
+        format!("{section}.{name}")
     }
 
-    /// Where a key set is, if one is named.
+    /// Returns a key set location, if set.
     pub(crate) fn jwks(&self, name: &str) -> Option<Jwks> {
         self.optional(name).map(|value| match value {
             Value::Jwks(jwks) => jwks.clone(),
-            other => unreachable!("the table makes `{name}` a key set, not {other:?}"),
+            other => unreachable!("`{name}` must be a key set, got {other:?}"),
         })
     }
 
-    /// The texts of a setting that may have none.
+    /// Returns a list of strings, which is empty if unset.
     pub(crate) fn texts(&self, name: &str) -> Vec<String> {
         match self.optional(name) {
             None => Vec::new(),
             Some(Value::Texts(texts)) => texts.clone(),
             Some(Value::Text(text)) => vec![text.clone()],
-            Some(other) => unreachable!("the table makes `{name}` texts, not {other:?}"),
+            Some(other) => unreachable!("`{name}` must be a list of strings, got {other:?}"),
         }
     }
 
-    /// The text of a setting, if it has one.
+    /// Returns a string, if set.
     pub(crate) fn optional_text(&self, name: &str) -> Option<String> {
         self.optional(name).map(|value| match value {
             Value::Text(text) => text.clone(),
-            other => unreachable!("the table makes `{name}` a text, not {other:?}"),
+            other => unreachable!("`{name}` must be a string, got {other:?}"),
         })
     }
 
-    /// The file that a setting names, if it names one.
+    /// Returns a file path, if set.
     pub(crate) fn file(&self, name: &str) -> Option<PathBuf> {
         self.optional_text(name).map(PathBuf::from)
     }
 
-    /// What `[declare]` states of the store, by name.
+    /// Returns the `[declare]` settings by name.
     pub(crate) fn declared(&self) -> BTreeMap<&'static str, &'static str> {
-        let names = SETTINGS.iter().filter_map(|setting| setting.name.strip_prefix(DECLARE));
-        let stated = names.filter_map(|name| match self.optional(&format!("{DECLARE}{name}"))? {
-            Value::Word(value) => Some((name, *value)),
-            other => unreachable!("the table makes each declared setting a word, not {other:?}"),
+        let names = SETTINGS.iter().filter_map(|setting| setting.name.strip_prefix(DECLARE_PREFIX));
+        let declared = names.filter_map(|name| match self.optional(&format!("{DECLARE_PREFIX}{name}"))? {
+            Value::Keyword(value) => Some((name, *value)),
+            other => unreachable!("declared settings must be keywords, got {other:?}"),
         });
-        stated.collect()
+        declared.collect()
     }
 
-    /// Where a secret is kept, if one is named.
+    /// Returns a secret reference, if set.
     pub(crate) fn secret(&self, name: &str) -> Option<SecretRef> {
         self.optional(name).map(|value| match value {
             Value::Secret(secret) => secret.clone(),
-            other => unreachable!("the table makes `{name}` a secret, not {other:?}"),
+            other => unreachable!("`{name}` must be a secret, got {other:?}"),
         })
     }
 
-    /// Where secrets are kept; none if none is named.
+    /// Returns a list of secret references, which is empty if unset.
     pub(crate) fn secrets(&self, name: &str) -> Vec<SecretRef> {
         match self.optional(name) {
             None => Vec::new(),
             Some(Value::Secrets(secrets)) => secrets.clone(),
-            Some(other) => unreachable!("the table makes `{name}` secrets, not {other:?}"),
+            Some(other) => unreachable!("`{name}` must be a list of secrets, got {other:?}"),
         }
     }
 
-    /// A Redis that may be named.
+    /// Returns a Redis URL, if set.
     pub(crate) fn redis(&self, name: &str) -> Option<RedisUrl> {
         self.optional(name).map(|value| match value {
             Value::Redis(url) => url.clone(),
-            other => unreachable!("the table makes `{name}` a Redis, not {other:?}"),
+            other => unreachable!("`{name}` must be a Redis URL, got {other:?}"),
         })
     }
 }
@@ -120,11 +120,11 @@ macro_rules! getters {
     ($($getter:ident: $variant:ident -> $type:ty;)*) => {
         impl Values<'_> {
             $(
-                #[doc = concat!("The value of a setting that the table gives the kind of `", stringify!($variant), "` and a default.")]
+                #[doc = concat!("Returns a setting of type `", stringify!($variant), "`. The setting must have a default.")]
                 pub(crate) fn $getter(&self, name: &str) -> $type {
                     match self.optional(name) {
                         Some(Value::$variant(value)) => value.clone(),
-                        other => unreachable!("the table gives `{name}` a default of another kind: {other:?}"),
+                        other => unreachable!("`{name}` has no default or a different type: {other:?}"),
                     }
                 }
             )*
@@ -135,18 +135,18 @@ macro_rules! getters {
 getters! {
     duration: Duration -> Duration;
     count: Count -> u64;
-    flag: Flag -> bool;
-    word: Word -> &'static str;
+    flag: Bool -> bool;
+    keyword: Keyword -> &'static str;
     namespace: Namespace -> Namespace;
     address: Address -> SocketAddr;
-    upstream: Upstream -> Upstream;
+    upstream: Upstream -> UpstreamUrl;
     store: Store -> StoreUrl;
     header: Header -> HeaderName;
     text: Text -> String;
     headers: Headers -> Vec<HeaderName>;
     pointers: Pointers -> Vec<Pointer>;
-    fields: Fields -> HeaderMap;
-    scope: Scope -> Vec<ScopeFrom>;
+    header_map: HeaderMap -> HeaderMap;
+    scope: Scope -> Vec<ScopeConfig>;
     statuses: Statuses -> StatusSet;
     methods: Methods -> Vec<Method>;
 }

@@ -1,13 +1,13 @@
-//! A distinguished name as text, by RFC 4514: the form in which the same name is always the same text.
+//! Canonical formatting of distinguished names (RFC 4514).
 //!
-//! x509-parser's own text doesn't escape: a common name `a, O=b` would be told apart from nothing.
+//! x509-parser does not escape values, so its output for a common name such as `a, O=b` is ambiguous.
 
 use std::fmt::Write;
 
 use x509_parser::asn1_rs::{Any, Tag, ToDer};
 use x509_parser::x509::{AttributeTypeAndValue, X509Name};
 
-/// Types by the names that RFC 4514 gives them, and two more that everybody names.
+/// The attribute names from RFC 4514, plus two widely used ones.
 const NAMES: [(&str, &str); 11] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.7", "L"),
@@ -22,29 +22,31 @@ const NAMES: [(&str, &str); 11] = [
     ("1.2.840.113549.1.9.1", "emailAddress"),
 ];
 
-/// The name's text, the most particular part first; empty for an empty name.
-pub(super) fn text(name: &X509Name<'_>) -> String {
-    let mut parts: Vec<String> = name.iter_rdn().map(|part| joined(part.iter().map(attribute), "+")).collect();
+/// Formats a name with the most specific component first. An empty name gives an empty string.
+pub(super) fn to_rfc4514(name: &X509Name<'_>) -> String {
+    let mut parts: Vec<String> = name.iter_rdn().map(|part| join(part.iter().map(attribute), "+")).collect();
     parts.reverse();
     parts.join(",")
 }
 
-fn joined(items: impl Iterator<Item = String>, with: &str) -> String {
-    items.collect::<Vec<_>>().join(with)
+fn join(items: impl Iterator<Item = String>, separator: &str) -> String {
+    items.collect::<Vec<_>>().join(separator)
 }
 
 fn attribute(attribute: &AttributeTypeAndValue<'_>) -> String {
     let oid = attribute.attr_type().to_id_string();
     let known = NAMES.iter().find(|(known, _)| *known == oid);
-    match (known, string(attribute.attr_value())) {
-        (Some((_, name)), Some(value)) => format!("{name}={}", escaped(&value)),
-        // A value whose syntax isn't known is given by its encoding.
-        (known, _) => format!("{}={}", known.map_or(oid.as_str(), |(_, name)| name), encoded(attribute.attr_value())),
+    match (known, decode_string(attribute.attr_value())) {
+        (Some((_, name)), Some(value)) => format!("{name}={}", escape(&value)),
+        // Values of unknown syntax are written as hex-encoded DER.
+        (known, _) => {
+            format!("{}={}", known.map_or(oid.as_str(), |(_, name)| name), hex_encode(attribute.attr_value()))
+        }
     }
 }
 
-/// The text of a value, whichever of the string types a renewal wrote it in.
-fn string(value: &Any<'_>) -> Option<String> {
+/// Decodes any supported ASN.1 string type, since a renewal may change the type.
+fn decode_string(value: &Any<'_>) -> Option<String> {
     match value.tag() {
         Tag::Utf8String | Tag::PrintableString | Tag::Ia5String | Tag::NumericString => {
             std::str::from_utf8(value.data).ok().map(str::to_owned)
@@ -57,7 +59,7 @@ fn string(value: &Any<'_>) -> Option<String> {
     }
 }
 
-fn encoded(value: &Any<'_>) -> String {
+fn hex_encode(value: &Any<'_>) -> String {
     let der = value.to_der_vec().unwrap_or_default();
     der.iter().fold("#".to_owned(), |mut hex, byte| {
         let _ = write!(hex, "{byte:02x}");
@@ -65,13 +67,13 @@ fn encoded(value: &Any<'_>) -> String {
     })
 }
 
-/// RFC 4514, section 2.4.
-fn escaped(value: &str) -> String {
+/// Escapes a value as specified in RFC 4514, section 2.4.
+fn escape(value: &str) -> String {
     let mut text = String::with_capacity(value.len());
     let last = value.chars().count().saturating_sub(1);
     for (at, character) in value.chars().enumerate() {
-        let outer = (at == 0 && matches!(character, ' ' | '#')) || (at == last && character == ' ');
-        if outer || matches!(character, '"' | '+' | ',' | ';' | '<' | '>' | '\\') {
+        let at_boundary = (at == 0 && matches!(character, ' ' | '#')) || (at == last && character == ' ');
+        if at_boundary || matches!(character, '"' | '+' | ',' | ';' | '<' | '>' | '\\') {
             text.push('\\');
         }
         text.push(character);
@@ -84,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_would_end_a_value_is_escaped() {
+    fn escapes_special_characters() {
         for (value, expected) in [
             ("alice", "alice"),
             ("a, O=b", "a\\, O=b"),
@@ -95,7 +97,7 @@ mod tests {
             (" ", "\\ "),
             ("Zoë", "Zoë"),
         ] {
-            assert_eq!(escaped(value), expected);
+            assert_eq!(escape(value), expected);
         }
     }
 }

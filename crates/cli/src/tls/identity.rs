@@ -1,7 +1,7 @@
-//! Who a client certificate says that it is: the scope source `client-cert` (S1).
+//! Client certificate identities for the `client-cert` scope source.
 //!
-//! What stays the same when a certificate is renewed is the name that its authority gave, so neither its key nor its serial
-//! number are part of it. Names of different kinds never meet: each begins with its kind.
+//! An identity must survive renewal, so it excludes the key and serial number. A prefix keeps
+//! different kinds of names from colliding.
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -10,14 +10,17 @@ use x509_parser::prelude::FromDer;
 
 use super::distinguished_name;
 
-/// The name of a verified certificate: `uri:` and its first URI, else `dns:` and its first DNS name in lower case, else
-/// `dn:` and its subject by RFC 4514. `Ok(None)` if it has none of them, `Err` if the one that counts can't be read.
-pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Result<Option<String>, Unreadable> {
-    let (_, certificate) = X509Certificate::from_der(certificate).map_err(|_| Unreadable)?;
-    let names = certificate.subject_alternative_name().map_err(|_| Unreadable)?;
+/// Returns the identity of a verified certificate.
+///
+/// In order of preference, this is `uri:` with the first URI, `dns:` with the first DNS name in
+/// lowercase, or `dn:` with the RFC 4514 subject. Returns `Ok(None)` if there is no name and an
+/// error if the names cannot be parsed.
+pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Result<Option<String>, IdentityError> {
+    let (_, certificate) = X509Certificate::from_der(certificate).map_err(|_| IdentityError)?;
+    let names = certificate.subject_alternative_name().map_err(|_| IdentityError)?;
     let names = names.map(|extension| extension.value.general_names.as_slice()).unwrap_or_default();
     if names.iter().any(|name| matches!(name, GeneralName::Invalid(..))) {
-        return Err(Unreadable);
+        return Err(IdentityError);
     }
     let uri = names.iter().find_map(|name| match name {
         GeneralName::URI(uri) => Some(format!("uri:{uri}")),
@@ -29,13 +32,13 @@ pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Result<Option<String
             _ => None,
         })
     };
-    let subject = || {
-        let text = distinguished_name::text(certificate.subject());
+    let fixture = || {
+        let text = distinguished_name::to_rfc4514(certificate.subject());
         (!text.is_empty()).then(|| format!("dn:{text}"))
     };
-    Ok(uri.or_else(dns).or_else(subject))
+    Ok(uri.or_else(dns).or_else(fixture))
 }
 
-/// A certificate whose names can't be read.
+/// The names in a certificate could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Unreadable;
+pub(crate) struct IdentityError;

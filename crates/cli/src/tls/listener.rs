@@ -1,4 +1,4 @@
-//! The listener's side: its certificate, and the certificates that it asks its clients for.
+//! The listener's certificate and client certificate verification.
 
 use std::fmt;
 use std::io;
@@ -12,49 +12,48 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::live::{Checked, Live, Material, Sources};
 use super::pem::{Source, certified_key};
-use super::{Finding, provider};
+use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
+use super::{TlsDiagnostic, provider};
 use crate::config::TlsConfig;
 
-/// How long a client may take for the handshake.
-const HANDSHAKE: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Most plain text that waits to be encrypted, in bytes, a connection.
-const BUFFER: usize = 16 * 1024;
+/// Maximum plaintext buffered for encryption per connection, in bytes.
+const BUFFER_LIMIT: usize = 16 * 1024;
 
-/// What the listener offers, the first choice first.
-const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
+/// Listed in order of preference.
+const ALPN_PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
-/// TLS as the listener speaks it.
-pub(crate) struct ListenerTls(pub(super) Live<ServerConfig>);
+/// The listener's reloadable TLS configuration.
+pub(crate) struct ListenerTls(pub(super) Reloadable<ServerConfig>);
 
 impl ListenerTls {
-    /// Reads the files, blocking. Gives what is doubtful about them, too.
-    pub(crate) fn load(config: &TlsConfig) -> Result<(Self, Vec<Finding>), Finding> {
+    /// Loads the files with blocking I/O. Returns the configuration and any warnings.
+    pub(crate) fn load(config: &TlsConfig) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
         let sources = Sources {
             cert: Some(Source::new("tls.cert", &config.cert)),
             key: Some(Source::new("tls.key", &config.key)),
             ca: config.client_ca.as_deref().map(|path| Source::new("client_cert.ca", path)),
         };
-        let (live, doubts) = Live::load(sources, server_config)?;
-        Ok((Self(live), doubts))
+        let (reloadable, warnings) = Reloadable::load(sources, server_config)?;
+        Ok((Self(reloadable), warnings))
     }
 
-    pub(super) fn check(&self) -> Checked {
-        self.0.check()
+    pub(super) fn reload(&self) -> ReloadResult {
+        self.0.reload()
     }
 
-    pub(super) fn take_over(&self, fresh: &Self) {
-        self.0.take_over(&fresh.0);
+    pub(super) fn update_from(&self, fresh: &Self) {
+        self.0.update_from(&fresh.0);
     }
 
-    /// Establishes TLS on an accepted connection, within ten seconds. Dropping it closes the connection.
+    /// Performs the handshake with a ten-second timeout. Dropping the future closes the connection.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-        let accepted = TlsAcceptor::from(self.0.current())
-            .accept_with(stream, |connection| connection.set_buffer_limit(Some(BUFFER)));
-        let timed = tokio::time::timeout(HANDSHAKE, accepted).await;
-        timed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        let handshake = TlsAcceptor::from(self.0.current())
+            .accept_with(stream, |connection| connection.set_buffer_limit(Some(BUFFER_LIMIT)));
+        let result = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await;
+        result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 }
 
@@ -64,33 +63,33 @@ impl fmt::Debug for ListenerTls {
     }
 }
 
-fn server_config(material: &Material) -> Result<ServerConfig, Finding> {
-    let (Some(cert), Some(key)) = (&material.cert, &material.key) else {
-        unreachable!("a listener's sources name both");
+fn server_config(files: &PemFiles) -> Result<ServerConfig, TlsDiagnostic> {
+    let (Some(cert), Some(key)) = (&files.cert, &files.key) else {
+        unreachable!("a listener always has a certificate and a key");
     };
     let certified = certified_key(cert, key)?;
     let builder = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
-        .expect("the provider has cipher suites of TLS 1.2 and 1.3");
-    let builder = match &material.ca {
+        .expect("the provider supports TLS 1.2 and 1.3");
+    let builder = match &files.ca {
         None => builder.with_no_client_auth(),
-        Some(ca) => builder.with_client_cert_verifier(verifier(ca.authorities()?)),
+        Some(ca) => builder.with_client_cert_verifier(verifier(ca.root_store()?)),
     };
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
-    config.alpn_protocols = PROTOCOLS.iter().map(|protocol| protocol.to_vec()).collect();
-    if material.ca.is_some() {
-        // A resumed session isn't asked for its certificate again: it would outlive the certificate and its authority.
+    config.alpn_protocols = ALPN_PROTOCOLS.iter().map(|protocol| protocol.to_vec()).collect();
+    if files.ca.is_some() {
+        // Resumption skips certificate verification, so a session could outlive its certificate or CA.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
     }
     Ok(config)
 }
 
-/// Asks for a certificate and goes on without one: which requests need it is each route's to say (S2). One that is given
-/// must be right.
+/// Builds a verifier that rejects invalid client certificates but allows clients without one. Each
+/// route decides whether it requires a certificate.
 fn verifier(authorities: RootCertStore) -> Arc<dyn rustls::server::danger::ClientCertVerifier> {
     WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), provider())
         .allow_unauthenticated()
         .build()
-        .expect("there is an authority, and no list of revoked certificates to be wrong")
+        .expect("the root store is not empty and there are no CRLs")
 }

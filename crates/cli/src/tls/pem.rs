@@ -1,4 +1,4 @@
-//! PEM files: read with a bound, and told apart by what is wrong with them.
+//! Reads and validates PEM files.
 
 use std::fs::File;
 use std::io::Read;
@@ -13,19 +13,19 @@ use rustls::{Error, InconsistentKeys, RootCertStore};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
-use super::{Finding, provider};
+use super::{TlsDiagnostic, provider};
 
-/// The largest file that is read: a system's whole bundle of authorities has a quarter of it.
-const LARGEST: u64 = 1024 * 1024;
+/// About four times the size of a system CA bundle.
+const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
-/// A file that a setting names.
+/// A file path and the setting that specifies it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Source {
     pub(super) setting: &'static str,
     pub(super) path: PathBuf,
 }
 
-/// A file's content at one moment. It may be a private key: nothing shows it.
+/// The contents of a PEM file. Does not implement `Debug` because it may hold a private key.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Pem {
     source: Source,
@@ -37,132 +37,141 @@ impl Source {
         Self { setting, path: path.to_owned() }
     }
 
-    /// Reads the file, blocking.
-    pub(super) fn read(&self) -> Result<Pem, Finding> {
+    /// Reads the file with blocking I/O.
+    pub(super) fn read(&self) -> Result<Pem, TlsDiagnostic> {
         let mut bytes = Vec::new();
-        let read = File::open(&self.path).and_then(|file| file.take(LARGEST + 1).read_to_end(&mut bytes));
+        let read = File::open(&self.path).and_then(|file| file.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes));
         match read {
-            Err(error) => Err(Finding { absent: true, ..self.finding(format_args!("can't be read: {error}")) }),
-            Ok(_) if bytes.len() as u64 > LARGEST => Err(self.finding(format_args!("is larger than 1 MiB"))),
+            Err(error) => {
+                Err(TlsDiagnostic { unreadable: true, ..self.diagnostic(format_args!("cannot read file: {error}")) })
+            }
+            Ok(_) if bytes.len() as u64 > MAX_FILE_SIZE => {
+                Err(self.diagnostic(format_args!("file is larger than 1 MiB")))
+            }
             Ok(_) => Ok(Pem { source: self.clone(), bytes }),
         }
     }
 
-    fn finding(&self, what: impl std::fmt::Display) -> Finding {
-        Finding { setting: self.setting, text: format!("{}: {what}", self.path.display()), absent: false }
+    fn diagnostic(&self, message: impl std::fmt::Display) -> TlsDiagnostic {
+        TlsDiagnostic {
+            setting: self.setting,
+            message: format!("{}: {message}", self.path.display()),
+            unreadable: false,
+        }
     }
 }
 
 impl Pem {
-    fn wrong(&self, what: impl std::fmt::Display) -> Finding {
-        self.source.finding(what)
+    fn diagnostic(&self, message: impl std::fmt::Display) -> TlsDiagnostic {
+        self.source.diagnostic(message)
     }
 
-    fn holds(&self, text: &str) -> bool {
+    fn contains(&self, text: &str) -> bool {
         self.bytes.windows(text.len()).any(|window| window == text.as_bytes())
     }
 
-    /// Why nothing that was looked for is here.
-    fn without(&self, wanted: &str) -> Finding {
-        if !self.holds("-----BEGIN ") {
-            self.wrong(format_args!("holds no {wanted}; it isn't PEM (-----BEGIN …), which is needed"))
-        } else if self.holds("-----BEGIN CERTIFICATE-----") {
-            self.wrong(format_args!("holds a certificate and no {wanted}"))
-        } else if self.holds("PRIVATE KEY-----") {
-            self.wrong(format_args!("holds a private key and no {wanted}"))
+    /// Reports that `item` is missing and describes what the file contains instead.
+    fn missing(&self, item: &str) -> TlsDiagnostic {
+        if !self.contains("-----BEGIN ") {
+            self.diagnostic(format_args!("no {item} found; the file must be in PEM format (-----BEGIN …)"))
+        } else if self.contains("-----BEGIN CERTIFICATE-----") {
+            self.diagnostic(format_args!("expected a {item}, found a certificate"))
+        } else if self.contains("PRIVATE KEY-----") {
+            self.diagnostic(format_args!("expected a {item}, found a private key"))
         } else {
-            self.wrong(format_args!("holds no {wanted}"))
+            self.diagnostic(format_args!("no {item} found"))
         }
     }
 
-    /// The certificates in their order; at least one, and all of them readable.
-    pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, Finding> {
+    /// Returns the certificates in file order. Fails if there are none or any is malformed.
+    pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsDiagnostic> {
         let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&self.bytes).collect();
-        let certificates = read.map_err(|error| self.wrong(broken(&error)))?;
+        let certificates = read.map_err(|error| self.diagnostic(describe_pem_error(&error)))?;
         if certificates.is_empty() {
-            return Err(self.without("certificate"));
+            return Err(self.missing("certificate"));
         }
         for (number, certificate) in (1..).zip(&certificates) {
             if X509Certificate::from_der(certificate).is_err() {
-                return Err(self.wrong(format_args!("its certificate {number} can't be read")));
+                return Err(self.diagnostic(format_args!("certificate {number} is malformed")));
             }
         }
         Ok(certificates)
     }
 
-    /// The authorities that certificates are checked against.
-    pub(super) fn authorities(&self) -> Result<RootCertStore, Finding> {
+    /// Parses the certificates as trust anchors.
+    pub(super) fn root_store(&self) -> Result<RootCertStore, TlsDiagnostic> {
         let mut roots = RootCertStore::empty();
         for (number, certificate) in (1..).zip(self.certificates()?) {
-            let unusable = |error| self.wrong(format_args!("its certificate {number} can't be an authority: {error}"));
+            let unusable =
+                |error| self.diagnostic(format_args!("certificate {number} cannot be used as a CA: {error}"));
             roots.add(certificate).map_err(unusable)?;
         }
         Ok(roots)
     }
 
-    fn key(&self) -> Result<Arc<dyn SigningKey>, Finding> {
-        if self.holds("-----BEGIN ENCRYPTED PRIVATE KEY-----") || self.holds("Proc-Type: 4,ENCRYPTED") {
-            let text =
-                "its private key is encrypted; one without a passphrase is needed (openssl pkey -in OLD -out NEW)";
-            return Err(self.wrong(text));
+    fn key(&self) -> Result<Arc<dyn SigningKey>, TlsDiagnostic> {
+        if self.contains("-----BEGIN ENCRYPTED PRIVATE KEY-----") || self.contains("Proc-Type: 4,ENCRYPTED") {
+            let text = "the private key is encrypted; remove the passphrase with `openssl pkey -in OLD -out NEW`";
+            return Err(self.diagnostic(text));
         }
         let key = PrivateKeyDer::from_pem_slice(&self.bytes).map_err(|error| match error {
-            PemError::NoItemsFound => self.without("private key"),
-            error => self.wrong(broken(&error)),
+            PemError::NoItemsFound => self.missing("private key"),
+            error => self.diagnostic(describe_pem_error(&error)),
         })?;
-        let unusable = |_| self.wrong("its private key can't be used; RSA from 2048 bits, ECDSA and Ed25519 can");
+        let unusable = |_| self.diagnostic("unsupported private key; use RSA (2048 bits or more), ECDSA or Ed25519");
         provider().key_provider.load_private_key(key).map_err(unusable)
     }
 
-    /// What is doubtful about these certificates. `chain`: each but the last should be issued by the next.
-    pub(super) fn doubts(&self, chain: bool) -> Vec<Finding> {
+    /// Warns about validity periods. If `chain` is set, also checks that each certificate is issued
+    /// by the next.
+    pub(super) fn warnings(&self, chain: bool) -> Vec<TlsDiagnostic> {
         let Ok(certificates) = self.certificates() else { return Vec::new() };
         let parsed = certificates.iter().filter_map(|der| X509Certificate::from_der(der).ok());
         let parsed: Vec<_> = parsed.map(|(_, certificate)| certificate).collect();
         let now = SystemClock.now().as_micros() / 1_000_000;
-        let mut doubts = Vec::new();
+        let mut warnings = Vec::new();
         for (number, certificate) in (1..).zip(&parsed) {
             let validity = certificate.validity();
             if validity.not_after.timestamp() < now {
-                doubts.push(self.wrong(format_args!("its certificate {number} expired on {}", validity.not_after)));
+                warnings.push(self.diagnostic(format_args!("certificate {number} expired on {}", validity.not_after)));
             } else if validity.not_before.timestamp() > now {
-                let text = format_args!("its certificate {number} is not valid before {}", validity.not_before);
-                doubts.push(self.wrong(text));
+                let text = format_args!("certificate {number} is not valid before {}", validity.not_before);
+                warnings.push(self.diagnostic(text));
             }
         }
         for (number, pair) in (1..).zip(parsed.windows(2)).filter(|_| chain) {
             if pair[0].issuer() != pair[1].subject() {
                 let text =
-                    format_args!("its certificate {number} isn't issued by the next one; clients may refuse both");
-                doubts.push(self.wrong(text));
+                    format_args!("certificate {number} is not issued by the next one; clients may reject the chain");
+                warnings.push(self.diagnostic(text));
             }
         }
-        doubts
+        warnings
     }
 }
 
-/// A certificate with the chain behind it, and its key.
-pub(super) fn certified_key(cert: &Pem, key: &Pem) -> Result<Arc<CertifiedKey>, Finding> {
+/// Pairs a certificate chain with its private key and checks that they match.
+pub(super) fn certified_key(cert: &Pem, key: &Pem) -> Result<Arc<CertifiedKey>, TlsDiagnostic> {
     let (chain, signing) = (cert.certificates()?, key.key()?);
-    let belongs = |chain: Vec<CertificateDer<'static>>| {
+    let matches_key = |chain: Vec<CertificateDer<'static>>| {
         let matched = CertifiedKey::new(chain, Arc::clone(&signing)).keys_match();
         !matches!(matched, Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)))
     };
-    if belongs(chain[..1].to_vec()) {
+    if matches_key(chain[..1].to_vec()) {
         return Ok(Arc::new(CertifiedKey::new(chain, signing)));
     }
-    let elsewhere = chain.iter().skip(1).any(|certificate| belongs(vec![certificate.clone()]));
-    Err(if elsewhere {
-        cert.wrong("its certificates stand in the wrong order: the key's own must be the first, its issuer the next")
+    let misordered = chain.iter().skip(1).any(|certificate| matches_key(vec![certificate.clone()]));
+    Err(if misordered {
+        cert.diagnostic("certificates are out of order; put the leaf first, then its issuer")
     } else {
-        key.wrong(format_args!("its private key isn't that of the certificate in {}", cert.source.path.display()))
+        key.diagnostic(format_args!("the private key does not match the certificate in {}", cert.source.path.display()))
     })
 }
 
-fn broken(error: &PemError) -> String {
+fn describe_pem_error(error: &PemError) -> String {
     match error {
-        PemError::MissingSectionEnd { .. } => "a section has no -----END line".to_owned(),
-        PemError::IllegalSectionStart { .. } => "a section's -----BEGIN line is damaged".to_owned(),
-        _ => "a section isn't base64".to_owned(),
+        PemError::MissingSectionEnd { .. } => "a PEM section has no -----END line".to_owned(),
+        PemError::IllegalSectionStart { .. } => "a PEM section has a malformed -----BEGIN line".to_owned(),
+        _ => "a PEM section is not valid base64".to_owned(),
     }
 }

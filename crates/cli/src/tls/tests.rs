@@ -1,28 +1,28 @@
-//! TLS as far as it goes without HTTP: files, names, renewal, and every configuration side by side.
+//! TLS tests that do not involve HTTP.
 
 mod files;
-mod names;
+mod handshakes;
+mod identities;
 mod renewal;
-mod sides;
 
 use std::path::{Path, PathBuf};
 
 use oncekey_testkit::TempDir;
-use oncekey_testkit::tls::{Authority, Issued};
+use oncekey_testkit::tls::{IssuedCert, TestCa};
 
-use super::{Finding, ListenerTls, UpstreamTls};
+use super::{ListenerTls, TlsDiagnostic, UpstreamTls};
 use crate::config::{TlsConfig, UpstreamTlsConfig};
 
-/// A directory with what a listener needs.
-struct Files {
+/// A temporary directory with a CA, a server certificate and its key.
+struct TlsFiles {
     directory: TempDir,
-    authority: Authority,
+    authority: TestCa,
 }
 
-impl Files {
+impl TlsFiles {
     fn new() -> Self {
-        let files = Self { directory: oncekey_testkit::scratch_dir().unwrap(), authority: Authority::new("test root") };
-        files.put("server", &files.authority.issue(&["localhost"]));
+        let files = Self { directory: oncekey_testkit::scratch_dir().unwrap(), authority: TestCa::new("test root") };
+        files.write_cert("server", &files.authority.issue(&["localhost"]));
         files.write("ca.pem", files.authority.pem());
         files
     }
@@ -31,7 +31,7 @@ impl Files {
         self.directory.path().join(name)
     }
 
-    fn put(&self, name: &str, issued: &Issued) {
+    fn write_cert(&self, name: &str, issued: &IssuedCert) {
         issued.write(self.directory.path(), name).unwrap();
     }
 
@@ -39,24 +39,22 @@ impl Files {
         std::fs::write(self.path(name), content).unwrap();
     }
 
-    /// The listener's configuration: `server.pem`, `server.key`.
     fn listener(&self) -> TlsConfig {
         TlsConfig { cert: self.path("server.pem"), key: self.path("server.key"), client_ca: None }
     }
 
-    /// The upstream's: `ca.pem`.
     fn upstream(&self) -> UpstreamTlsConfig {
         let ca = Some(self.path("ca.pem"));
         UpstreamTlsConfig { ca, cert: None, key: None, server_name: "localhost".to_owned() }
     }
 
-    /// Why a listener on these files is refused, without the directory.
-    fn refusal(&self) -> String {
+    /// Returns the error from loading the listener's files, with relative paths.
+    fn load_error(&self) -> String {
         self.without_directory(&ListenerTls::load(&self.listener()).unwrap_err())
     }
 
-    fn without_directory(&self, finding: &Finding) -> String {
+    fn without_directory(&self, diagnostic: &TlsDiagnostic) -> String {
         let directory = format!("{}/", Path::display(self.directory.path()));
-        finding.to_string().replace(&directory, "")
+        diagnostic.to_string().replace(&directory, "")
     }
 }

@@ -1,4 +1,4 @@
-//! The upstream's side: whom to believe that it is the upstream, and what to show it.
+//! Upstream certificate verification and the gateway's client certificate.
 
 use std::fmt;
 use std::io;
@@ -14,46 +14,43 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::live::{Checked, Live, Material, Sources};
 use super::pem::{Pem, Source, certified_key};
-use super::{Finding, provider};
+use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
+use super::{TlsDiagnostic, provider};
 use crate::config::UpstreamTlsConfig;
 
-/// TLS as it is spoken to the upstream.
+/// The reloadable TLS configuration for upstream connections.
 pub(crate) struct UpstreamTls {
-    pub(super) live: Live<ClientConfig>,
+    pub(super) config: Reloadable<ClientConfig>,
     name: ServerName<'static>,
 }
 
 impl UpstreamTls {
-    /// Reads the files, blocking. Gives what is doubtful about them, too.
-    pub(crate) fn load(config: &UpstreamTlsConfig) -> Result<(Self, Vec<Finding>), Finding> {
+    /// Loads the files with blocking I/O. Returns the configuration and any warnings.
+    pub(crate) fn load(config: &UpstreamTlsConfig) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
         let sources = Sources {
             cert: config.cert.as_deref().map(|path| Source::new("upstream_tls.cert", path)),
             key: config.key.as_deref().map(|path| Source::new("upstream_tls.key", path)),
             ca: config.ca.as_deref().map(|path| Source::new("upstream_tls.ca", path)),
         };
-        let name = ServerName::try_from(config.server_name.clone()).map_err(|_| Finding {
+        let name = ServerName::try_from(config.server_name.clone()).map_err(|_| TlsDiagnostic {
             setting: "upstream",
-            text: format!(
-                "{} is no name that a certificate can hold; name one in upstream_tls.server_name",
-                config.server_name
-            ),
-            absent: false,
+            message: format!("invalid TLS server name {}; set upstream_tls.server_name", config.server_name),
+            unreadable: false,
         })?;
-        let (live, doubts) = Live::load(sources, client_config)?;
-        Ok((Self { live, name }, doubts))
+        let (reloadable, warnings) = Reloadable::load(sources, client_config)?;
+        Ok((Self { config: reloadable, name }, warnings))
     }
 
-    pub(super) fn check(&self) -> Checked {
-        self.live.check()
+    pub(super) fn reload(&self) -> ReloadResult {
+        self.config.reload()
     }
 
-    /// Establishes TLS on a connection, and offers these protocols, the first choice first. An error proves that nothing but
-    /// the handshake was sent (E6). Dropping it closes the connection.
+    /// Performs the handshake, offering `protocols` in order of preference. On error, no request
+    /// data has been sent. Dropping the future closes the connection.
     pub(crate) async fn connect(&self, stream: TcpStream, protocols: &[&[u8]]) -> io::Result<TlsStream<TcpStream>> {
         let protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
-        let connector = TlsConnector::from(self.live.current());
+        let connector = TlsConnector::from(self.config.current());
         connector.with_alpn(protocols).connect(self.name.clone(), stream).await
     }
 }
@@ -64,13 +61,13 @@ impl fmt::Debug for UpstreamTls {
     }
 }
 
-fn client_config(material: &Material) -> Result<ClientConfig, Finding> {
+fn client_config(files: &PemFiles) -> Result<ClientConfig, TlsDiagnostic> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
-        .expect("the provider has cipher suites of TLS 1.2 and 1.3")
-        .dangerous() // The name of the method; what follows are the usual verifiers.
-        .with_custom_certificate_verifier(verifier(material.ca.as_ref())?);
-    Ok(match (&material.cert, &material.key) {
+        .expect("the provider supports TLS 1.2 and 1.3")
+        .dangerous() // Only standard verifiers are used.
+        .with_custom_certificate_verifier(verifier(files.ca.as_ref())?);
+    Ok(match (&files.cert, &files.key) {
         (Some(cert), Some(key)) => {
             builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified_key(cert, key)?)))
         }
@@ -78,39 +75,39 @@ fn client_config(material: &Material) -> Result<ClientConfig, Finding> {
     })
 }
 
-/// Verifies by one's own authorities, which replace the system's, or by those.
-fn verifier(ca: Option<&Pem>) -> Result<Arc<dyn ServerCertVerifier>, Finding> {
+/// Builds a verifier that trusts only `ca` if given, and the system roots otherwise.
+fn verifier(ca: Option<&Pem>) -> Result<Arc<dyn ServerCertVerifier>, TlsDiagnostic> {
     let Some(ca) = ca else {
-        let verifier = Verifier::new(provider()).map_err(|error| Finding {
+        let verifier = Verifier::new(provider()).map_err(|error| TlsDiagnostic {
             setting: "upstream_tls.ca",
-            text: format!(
-                "the system has no certificate authorities to check https upstreams by ({error}); name yours here"
+            message: format!(
+                "the system has no certificate authorities to verify HTTPS upstreams ({error}); specify a CA file"
             ),
-            absent: false,
+            unreadable: false,
         })?;
         return Ok(Arc::new(verifier));
     };
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(ca.authorities()?), provider()).build();
-    Ok(verifier.expect("there is an authority, and no list of revoked certificates to be wrong"))
+    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(ca.root_store()?), provider()).build();
+    Ok(verifier.expect("the root store is not empty and there are no CRLs"))
 }
 
-/// Why TLS was not established, for the one who has to change something.
-pub(crate) fn why(error: &io::Error) -> String {
+/// Describes a handshake failure for an operator, including the setting to change.
+pub(crate) fn describe_error(error: &io::Error) -> String {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<Error>());
     let certificate = match cause {
         Some(Error::InvalidCertificate(certificate)) => certificate,
-        Some(Error::AlertReceived(alert)) => return format!("the upstream refused the handshake ({alert:?})"),
+        Some(Error::AlertReceived(alert)) => return format!("the upstream rejected the handshake ({alert:?})"),
         Some(error) => return error.to_string(),
         None => return error.to_string(),
     };
-    let what = match certificate {
+    let problem = match certificate {
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => "has expired",
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => "is not valid yet",
-        CertificateError::UnknownIssuer => "is of an authority that isn't known (upstream_tls.ca names one)",
+        CertificateError::UnknownIssuer => "has an unknown issuer (set upstream_tls.ca)",
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            "is for another name (upstream_tls.server_name names the one to expect)"
+            "does not match the host name (set upstream_tls.server_name)"
         }
-        _ => "can't be accepted",
+        _ => "is invalid",
     };
-    format!("its certificate {what}: {certificate}")
+    format!("the certificate {problem}: {certificate}")
 }

@@ -1,4 +1,4 @@
-//! W3C Trace Context: from a request's fields into its span, and from an execution's span into the fields that the upstream gets.
+//! Extracts W3C Trace Context from client requests and injects it into upstream requests.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::TraceContext;
@@ -12,25 +12,25 @@ use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 
-/// Where the client is in its trace; an empty context where it doesn't say, or says it wrongly.
+/// Returns the client's trace context, or an empty one if it is missing or invalid.
 pub(super) fn extract(headers: &HeaderMap) -> Context {
     let mut parents = headers.get_all(TRACEPARENT).iter();
     let parent = parents.next().and_then(|value| value.to_str().ok()).unwrap_or_default();
-    // Two parents are none.
+    // Multiple `traceparent` headers are invalid.
     if parents.next().is_some() || parent.is_empty() {
         return Context::new();
     }
     let states: Vec<_> = headers.get_all(TRACESTATE).iter().filter_map(|value| value.to_str().ok()).collect();
-    let fields = Fields { parent, state: states.join(",") };
-    TraceContextPropagator::new().extract_with_context(&Context::new(), &fields)
+    let extractor = TraceHeaders { parent, state: states.join(",") };
+    TraceContextPropagator::new().extract_with_context(&Context::new(), &extractor)
 }
 
-struct Fields<'a> {
+struct TraceHeaders<'a> {
     parent: &'a str,
     state: String,
 }
 
-impl Extractor for Fields<'_> {
+impl Extractor for TraceHeaders<'_> {
     fn get(&self, key: &str) -> Option<&str> {
         match key {
             "traceparent" => Some(self.parent),
@@ -44,23 +44,24 @@ impl Extractor for Fields<'_> {
     }
 }
 
-/// Replaces the trace context of a request that goes out by that of the present span. Does nothing where spans aren't
-/// exported: then the client's own goes on.
+/// Replaces the trace headers of an outgoing request with the current span's context. If tracing is
+/// disabled, the client's headers are left in place.
 pub(crate) fn inject(headers: &mut HeaderMap) {
-    let Some(context) = present() else { return };
+    let Some(context) = current_context() else { return };
     headers.remove(TRACESTATE);
-    TraceContextPropagator::new().inject_context(&context, &mut Outgoing(headers));
+    TraceContextPropagator::new().inject_context(&context, &mut HeaderInjector(headers));
 }
 
-/// The present span, which is an execution's, for its record; `None` if it isn't exported.
-pub(crate) fn execution() -> Option<TraceContext> {
-    let context = present()?;
+/// Returns the current execution span's context to store in the record, or `None` if the span is
+/// not exported.
+pub(crate) fn execution_context() -> Option<TraceContext> {
+    let context = current_context()?;
     let span = context.span().span_context().clone();
     let context = TraceContext::new(span.trace_id().to_bytes(), span.span_id().to_bytes())?;
     span.is_sampled().then_some(context)
 }
 
-fn present() -> Option<Context> {
+fn current_context() -> Option<Context> {
     let span = Span::current();
     if span.is_none() {
         return None;
@@ -69,9 +70,9 @@ fn present() -> Option<Context> {
     context.span().span_context().is_valid().then_some(context)
 }
 
-struct Outgoing<'a>(&'a mut HeaderMap);
+struct HeaderInjector<'a>(&'a mut HeaderMap);
 
-impl Injector for Outgoing<'_> {
+impl Injector for HeaderInjector<'_> {
     fn set(&mut self, key: &str, value: String) {
         let name = if key == "tracestate" { TRACESTATE } else { TRACEPARENT };
         if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
@@ -80,8 +81,8 @@ impl Injector for Outgoing<'_> {
     }
 }
 
-/// What a link to an execution points at.
-pub(super) fn linked(execution: TraceContext) -> SpanContext {
+/// Returns the span context for a link to a recorded execution.
+pub(super) fn link_context(execution: TraceContext) -> SpanContext {
     let (trace, span) = (execution.trace_id(), execution.span_id());
     let (trace, span) = (TraceId::from_bytes(trace), SpanId::from_bytes(span));
     SpanContext::new(trace, span, TraceFlags::SAMPLED, true, TraceState::NONE)

@@ -1,4 +1,4 @@
-//! Spans on their way to the collector.
+//! Exports spans to the collector.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,71 +11,72 @@ use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData, SpanExporter as Exports};
 use tokio::runtime::Handle;
 
-use super::variables::{Transport, Wanted};
+use super::variables::{ExporterConfig, Transport};
 use crate::tls;
 
-/// What batches the spans of this program and exports them.
-pub(super) fn provider(wanted: &Wanted, runtime: &Handle) -> Result<SdkTracerProvider, String> {
-    // A client of HTTP/2 takes note of the runtime that it is made in.
+/// Builds a tracer provider with a batching OTLP exporter.
+pub(super) fn provider(config: &ExporterConfig, runtime: &Handle) -> Result<SdkTracerProvider, String> {
+    // The gRPC client captures the current runtime when it is created.
     let _entered = runtime.enter();
-    let exporter = match wanted.transport {
+    let exporter = match config.transport {
         Transport::Http => {
-            let client = client(wanted)?;
+            let client = client(config)?;
             SpanExporter::builder().with_http().with_http_client(client).with_protocol(Protocol::HttpBinary).build()
         }
         Transport::Grpc => SpanExporter::builder().with_tonic().build(),
     };
     let exporter = exporter.map_err(|error| format!("environment OTEL_EXPORTER_OTLP_…: {error}"))?;
     let resource = Resource::builder().with_attribute(KeyValue::new("service.version", env!("CARGO_PKG_VERSION")));
-    let resource = if wanted.named { resource } else { resource.with_service_name("oncekey") };
+    let resource = if config.has_service_name { resource } else { resource.with_service_name("oncekey") };
     Ok(SdkTracerProvider::builder()
         .with_resource(resource.build())
-        .with_batch_exporter(OnRuntime::new(exporter, runtime.clone()))
+        .with_batch_exporter(RuntimeExporter::new(exporter, runtime.clone()))
         .build())
 }
 
-fn client(wanted: &Wanted) -> Result<reqwest::Client, String> {
-    let failed = |error: &dyn std::error::Error| format!("no client for the collector of spans can be set up: {error}");
-    let tls = tls::client_config(wanted.secure).map_err(|error| failed(&error))?;
+fn client(config: &ExporterConfig) -> Result<reqwest::Client, String> {
+    let to_error =
+        |error: &dyn std::error::Error| format!("cannot create an HTTP client for the trace collector: {error}");
+    let tls = tls::client_config(config.secure).map_err(|error| to_error(&error))?;
     let client = reqwest::Client::builder()
         .tls_backend_preconfigured(tls)
         .redirect(reqwest::redirect::Policy::none())
-        .timeout(wanted.timeout);
-    client.build().map_err(|error| failed(&error))
+        .timeout(config.timeout);
+    client.build().map_err(|error| to_error(&error))
 }
 
-/// Exports on the program's runtime what a thread without one has batched, and says so once when that begins to fail and
-/// once when it works again.
+/// Runs exports on the Tokio runtime, because the SDK's batch thread has none. Logs once when
+/// exports start failing and once when they recover.
 #[derive(Debug)]
-struct OnRuntime {
+struct RuntimeExporter {
     exporter: Arc<SpanExporter>,
     runtime: Handle,
     failing: AtomicBool,
 }
 
-impl OnRuntime {
+impl RuntimeExporter {
     fn new(exporter: SpanExporter, runtime: Handle) -> Self {
         Self { exporter: Arc::new(exporter), runtime, failing: AtomicBool::new(false) }
     }
 
-    fn take_note(&self, exported: &OTelSdkResult) {
-        match exported {
-            Ok(()) if self.failing.swap(false, Ordering::Relaxed) => tracing::info!("spans are exported again"),
+    fn log_transition(&self, result: &OTelSdkResult) {
+        match result {
+            Ok(()) if self.failing.swap(false, Ordering::Relaxed) => tracing::info!("span export recovered"),
             Err(error) if !self.failing.swap(true, Ordering::Relaxed) => {
-                tracing::warn!(%error, "spans can't be exported; those that don't fit into the queue are lost");
+                tracing::warn!(%error, "cannot export spans; they are dropped when the queue is full");
             }
             Ok(()) | Err(_) => {}
         }
     }
 }
 
-impl Exports for OnRuntime {
+impl Exports for RuntimeExporter {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
         let exporter = Arc::clone(&self.exporter);
-        let sent = self.runtime.spawn(async move { exporter.export(batch).await }).await;
-        let sent = sent.unwrap_or_else(|ended| Err(OTelSdkError::InternalFailure(ended.to_string())));
-        self.take_note(&sent);
-        sent
+        let result = self.runtime.spawn(async move { exporter.export(batch).await }).await;
+        let result = result.unwrap_or_else(|error| Err(OTelSdkError::InternalFailure(error.to_string())));
+        self.log_transition(&result);
+        result
     }
 
     fn shutdown_with_timeout(&self, timeout: Duration) -> OTelSdkResult {

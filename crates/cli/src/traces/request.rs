@@ -1,19 +1,19 @@
-//! The span of each request, around all that answers it.
+//! The server span for each request.
 
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use oncekey_engine::SPAN_TARGET;
-use oncekey_tower::{Replay, ResponseBody};
+use oncekey_tower::{ReplaySpan, ResponseBody};
 use tower::Service;
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
-use super::context::{extract, linked};
+use super::context::{extract, link_context};
 
-/// A service, each request to which is a span. Where spans aren't exported it is the service itself.
+/// Wraps each request in a span. If tracing is disabled, it calls the inner service directly.
 #[derive(Clone, Debug)]
 pub(crate) struct Traced<S>(pub(crate) S);
 
@@ -36,25 +36,26 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let span = span(request.method());
+        let span = server_span(request.method());
         if span.is_disabled() {
             return self.0.call(request);
         }
-        // Refused only where the span has begun already, which it hasn't.
+        // This only fails if the span has already started.
         let _ = span.set_parent(extract(request.headers()));
-        let answered = span.in_scope(|| self.0.call(request));
-        let told = span.clone();
-        let answered = async move {
-            let mut answered = answered.await;
-            tell(&told, &mut answered);
-            answered
+        let future = span.in_scope(|| self.0.call(request));
+        let request_span = span.clone();
+        let future = async move {
+            let mut result = future.await;
+            record_response(&request_span, &mut result);
+            result
         };
-        Box::pin(answered.instrument(span))
+        Box::pin(future.instrument(span))
     }
 }
 
-/// What is in a request's path may be anyone's, so no span has it: the layer says which route it was, and how it ended (P2).
-fn span(method: &Method) -> Span {
+/// Creates the request span. The path is omitted because it may contain sensitive data; the layer
+/// records the route and outcome instead.
+fn server_span(method: &Method) -> Span {
     const KNOWN: [Method; 9] = [
         Method::CONNECT,
         Method::DELETE,
@@ -81,18 +82,18 @@ fn span(method: &Method) -> Span {
     )
 }
 
-fn tell<E>(span: &Span, answered: &mut Result<Response<ResponseBody>, E>) {
-    let Ok(answer) = answered else {
+fn record_response<E>(span: &Span, result: &mut Result<Response<ResponseBody>, E>) {
+    let Ok(response) = result else {
         span.record("otel.status_code", "ERROR");
         return;
     };
-    span.record("http.response.status_code", answer.status().as_u16());
-    if answer.status().is_server_error() {
+    span.record("http.response.status_code", response.status().as_u16());
+    if response.status().is_server_error() {
         span.record("otel.status_code", "ERROR");
     }
-    if let Some(replay) = answer.extensions_mut().remove::<Replay>()
+    if let Some(replay) = response.extensions_mut().remove::<ReplaySpan>()
         && let Some(execution) = replay.execution
     {
-        replay.span.add_link(linked(execution));
+        replay.span.add_link(link_context(execution));
     }
 }

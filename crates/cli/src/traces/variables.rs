@@ -1,16 +1,15 @@
-//! OpenTelemetry's environment variables, as far as the program reads them itself: whether spans are exported, and what of
-//! that isn't in this version. All else (headers, sampling, batches, resource attributes) is read by OpenTelemetry's own
-//! code.
+//! Reads the `OTEL_*` variables that enable export, and rejects unsupported ones. The OpenTelemetry
+//! SDK reads the rest (headers, sampling, batching, resource attributes).
 
 use std::time::Duration;
 
 use crate::settings::Environment;
 
-/// OpenTelemetry's own, for `OTEL_EXPORTER_OTLP_TIMEOUT`.
-const TIMEOUT: Duration = Duration::from_secs(10);
+/// OpenTelemetry's default for `OTEL_EXPORTER_OTLP_TIMEOUT`.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Variables that would change how the collector is trusted, and aren't followed.
-const NOT_FOLLOWED: [&str; 6] = [
+/// TLS variables that are not supported. They are rejected because they affect trust.
+const UNSUPPORTED_VARIABLES: [&str; 6] = [
     "OTEL_EXPORTER_OTLP_CERTIFICATE",
     "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE",
     "OTEL_EXPORTER_OTLP_CLIENT_KEY",
@@ -19,7 +18,7 @@ const NOT_FOLLOWED: [&str; 6] = [
     "OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY",
 ];
 
-/// How spans travel.
+/// The OTLP transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Transport {
     /// `http/protobuf`.
@@ -28,93 +27,95 @@ pub(super) enum Transport {
     Grpc,
 }
 
-/// What the environment asks for.
+/// Exporter settings from the environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct ExporterConfig {
     pub(super) transport: Transport,
-    /// Whether the collector is reached through TLS.
+    /// Whether the endpoint uses TLS.
     pub(super) secure: bool,
-    /// How long it may take to take a batch.
+    /// Timeout for exporting one batch.
     pub(super) timeout: Duration,
-    /// Whether the environment says what the program is called.
-    pub(super) named: bool,
+    /// Whether the environment sets the service name.
+    pub(super) has_service_name: bool,
 }
 
-/// What is asked for; `None`: no spans are exported. They are if a collector is named, or `OTEL_TRACES_EXPORTER` is `otlp`.
-pub(super) fn read(environment: &Environment) -> Result<Option<Wanted>, String> {
-    let said = |name| Ok::<_, String>(environment.get(name)?.map(str::trim).filter(|value| !value.is_empty()));
-    let of_traces = |name: &str| -> Result<_, String> {
+/// Reads the exporter settings. Returns `None` unless an endpoint is set or `OTEL_TRACES_EXPORTER` is `otlp`.
+pub(super) fn read(environment: &Environment) -> Result<Option<ExporterConfig>, String> {
+    let var = |name| Ok::<_, String>(environment.get(name)?.map(str::trim).filter(|value| !value.is_empty()));
+    let otlp_var = |name: &str| -> Result<_, String> {
         let (traces, all) = (format!("OTEL_EXPORTER_OTLP_TRACES_{name}"), format!("OTEL_EXPORTER_OTLP_{name}"));
         let value = environment.get(&traces)?.or(environment.get(&all)?);
         Ok(value.map(str::trim).filter(|value| !value.is_empty()))
     };
-    let endpoint = of_traces("ENDPOINT")?;
-    let disabled = said("OTEL_SDK_DISABLED")?.is_some_and(|value| value.eq_ignore_ascii_case("true"));
-    match said("OTEL_TRACES_EXPORTER")? {
+    let endpoint = otlp_var("ENDPOINT")?;
+    let disabled = var("OTEL_SDK_DISABLED")?.is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    match var("OTEL_TRACES_EXPORTER")? {
         _ if disabled => return Ok(None),
         Some("none") => return Ok(None),
         None if endpoint.is_none() => return Ok(None),
         None | Some("otlp") => {}
-        Some(_) => return Err(not_here("OTEL_TRACES_EXPORTER", "otlp, none")),
+        Some(_) => return Err(unsupported("OTEL_TRACES_EXPORTER", "otlp, none")),
     }
-    let transport = match of_traces("PROTOCOL")? {
+    let transport = match otlp_var("PROTOCOL")? {
         None | Some("http/protobuf") => Transport::Http,
         Some("grpc") => Transport::Grpc,
-        Some(_) => return Err(not_here("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf, grpc")),
+        Some(_) => return Err(unsupported("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf, grpc")),
     };
-    if said("OTEL_PROPAGATORS")?.is_some_and(|names| !names.split(',').any(|name| name.trim() == "tracecontext")) {
-        return Err(not_here("OTEL_PROPAGATORS", "tracecontext"));
+    if var("OTEL_PROPAGATORS")?.is_some_and(|names| !names.split(',').any(|name| name.trim() == "tracecontext")) {
+        return Err(unsupported("OTEL_PROPAGATORS", "tracecontext"));
     }
-    if let Some(name) = NOT_FOLLOWED.into_iter().find(|name| environment.has(name)) {
-        return Err(format!("environment {name}: not in this version; the collector is trusted as the system says"));
+    if let Some(name) = UNSUPPORTED_VARIABLES.into_iter().find(|name| environment.contains(name)) {
+        return Err(format!(
+            "environment {name}: not supported; the collector is verified against the system's root certificates"
+        ));
     }
     let secure = endpoint.is_some_and(|url| url.starts_with("https:"));
     if transport == Transport::Grpc && secure {
         return Err(
-            "environment OTEL_EXPORTER_OTLP_ENDPOINT: grpc through TLS is not in this version; use http/protobuf"
-                .to_owned(),
+            "environment OTEL_EXPORTER_OTLP_ENDPOINT: grpc over TLS is not supported; use http/protobuf".to_owned()
         );
     }
     if endpoint.is_some_and(|url| url.contains('@')) {
         return Err(
-            "environment OTEL_EXPORTER_OTLP_ENDPOINT: it can't hold credentials, since it is shown; they belong into \
-                    OTEL_EXPORTER_OTLP_HEADERS"
+            "environment OTEL_EXPORTER_OTLP_ENDPOINT: the URL may be logged and must not contain credentials; \
+             use OTEL_EXPORTER_OTLP_HEADERS"
                 .to_owned(),
         );
     }
-    let timeout = of_traces("TIMEOUT")?.and_then(|millis| millis.parse().ok()).map_or(TIMEOUT, Duration::from_millis);
-    let attributes = said("OTEL_RESOURCE_ATTRIBUTES")?.unwrap_or_default();
-    let named = said("OTEL_SERVICE_NAME")?.is_some()
+    let timeout =
+        otlp_var("TIMEOUT")?.and_then(|millis| millis.parse().ok()).map_or(DEFAULT_TIMEOUT, Duration::from_millis);
+    let attributes = var("OTEL_RESOURCE_ATTRIBUTES")?.unwrap_or_default();
+    let has_service_name = var("OTEL_SERVICE_NAME")?.is_some()
         || attributes.split(',').any(|attribute| attribute.trim_start().starts_with("service.name="));
-    Ok(Some(Wanted { transport, secure, timeout, named }))
+    Ok(Some(ExporterConfig { transport, secure, timeout, has_service_name }))
 }
 
-fn not_here(variable: &str, allowed: &str) -> String {
-    format!("environment {variable}: not in this version; allowed: {allowed}")
+fn unsupported(variable: &str, allowed: &str) -> String {
+    format!("environment {variable}: unsupported value; allowed: {allowed}")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const AT: (&str, &str) = ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318");
+    const ENDPOINT: (&str, &str) = ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318");
 
     #[test]
-    fn spans_are_exported_only_where_a_collector_is_named_or_meant() {
-        let wanted = |environment| read(&environment).map(|wanted| wanted.is_some());
-        assert_eq!(wanted(Environment::default()), Ok(false));
-        assert_eq!(wanted(Environment::from([("OTEL_EXPORTER_OTLP_HEADERS", "a=b")])), Ok(false));
-        assert_eq!(wanted(Environment::from([("OTEL_EXPORTER_OTLP_ENDPOINT", " ")])), Ok(false));
-        assert_eq!(wanted(Environment::from([("OTEL_TRACES_EXPORTER", "otlp")])), Ok(true));
-        assert_eq!(wanted(Environment::from([AT])), Ok(true));
-        assert_eq!(wanted(Environment::from([AT, ("OTEL_TRACES_EXPORTER", "none")])), Ok(false));
-        assert_eq!(wanted(Environment::from([AT, ("OTEL_SDK_DISABLED", "true")])), Ok(false));
+    fn export_requires_endpoint_or_explicit_exporter() {
+        let enabled = |environment| read(&environment).map(|enabled| enabled.is_some());
+        assert_eq!(enabled(Environment::default()), Ok(false));
+        assert_eq!(enabled(Environment::from([("OTEL_EXPORTER_OTLP_HEADERS", "a=b")])), Ok(false));
+        assert_eq!(enabled(Environment::from([("OTEL_EXPORTER_OTLP_ENDPOINT", " ")])), Ok(false));
+        assert_eq!(enabled(Environment::from([("OTEL_TRACES_EXPORTER", "otlp")])), Ok(true));
+        assert_eq!(enabled(Environment::from([ENDPOINT])), Ok(true));
+        assert_eq!(enabled(Environment::from([ENDPOINT, ("OTEL_TRACES_EXPORTER", "none")])), Ok(false));
+        assert_eq!(enabled(Environment::from([ENDPOINT, ("OTEL_SDK_DISABLED", "true")])), Ok(false));
     }
 
     #[test]
-    fn what_is_said_of_traces_goes_before_what_is_said_of_all() {
+    fn trace_variables_override_general_ones() {
         let environment = Environment::from([
-            AT,
+            ENDPOINT,
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
             ("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/protobuf"),
             ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "https://collector.example/v1/traces"),
@@ -124,12 +125,12 @@ mod tests {
         let timeout = Duration::from_millis(1500);
         assert_eq!(
             read(&environment),
-            Ok(Some(Wanted { transport: Transport::Http, secure: true, timeout, named: true }))
+            Ok(Some(ExporterConfig { transport: Transport::Http, secure: true, timeout, has_service_name: true }))
         );
     }
 
     #[test]
-    fn what_is_not_in_this_version_is_refused() {
+    fn unsupported_settings_are_rejected() {
         for (name, value) in [
             ("OTEL_TRACES_EXPORTER", "zipkin"),
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"),
@@ -137,12 +138,12 @@ mod tests {
             ("OTEL_EXPORTER_OTLP_CERTIFICATE", "/ca.pem"),
             ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://me:secret@collector.example"),
         ] {
-            let refused = read(&Environment::from([AT, (name, value)])).expect_err(name);
-            assert!(refused.contains("OTEL_") && !refused.contains("secret"), "{refused}");
+            let error = read(&Environment::from([ENDPOINT, (name, value)])).expect_err(name);
+            assert!(error.contains("OTEL_") && !error.contains("secret"), "{error}");
         }
         let grpc = ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc");
         let secure = ("OTEL_EXPORTER_OTLP_ENDPOINT", "https://collector.example");
         assert!(read(&Environment::from([grpc, secure])).is_err());
-        assert!(read(&Environment::from([grpc, AT])).is_ok());
+        assert!(read(&Environment::from([grpc, ENDPOINT])).is_ok());
     }
 }

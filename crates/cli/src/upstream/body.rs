@@ -1,4 +1,4 @@
-//! The body of an answer as it arrives, and what becomes of its connection.
+//! Upstream response bodies and the reuse of their connections.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,42 +11,42 @@ use hyper::body::Incoming;
 use super::pool::{Pool, Sender};
 use super::{UpstreamError, http2};
 
-/// The body of an answer. Its end is proof that it is whole: a body cut short ends in an error (E7). Dropped before its end
-/// it closes the connection or resets its stream; read to its end, the connection serves a next request. Trailers are its
-/// last frame (R6).
-pub(crate) struct UpstreamBody(Arriving);
+/// A streaming response body. Truncation is reported as an error, and trailers are the last frame.
+///
+/// Reading it to the end returns the connection to the pool. Dropping it early closes the
+/// connection or resets the stream.
+pub(crate) struct UpstreamBody(Inner);
 
-enum Arriving {
-    Connection { incoming: Incoming, lease: Option<Lease> },
-    Stream(http2::Answer),
+enum Inner {
+    Http1 { incoming: Incoming, pooled: Option<PooledConnection> },
+    Http2(http2::RecvBody),
 }
 
-/// A connection that goes back to the pool once it is free.
-pub(super) struct Lease {
+/// A connection that returns to the pool after the body is read.
+pub(super) struct PooledConnection {
     pub(super) sender: Sender,
     pub(super) pool: Arc<Pool>,
 }
 
-impl Lease {
-    fn release(lease: &mut Option<Self>) {
-        if let Some(Self { sender, pool }) = lease.take() {
+impl PooledConnection {
+    fn release(pooled: &mut Option<Self>) {
+        if let Some(Self { sender, pool }) = pooled.take() {
             pool.put(sender);
         }
     }
 }
 
 impl UpstreamBody {
-    /// A body that arrives on the leased connection, or on one that isn't used again.
-    pub(super) fn on_connection(incoming: Incoming, mut lease: Option<Lease>) -> Self {
+    /// Wraps an HTTP/1 body. `pooled` is `None` if the connection must not be reused.
+    pub(super) fn http1(incoming: Incoming, mut pooled: Option<PooledConnection>) -> Self {
         if incoming.is_end_stream() {
-            Lease::release(&mut lease);
+            PooledConnection::release(&mut pooled);
         }
-        Self(Arriving::Connection { incoming, lease })
+        Self(Inner::Http1 { incoming, pooled })
     }
 
-    /// A body that arrives on a stream.
-    pub(super) fn on_stream(answer: http2::Answer) -> Self {
-        Self(Arriving::Stream(answer))
+    pub(super) fn http2(body: http2::RecvBody) -> Self {
+        Self(Inner::Http2(body))
     }
 }
 
@@ -55,31 +55,31 @@ impl Body for UpstreamBody {
     type Error = UpstreamError;
 
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, UpstreamError>>> {
-        let (incoming, lease) = match &mut self.get_mut().0 {
-            Arriving::Connection { incoming, lease } => (incoming, lease),
-            Arriving::Stream(answer) => return Pin::new(answer).poll_frame(cx).map_err(UpstreamError::broken),
+        let (incoming, pooled) = match &mut self.get_mut().0 {
+            Inner::Http1 { incoming, pooled } => (incoming, pooled),
+            Inner::Http2(body) => return Pin::new(body).poll_frame(cx).map_err(UpstreamError::interrupted),
         };
         let frame = ready!(Pin::new(&mut *incoming).poll_frame(cx));
         match &frame {
             Some(Ok(frame)) if !frame.is_trailers() && !incoming.is_end_stream() => {}
-            Some(Err(_)) => *lease = None,
-            // A reader may stop at the last frame without asking for the end.
-            _ => Lease::release(lease),
+            Some(Err(_)) => *pooled = None,
+            // The caller may stop polling after the last frame.
+            _ => PooledConnection::release(pooled),
         }
-        Poll::Ready(frame.map(|frame| frame.map_err(UpstreamError::broken)))
+        Poll::Ready(frame.map(|frame| frame.map_err(UpstreamError::interrupted)))
     }
 
     fn is_end_stream(&self) -> bool {
         match &self.0 {
-            Arriving::Connection { incoming, .. } => incoming.is_end_stream(),
-            Arriving::Stream(answer) => answer.is_end_stream(),
+            Inner::Http1 { incoming, .. } => incoming.is_end_stream(),
+            Inner::Http2(body) => body.is_end_stream(),
         }
     }
 
     fn size_hint(&self) -> SizeHint {
         match &self.0 {
-            Arriving::Connection { incoming, .. } => incoming.size_hint(),
-            Arriving::Stream(answer) => answer.size_hint(),
+            Inner::Http1 { incoming, .. } => incoming.size_hint(),
+            Inner::Http2(body) => body.size_hint(),
         }
     }
 }

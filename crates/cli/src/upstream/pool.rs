@@ -1,7 +1,6 @@
-//! Connections to the upstream that wait for their next request (E12).
+//! The pool of idle HTTP/1.1 connections (protocol rule E12).
 //!
-//! Owns how long they wait and which goes next. Leaves opening them to `connect`, and the rule that only a connection whose
-//! answer was read to its end comes back to `body`.
+//! `connect` opens connections, and `body` returns them once the response is fully read.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -13,36 +12,35 @@ use oncekey_tower::RequestBody;
 use parking_lot::Mutex;
 use tokio_util::task::TaskTracker;
 
-/// The sending half of a connection; dropped, the connection closes once what it sends is sent.
+/// The sending half of a connection. Dropping it closes the connection after the current request.
 pub(super) type Sender = SendRequest<RequestBody>;
 
 pub(super) struct Pool {
-    idle: Duration,
+    idle_timeout: Duration,
     max: usize,
     clock: Arc<dyn Clock>,
-    waiting: Mutex<Waiting>,
+    state: Mutex<State>,
     tasks: TaskTracker,
 }
 
 #[derive(Default)]
-struct Waiting {
-    /// With the time since when each waits; the longest-waiting first.
+struct State {
+    /// Each connection with the time it became idle, oldest first.
     connections: VecDeque<(Sender, Duration)>,
-    /// Whether a task drops the expired ones.
-    reaped: bool,
+    reaper_running: bool,
 }
 
 impl Pool {
-    pub(super) fn new(idle: Duration, max: usize, clock: Arc<dyn Clock>) -> Self {
-        Self { idle, max, clock, waiting: Mutex::default(), tasks: TaskTracker::new() }
+    pub(super) fn new(idle_timeout: Duration, max: usize, clock: Arc<dyn Clock>) -> Self {
+        Self { idle_timeout, max, clock, state: Mutex::default(), tasks: TaskTracker::new() }
     }
 
-    /// The connection used last, if it isn't expired, closed, or still busy with its last request.
+    /// Takes the most recently used connection that is not expired, closed or busy.
     pub(super) fn take(&self) -> Option<Sender> {
         let now = self.clock.elapsed();
-        let mut waiting = self.waiting.lock();
-        self.drop_expired(&mut waiting, now);
-        let connections = &mut waiting.connections;
+        let mut state = self.state.lock();
+        self.drop_expired(&mut state, now);
+        let connections = &mut state.connections;
         for position in (0..connections.len()).rev() {
             let (sender, _) = &connections[position];
             if sender.is_ready() {
@@ -55,48 +53,48 @@ impl Pool {
         None
     }
 
-    /// Keeps a connection for a next request. One still sending its last request's body isn't taken before that is sent:
-    /// hyper says it isn't ready.
+    /// Adds a connection for reuse. If it is still uploading a body, hyper reports it as not ready
+    /// and `take` skips it.
     pub(super) fn put(self: &Arc<Self>, sender: Sender) {
         if sender.is_closed() {
             return;
         }
-        let mut waiting = self.waiting.lock();
-        waiting.connections.push_back((sender, self.clock.elapsed()));
-        if waiting.connections.len() > self.max {
-            waiting.connections.pop_front();
+        let mut state = self.state.lock();
+        state.connections.push_back((sender, self.clock.elapsed()));
+        if state.connections.len() > self.max {
+            state.connections.pop_front();
         }
-        if !waiting.reaped {
-            waiting.reaped = true;
-            self.tasks.spawn(reap(Arc::downgrade(self), self.idle));
+        if !state.reaper_running {
+            state.reaper_running = true;
+            self.tasks.spawn(reap(Arc::downgrade(self), self.idle_timeout));
         }
     }
 
-    /// Resolves once each waiting connection was seen to be closed.
+    /// Waits until hyper has noticed that every pooled connection is closed.
     #[cfg(test)]
-    pub(super) async fn all_closed(&self) {
-        while self.waiting.lock().connections.iter().any(|(sender, _)| !sender.is_closed()) {
+    pub(super) async fn wait_for_all_closed(&self) {
+        while self.state.lock().connections.iter().any(|(sender, _)| !sender.is_closed()) {
             tokio::task::yield_now().await;
         }
     }
 
-    fn drop_expired(&self, waiting: &mut Waiting, now: Duration) {
-        let expired = |since: &Duration| now.saturating_sub(*since) >= self.idle;
-        while waiting.connections.front().is_some_and(|(_, since)| expired(since)) {
-            waiting.connections.pop_front();
+    fn drop_expired(&self, state: &mut State, now: Duration) {
+        let expired = |since: &Duration| now.saturating_sub(*since) >= self.idle_timeout;
+        while state.connections.front().is_some_and(|(_, since)| expired(since)) {
+            state.connections.pop_front();
         }
     }
 }
 
-/// Closes expired connections also where no request comes any more, until none is left.
-async fn reap(pool: Weak<Pool>, every: Duration) {
+/// Closes expired connections even when there is no traffic. Exits when the pool is empty.
+async fn reap(pool: Weak<Pool>, interval: Duration) {
     loop {
-        tokio::time::sleep(every).await;
+        tokio::time::sleep(interval).await;
         let Some(pool) = pool.upgrade() else { return };
-        let mut waiting = pool.waiting.lock();
-        pool.drop_expired(&mut waiting, pool.clock.elapsed());
-        if waiting.connections.is_empty() {
-            waiting.reaped = false;
+        let mut state = pool.state.lock();
+        pool.drop_expired(&mut state, pool.clock.elapsed());
+        if state.connections.is_empty() {
+            state.reaper_running = false;
             return;
         }
     }

@@ -1,13 +1,13 @@
-//! The upstream against scripted servers: what counts as not executed, as broken, as whole; what goes over the wire.
+//! Tests of the upstream client against scripted servers.
 
-mod answers;
 mod connections;
-mod h2_answers;
 mod h2_connections;
-mod h2_proofs;
+mod h2_errors;
 mod h2_requests;
+mod h2_responses;
 mod h2_streams;
 mod requests;
+mod responses;
 mod tls;
 
 use std::net::SocketAddr;
@@ -22,9 +22,9 @@ use http_body_util::BodyExt;
 use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
-use oncekey_engine::{Attempt, Call, Engine, Settings, When};
+use oncekey_engine::{Attempt, Call, Engine, ExecutionMode, Settings};
 use oncekey_store::{ManualClock, MemoryStore, Store};
-use oncekey_testkit::PATIENCE;
+use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_tower::RequestBody;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
@@ -32,80 +32,79 @@ use tower::ServiceExt;
 use super::{KeepAlive, Upstream, UpstreamBody, UpstreamError, UpstreamOptions};
 use crate::config::UpstreamHttp;
 use crate::drain::Drain;
-use crate::fields::Protected;
-use crate::scripted::frames::Frames;
-use crate::scripted::{Peer, upstream, within};
+use crate::headers::ProtectedHeaders;
+use crate::scripted::frames::Http2Peer;
+use crate::scripted::{Peer, spawn_upstream, with_timeout};
 
-/// The upstream under test, with a clock that the test turns.
-struct Subject {
+/// The client under test and its manual clock.
+struct Fixture {
     upstream: Upstream,
     clock: Arc<ManualClock>,
 }
 
-impl Subject {
-    fn at(address: SocketAddr) -> Self {
-        Self::of(&address.to_string())
+impl Fixture {
+    fn new(address: SocketAddr) -> Self {
+        Self::from_authority(&address.to_string())
     }
 
-    fn of(authority: &str) -> Self {
-        Self::with(authority, |_| {})
+    fn from_authority(authority: &str) -> Self {
+        Self::with_options(authority, |_| {})
     }
 
-    /// One that is spoken to in HTTP/2.
-    fn two(address: SocketAddr) -> Self {
-        Self::with(&address.to_string(), |options| options.http = UpstreamHttp::Two)
+    fn http2(address: SocketAddr) -> Self {
+        Self::with_options(&address.to_string(), |options| options.http = UpstreamHttp::Http2)
     }
 
-    fn with(authority: &str, change: impl FnOnce(&mut UpstreamOptions)) -> Self {
+    fn with_options(authority: &str, configure: impl FnOnce(&mut UpstreamOptions)) -> Self {
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
-        let mut options = UpstreamOptions::at(authority.parse().unwrap());
-        options.connect_timeout = PATIENCE;
-        options.protected = Protected::new([http::HeaderName::from_static("x-account-id")]);
-        change(&mut options);
+        let mut options = UpstreamOptions::new(authority.parse().unwrap());
+        options.connect_timeout = TEST_TIMEOUT;
+        options.protected = ProtectedHeaders::new([http::HeaderName::from_static("x-account-id")]);
+        configure(&mut options);
         Self { upstream: Upstream::new(options, clock.clone(), Drain::new()), clock }
     }
 
     async fn send(&self, request: Request<RequestBody>) -> Result<Response<UpstreamBody>, UpstreamError> {
-        within(self.upstream.clone().oneshot(request)).await
+        with_timeout(self.upstream.clone().oneshot(request)).await
     }
 
     /// Sends a keyed request.
     async fn post(&self) -> Result<Response<UpstreamBody>, UpstreamError> {
-        self.send(keyed(running().await.attempt)).await
+        self.send(keyed(start_execution().await.attempt)).await
     }
 
-    /// The same where connecting, or waiting for a stream, is to take too long.
-    async fn post_in_vain(&self) -> Result<Response<UpstreamBody>, UpstreamError> {
-        self.send(keyed(running_with(Duration::from_millis(300)).await.attempt)).await
+    /// Sends a keyed request that is expected to time out waiting for a connection or stream.
+    async fn post_with_short_timeout(&self) -> Result<Response<UpstreamBody>, UpstreamError> {
+        self.send(keyed(start_execution_with(Duration::from_millis(300)).await.attempt)).await
     }
 }
 
-fn unguarded(method: Method, body: RequestBody) -> Request<RequestBody> {
+fn unprotected(method: Method, body: RequestBody) -> Request<RequestBody> {
     Request::builder().method(method).uri("/orders?a=1").header("host", "shop.example").body(body).unwrap()
 }
 
 fn keyed(attempt: Attempt) -> Request<RequestBody> {
-    let mut request = unguarded(Method::POST, RequestBody::whole(Bytes::from_static(b"an order")));
+    let mut request = unprotected(Method::POST, RequestBody::whole(Bytes::from_static(b"an order")));
     request.extensions_mut().insert(attempt);
     request
 }
 
-/// An execution that runs until it is forgotten, on a store of its own.
-struct Running {
+/// An execution that never completes, with its own store.
+struct PendingExecution {
     attempt: Attempt,
     clock: Arc<ManualClock>,
     store: Arc<MemoryStore>,
 }
 
-async fn running() -> Running {
-    running_with(PATIENCE).await
+async fn start_execution() -> PendingExecution {
+    start_execution_with(TEST_TIMEOUT).await
 }
 
-async fn running_with(connect_timeout: Duration) -> Running {
+async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
     let store = Arc::new(MemoryStore::new(clock.clone()));
     let engine = Engine::<()>::start(store.clone(), clock.clone(), Settings::default()).await.unwrap();
-    let (begun, mut attempts) = tokio::sync::mpsc::unbounded_channel();
+    let (sender, mut attempts) = tokio::sync::mpsc::unbounded_channel();
     let fingerprint = Fingerprint::from_parts([7; 32], Recipe::default());
     let mut policy = Policy::default();
     policy.timing.connect_timeout = connect_timeout;
@@ -119,35 +118,35 @@ async fn running_with(connect_timeout: Duration) -> Running {
         refingerprint: Arc::new(move |_| fingerprint.clone()),
         origin: Origin { route: "*".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(policy),
-        work: Arc::new(move |attempt| {
-            begun.send(attempt).unwrap();
+        handler: Arc::new(move |attempt| {
+            sender.send(attempt).unwrap();
             std::future::pending().boxed()
         }),
         transactions: None,
-        unguarded: None,
+        fail_open: None,
         probe: None,
-        when: When::Now,
-        waited: Arc::default(),
+        mode: ExecutionMode::Immediate,
+        wait_timer: Arc::default(),
     };
     TaskTracker::new().spawn(async move { engine.run(call).await });
-    let attempt = within(attempts.recv()).await.unwrap();
-    Running { attempt, clock, store }
+    let attempt = with_timeout(attempts.recv()).await.unwrap();
+    PendingExecution { attempt, clock, store }
 }
 
-async fn whole(response: Response<UpstreamBody>) -> Result<Bytes, UpstreamError> {
-    within(response.into_body().collect()).await.map(http_body_util::Collected::to_bytes)
+async fn read_body(response: Response<UpstreamBody>) -> Result<Bytes, UpstreamError> {
+    with_timeout(response.into_body().collect()).await.map(http_body_util::Collected::to_bytes)
 }
 
 fn is_not_sent<T>(result: Result<T, UpstreamError>) -> bool {
     matches!(result.map(drop), Err(UpstreamError::NotSent(_)))
 }
 
-fn is_broken<T>(result: Result<T, UpstreamError>) -> bool {
-    matches!(result.map(drop), Err(UpstreamError::Broken(_)))
+fn is_interrupted<T>(result: Result<T, UpstreamError>) -> bool {
+    matches!(result.map(drop), Err(UpstreamError::Interrupted(_)))
 }
 
-/// A body that is what is sent into it.
-fn channel_body() -> (Chunks, RequestBody) {
+/// Creates a body that yields the frames sent to the channel.
+fn channel_body() -> (FrameSender, RequestBody) {
     let (chunks, body) = tokio::sync::mpsc::channel(4);
     let frames = futures_util::stream::unfold(body, |mut body: tokio::sync::mpsc::Receiver<_>| async move {
         body.recv().await.map(|frame| (frame, body))
@@ -155,4 +154,4 @@ fn channel_body() -> (Chunks, RequestBody) {
     (chunks, RequestBody::streaming(http_body_util::StreamBody::new(frames)))
 }
 
-type Chunks = tokio::sync::mpsc::Sender<Result<Frame<Bytes>, std::io::Error>>;
+type FrameSender = tokio::sync::mpsc::Sender<Result<Frame<Bytes>, std::io::Error>>;

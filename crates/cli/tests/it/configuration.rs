@@ -1,9 +1,9 @@
-//! The command line and the configuration, as a shell sees them.
+//! End-to-end tests of argument and configuration handling.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// `oncekey` with an environment of its own.
+/// Runs `oncekey` with only the given environment variables.
 fn oncekey(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_oncekey"))
         .args(arguments)
@@ -23,12 +23,12 @@ fn stderr(output: &Output) -> &str {
 
 fn write(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
-    std::fs::write(&path, text).expect("written");
+    std::fs::write(&path, text).expect("write succeeds");
     path.display().to_string()
 }
 
 #[test]
-fn help_and_version_are_answers_on_stdout() {
+fn help_and_version_print_to_stdout() {
     for arguments in [&["--help"][..], &["--version"], &["serve", "--help"], &["records", "resolve", "--help"]] {
         let output = oncekey(arguments, &[]);
         assert_eq!(output.status.code(), Some(0), "{arguments:?}");
@@ -38,7 +38,7 @@ fn help_and_version_are_answers_on_stdout() {
 }
 
 #[test]
-fn wrong_usage_exits_64_and_says_so_on_stderr() {
+fn usage_errors_exit_64() {
     for arguments in [
         &[][..],
         &["serv"],
@@ -59,8 +59,8 @@ fn wrong_usage_exits_64_and_says_so_on_stderr() {
 }
 
 #[test]
-fn a_right_configuration_is_printed_and_can_be_used_as_a_file() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn check_config_output_round_trips() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let file = write(directory.path(), "oncekey.toml", "listen = \"0.0.0.0:8080\"\n[[route]]\npath = \"/orders\"\n");
     let first = oncekey(&["check-config", &file], &[("ONCEKEY_WAIT", "3s")]);
     assert_eq!(first.status.code(), Some(0), "{}", stderr(&first));
@@ -70,15 +70,15 @@ fn a_right_configuration_is_printed_and_can_be_used_as_a_file() {
 
     let printed = write(directory.path(), "printed.toml", stdout(&first));
     let second = oncekey(&["check-config", &printed], &[]);
-    let said = |output: &Output| -> Vec<String> {
+    let strip_comments = |output: &Output| -> Vec<String> {
         stdout(output).lines().map(|line| line.split("  # ").next().unwrap_or(line).trim_end().to_owned()).collect()
     };
-    assert_eq!(said(&first), said(&second));
+    assert_eq!(strip_comments(&first), strip_comments(&second));
 }
 
 #[test]
-fn a_wrong_configuration_exits_64_with_every_error_on_a_line_of_its_own() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn invalid_config_exits_64_and_lists_errors() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let file = write(directory.path(), "oncekey.toml", "listn = 1\nlease = \"1ms\"\n");
     for arguments in [
         &["check-config", &file][..],
@@ -100,31 +100,31 @@ fn a_wrong_configuration_exits_64_with_every_error_on_a_line_of_its_own() {
 }
 
 #[test]
-fn a_file_that_is_not_there_or_not_text_is_refused() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn missing_or_binary_file_is_rejected() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let absent = directory.path().join("absent.toml").display().to_string();
     let output = oncekey(&["serve", "--config", &absent], &[]);
     assert_eq!(output.status.code(), Some(64));
-    assert!(stderr(&output).starts_with(&format!("{absent}: can't be read: ")), "{}", stderr(&output));
+    assert!(stderr(&output).starts_with(&format!("{absent}: cannot read file: ")), "{}", stderr(&output));
     let binary = directory.path().join("binary.toml");
-    std::fs::write(&binary, [0xff, 0xfe]).expect("written");
+    std::fs::write(&binary, [0xff, 0xfe]).expect("write succeeds");
     let output = oncekey(&["check-config", &binary.display().to_string()], &[]);
     assert_eq!(output.status.code(), Some(64));
 }
 
 #[test]
-fn flags_beat_the_environment() {
-    let wrong = [("ONCEKEY_STORE", "mysql:x")];
-    let output = oncekey(&["stats"], &wrong);
+fn errors_name_variable_or_flag() {
+    let invalid = [("ONCEKEY_STORE", "mysql:x")];
+    let output = oncekey(&["stats"], &invalid);
     assert_eq!(output.status.code(), Some(64));
     assert!(stderr(&output).starts_with("environment ONCEKEY_STORE: store: "), "{}", stderr(&output));
     let output = oncekey(&["serve", "--upstream", "ftp://api"], &[]);
     assert_eq!(output.status.code(), Some(64));
-    assert!(stderr(&output).starts_with("flag --upstream: upstream: its scheme is no upstream's"));
+    assert!(stderr(&output).starts_with("flag --upstream: upstream: unsupported URL scheme"));
 }
 
 #[test]
-fn a_secret_is_never_printed() {
+fn secrets_are_never_printed() {
     let environment = [("ONCEKEY_ADMIN_TOKEN", "s3cret-token")];
     let output = oncekey(&["check-config"], &environment);
     assert_eq!(output.status.code(), Some(0));
@@ -133,49 +133,49 @@ fn a_secret_is_never_printed() {
 }
 
 #[test]
-fn a_missing_secret_is_a_warning_to_check_and_a_refusal_to_serve() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn missing_secret_warns_in_check_config_and_fails_serve() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let file = write(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n");
-    let said = format!("{file}:2:9: admin.token: ONCEKEY_ADMIN_TOKEN is not set");
+    let expected = format!("{file}:2:9: admin.token: ONCEKEY_ADMIN_TOKEN is not set");
     let checked = oncekey(&["check-config", &file], &[]);
     assert_eq!(checked.status.code(), Some(0));
-    assert_eq!(stderr(&checked), format!("warning: {said}; `serve` needs it\n"));
+    assert_eq!(stderr(&checked), format!("warning: {expected}; `serve` needs it\n"));
     let served = oncekey(&["serve", "--config", &file], &[]);
     assert_eq!(served.status.code(), Some(64));
-    assert_eq!(stderr(&served), format!("{said}\n"));
+    assert_eq!(stderr(&served), format!("{expected}\n"));
 }
 
 #[test]
-fn a_missing_secret_of_a_probe_is_a_warning_to_check() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn missing_probe_secret_warns_in_check_config() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let probe = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
                  probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
     let file = write(directory.path(), "oncekey.toml", probe);
     let checked = oncekey(&["check-config", &file], &[]);
     assert_eq!(checked.status.code(), Some(0));
-    let said = stderr(&checked);
-    assert!(said.starts_with(&format!("warning: {file}:4:17: route.probe_headers: ")), "{said}");
-    assert!(said.ends_with("PROBE_TOKEN is not set; `serve` needs it\n"), "{said}");
+    let warning = stderr(&checked);
+    assert!(warning.starts_with(&format!("warning: {file}:4:17: route.probe_headers: ")), "{warning}");
+    assert!(warning.ends_with("PROBE_TOKEN is not set; `serve` needs it\n"), "{warning}");
     assert_eq!(stderr(&oncekey(&["check-config", &file], &[("PROBE_TOKEN", "Bearer t")])), "");
 }
 
 #[test]
-fn a_key_set_in_a_file_is_read_by_check_as_by_serve() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn check_config_validates_jwks_file() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     let keys = directory.path().join("keys.json").display().to_string();
     let jwt =
         format!("[jwt]\njwks = \"file:{keys}\"\nissuer = \"i\"\naudience = \"a\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
     let file = write(directory.path(), "oncekey.toml", &jwt);
     let absent = oncekey(&["check-config", &file], &[]);
     assert_eq!(absent.status.code(), Some(0));
-    let said = format!("warning: {file}:2:8: jwt.jwks: file:{keys}: it can't be read: ");
-    assert!(stderr(&absent).starts_with(&said) && stderr(&absent).ends_with("; `serve` needs it\n"), "{absent:?}");
+    let expected = format!("warning: {file}:2:8: jwt.jwks: file:{keys}: cannot read file: ");
+    assert!(stderr(&absent).starts_with(&expected) && stderr(&absent).ends_with("; `serve` needs it\n"), "{absent:?}");
 
     write(directory.path(), "keys.json", "{\"keys\":[]}");
-    let wrong = oncekey(&["check-config", &file], &[]);
-    assert_eq!(wrong.status.code(), Some(64));
-    let said = format!("{file}:2:8: jwt.jwks: file:{keys}: it holds no key that can verify a token\n");
-    assert_eq!((stderr(&wrong), stdout(&wrong)), (said.as_str(), ""));
+    let invalid = oncekey(&["check-config", &file], &[]);
+    assert_eq!(invalid.status.code(), Some(64));
+    let expected = format!("{file}:2:8: jwt.jwks: file:{keys}: the key set has no usable verification key\n");
+    assert_eq!((stderr(&invalid), stdout(&invalid)), (expected.as_str(), ""));
 
     write(
         directory.path(),
@@ -186,8 +186,8 @@ fn a_key_set_in_a_file_is_read_by_check_as_by_serve() {
 }
 
 #[test]
-fn no_file_is_looked_for_if_none_is_named() {
-    let directory = tempfile::tempdir().expect("a directory");
+fn config_file_is_not_loaded_implicitly() {
+    let directory = tempfile::tempdir().expect("create temp dir");
     write(directory.path(), "oncekey.toml", "nonsense");
     let output = Command::new(env!("CARGO_BIN_EXE_oncekey"))
         .arg("check-config")

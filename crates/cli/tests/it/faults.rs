@@ -1,23 +1,23 @@
-//! What is left of an operation when something breaks: the gateway is killed or paused, its client hangs up, its disk is
-//! full, it is told to end.
+//! Fault injection: killed or paused gateways, client disconnects, full disks and shutdown.
 //!
-//! Scenarios are judged by [`history`]: it knows what each client was answered, how often the upstream executed, and what
-//! the records say in the end. Each kind of fault has negative controls, the tests called `control_…`: the same scenario on a
-//! gateway that breaks the rule (see `oncekey_engine::fault`), which the same judge must find guilty.
+//! The checker in [`history`] compares client responses, upstream executions and final records.
+//! Each kind of fault has negative controls named `control_*`. They run the same scenario on a
+//! gateway that deliberately breaks a rule (see `oncekey_engine::fault`), and the checker must
+//! report the violation.
 
-mod accepted;
-mod barrier;
-mod cut_stores;
-mod draining;
+mod client_disconnects;
+mod concurrency;
+mod fixture;
 mod full_disk;
-mod hang_ups;
 mod history;
 mod http2;
 mod kills;
 mod panics;
 mod pauses;
 mod postgres;
+mod queue;
 mod redis;
-mod site;
+mod shutdown;
+mod store_disconnects;
 mod tiers;
 mod unknowns;

@@ -1,42 +1,40 @@
-//! The gateway end to end: the program itself, over real sockets, between clients and upstreams of every kind.
-//!
-//! What happens when something is killed, stopped or cut off is not asked here.
+//! End-to-end gateway tests over real sockets. See `faults` for crashes, pauses and network failures.
 
-mod answers;
+mod admin;
 mod applications;
+mod async_operations;
 mod bodies;
-mod canary;
-mod checking;
+mod check;
 mod clients;
-mod combined;
 mod connections;
-mod counters;
 mod dashboard;
 mod demo;
 mod encryption;
 mod floods;
 mod framing;
-mod http2;
-mod large;
+mod guarantees;
+pub(crate) mod harness;
+mod http2_clients;
+mod http2_upstream;
+mod large_responses;
+mod legacy;
 mod limits;
-mod long_operations;
-mod operator;
-mod passing;
+mod metrics;
+mod passthrough;
 mod postgres;
 mod profiles;
-mod promises;
+mod protocols;
+mod redaction;
 mod redis;
-mod reloading;
+mod reload;
+mod remote_wait;
+mod responses;
 mod scopes;
-mod seed;
 mod shadow;
 mod smuggling;
-pub(crate) mod stand;
-mod starting;
-mod streams;
-mod tapping;
+mod startup;
+mod tap;
 mod tls;
 mod traces;
 mod unknowns;
 mod waiters;
-mod waking;

@@ -1,12 +1,12 @@
-//! Tests of the program `oncekey` from outside: what it says and ends with, what it does between real clients and real
-//! upstreams, and, in builds with the feature `fault-points`, what is left of an operation when something breaks.
+//! End-to-end tests of the `oncekey` binary: its output, exit codes and behavior between real
+//! clients and upstreams. The `fault-points` feature adds fault injection tests.
 
 mod configuration;
-mod explaining;
+mod explain;
 #[cfg(feature = "fault-points")]
 mod faults;
-mod figures;
 mod gateway;
 mod manual;
+mod metric_counts;
 mod monitoring;
 mod server;

@@ -2,33 +2,33 @@
 
 use oncekey_testkit::shared::{POSTGRES_15, REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, key_prefix};
 
-/// The name of a new database.
+/// Creates a database and returns its name.
 pub(crate) async fn database() -> String {
-    POSTGRES_15.database().await.expect("a new database")
+    POSTGRES_15.database().await.expect("create database")
 }
 
-/// How Redis is run.
+/// A Redis server type or topology.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Variant {
+pub(crate) enum RedisVariant {
     Redis,
     Valkey,
     Sentinels,
     Cluster,
 }
 
-/// The URL of a store of this kind, with keys that no other test uses.
-pub(crate) async fn redis(variant: Variant) -> String {
+/// Returns a store URL with a unique key prefix.
+pub(crate) async fn redis(variant: RedisVariant) -> String {
     let url = move || match variant {
-        Variant::Redis => REDIS_7.url(),
-        Variant::Valkey => VALKEY_9.url(),
-        Variant::Sentinels => SENTINEL_URL.clone(),
-        Variant::Cluster => REDIS_CLUSTER_URL.clone(),
+        RedisVariant::Redis => REDIS_7.url(),
+        RedisVariant::Valkey => VALKEY_9.url(),
+        RedisVariant::Sentinels => SENTINEL_URL.clone(),
+        RedisVariant::Cluster => REDIS_CLUSTER_URL.clone(),
     };
-    let url = tokio::task::spawn_blocking(url).await.expect("it starts");
+    let url = tokio::task::spawn_blocking(url).await.expect("start Redis");
     format!("{url}?prefix={}", key_prefix())
 }
 
-/// A new database, and a Redis of this kind in front of it.
-pub(crate) async fn tiers(variant: Variant) -> String {
+/// Returns the URLs of a new database and its cache tier, separated by a space.
+pub(crate) async fn tiers(variant: RedisVariant) -> String {
     format!("{} {}", POSTGRES_15.url(&database().await), redis(variant).await)
 }

@@ -1,4 +1,4 @@
-//! The canonical form of a request: what its fingerprint is the digest of, and what goes into it in which order (F1).
+//! The canonical form of a request and the order in which it is hashed (protocol rule F1).
 
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
@@ -7,100 +7,102 @@ use super::Fingerprint;
 use super::coding::Body;
 use super::encoder::Encoder;
 use super::json::Document;
+use super::legacy;
 use super::media_type::MediaType;
 use super::multipart::{self, Part};
 use super::pairs::{Pairs, by_list, by_name};
 use super::recipe::{Encoding, Recipe};
-use super::seed;
 
-/// What of a request goes into its fingerprint.
+/// The parts of a request that are used to compute its fingerprint.
 #[derive(Clone, Copy, Debug)]
-pub struct Operation<'a> {
+pub struct RequestParts<'a> {
     /// The method.
     pub method: &'a Method,
     /// The path as sent, still percent-encoded.
     pub path: &'a str,
     /// The query as sent, without its `?`.
     pub query: Option<&'a str>,
-    /// The request's fields; the media type and the recipe's headers are read from them.
+    /// The request headers, which supply the media type and the headers listed in the recipe.
     pub headers: &'a HeaderMap,
     /// The whole body.
     pub body: &'a Body<'a>,
 }
 
-/// A request in the one form that all its spellings have. Two requests are the same operation exactly if their canonical
-/// forms under one recipe are equal.
+/// A normalized request. Two requests are the same operation if and only if their canonical forms
+/// under the same recipe are equal.
 #[derive(Debug)]
-pub struct Canonical<'a> {
+pub struct CanonicalRequest<'a> {
     pub(super) recipe: &'a Recipe,
     pub(super) method: &'a Method,
     pub(super) path: &'a str,
     pub(super) query: Pairs,
     pub(super) media_type: MediaType<'a>,
     pub(super) content: Content<'a>,
-    /// All lines of each of the recipe's headers, in their order.
+    /// The values of each header listed in the recipe, in order.
     pub(super) headers: Vec<(&'a HeaderName, Vec<&'a [u8]>)>,
-    /// Under the seed's recipe its digest, which is none of this form; the form is then what people are shown.
-    seed: Option<[u8; 32]>,
+    /// The digest under a legacy recipe. If set, the other fields are used only for display.
+    legacy_digest: Option<[u8; 32]>,
 }
 
-/// A body, as it was read by its media type.
+/// A body parsed according to its media type.
 #[derive(Debug)]
 pub(super) enum Content<'a> {
-    /// By none, or it didn't read as what it says it is.
-    Raw(Raw<'a>),
+    /// The media type is unsupported or the body is malformed.
+    Raw(RawBody<'a>),
     Json(Document),
     Form(Pairs),
     Multipart(Vec<Part<'a>>),
 }
 
-/// Bytes, and the fields by which somebody may read them who understands more. The same bytes say another thing by another
-/// coding or another boundary.
+/// An unparsed body and the headers needed to interpret it. The upstream may read the same bytes
+/// differently under another content coding or boundary.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Raw<'a> {
+pub(super) struct RawBody<'a> {
     pub(super) bytes: &'a [u8],
-    /// All lines of `Content-Encoding`, if the bytes are still under it.
+    /// The `Content-Encoding` values, if the bytes could not be decoded.
     pub(super) codings: Vec<&'a [u8]>,
     /// The whole `Content-Type` of a multipart body.
     pub(super) content_type: Option<&'a [u8]>,
 }
 
-impl<'a> Canonical<'a> {
-    /// The form of a request under `recipe`. Takes time linear in the request's size, whatever the body holds (but for
-    /// sorting names), and never refuses: judging a body is the upstream's work (F4).
-    pub fn of(operation: &Operation<'a>, recipe: &'a Recipe) -> Self {
-        let media_type = MediaType::of(operation.headers);
-        let query = operation.query.unwrap_or_default().as_bytes();
+impl<'a> CanonicalRequest<'a> {
+    /// Normalizes a request using `recipe`.
+    ///
+    /// Runs in linear time for any body, apart from sorting names. A malformed body is kept as raw
+    /// bytes, since validating it is up to the upstream.
+    pub fn new(request: &RequestParts<'a>, recipe: &'a Recipe) -> Self {
+        let media_type = MediaType::from_headers(request.headers);
+        let query = request.query.unwrap_or_default().as_bytes();
         let (query, content) = match recipe.encoding {
-            Encoding::V1 => (Pairs::read(query, by_name), content_v1(operation, &media_type)),
-            Encoding::V2 | Encoding::Seed(_) | Encoding::Sealed(_) => {
-                (Pairs::read(query, by_list), content_v2(operation, &media_type, recipe))
+            Encoding::V1 => (Pairs::parse(query, by_name), content_v1(request, &media_type)),
+            Encoding::V2 | Encoding::Legacy(_) | Encoding::Encrypted(_) => {
+                (Pairs::parse(query, by_list), content_v2(request, &media_type, recipe))
             }
         };
-        let seed = match &recipe.encoding {
-            Encoding::Seed(sought) => Some(seed::digest(operation, sought)),
-            Encoding::V1 | Encoding::V2 | Encoding::Sealed(_) => None,
+        let legacy_digest = match &recipe.encoding {
+            Encoding::Legacy(expected) => Some(legacy::digest(request, expected)),
+            Encoding::V1 | Encoding::V2 | Encoding::Encrypted(_) => None,
         };
         Self {
             recipe,
-            method: operation.method,
-            path: operation.path,
+            method: request.method,
+            path: request.path,
             query,
             media_type,
             content,
-            headers: recipe.headers.iter().map(|name| (name, lines(operation, name))).collect(),
-            seed,
+            headers: recipe.headers.iter().map(|name| (name, header_values(request, name))).collect(),
+            legacy_digest,
         }
     }
 
-    /// Its fingerprint.
+    /// Computes the fingerprint.
     pub fn fingerprint(&self) -> Fingerprint {
-        if let Some(digest) = self.seed {
+        if let Some(digest) = self.legacy_digest {
             return Fingerprint::from_parts(digest, self.recipe.clone());
         }
         let mut encoder = Encoder::new(match self.recipe.encoding {
             Encoding::V1 => "oncekey/fingerprint/v1",
-            Encoding::V2 | Encoding::Seed(_) | Encoding::Sealed(_) => "oncekey/fingerprint/v2",
+            Encoding::V2 | Encoding::Legacy(_) | Encoding::Encrypted(_) => "oncekey/fingerprint/v2",
         });
         encoder.bytes(self.method.as_str().as_bytes());
         encoder.bytes(self.path.as_bytes());
@@ -109,43 +111,43 @@ impl<'a> Canonical<'a> {
         encode_content(&self.content, &mut encoder);
         for (name, lines) in &self.headers {
             encoder.bytes(name.as_str().as_bytes());
-            // A count goes first: no line is not an empty line.
+            // The count prefix distinguishes a missing header from an empty one.
             encoder.list(lines);
         }
         Fingerprint::from_parts(encoder.finish(), self.recipe.clone())
     }
 }
 
-fn content_v1<'a>(operation: &Operation<'a>, media_type: &MediaType<'_>) -> Content<'a> {
-    let readable = media_type.is_json() && !operation.body.is_encoded();
-    let document = readable.then(|| Document::read(operation.body.sent(), &[])).flatten();
-    document.map_or(Content::Raw(Raw { bytes: operation.body.sent(), ..Raw::default() }), Content::Json)
+fn content_v1<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>) -> Content<'a> {
+    let is_plain_json = media_type.is_json() && !request.body.is_encoded();
+    let document = is_plain_json.then(|| Document::parse(request.body.raw(), &[])).flatten();
+    document.map_or(Content::Raw(RawBody { bytes: request.body.raw(), ..RawBody::default() }), Content::Json)
 }
 
-fn content_v2<'a>(operation: &Operation<'a>, media_type: &MediaType<'_>, recipe: &Recipe) -> Content<'a> {
-    let multipart = media_type.is_multipart().then(|| operation.headers.get(CONTENT_TYPE)).flatten();
+fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe: &Recipe) -> Content<'a> {
+    let multipart = media_type.is_multipart().then(|| request.headers.get(CONTENT_TYPE)).flatten();
     let content_type = multipart.map(HeaderValue::as_bytes);
-    let Some(body) = operation.body.plain() else {
-        return Content::Raw(Raw {
-            bytes: operation.body.sent(),
-            codings: lines(operation, &CONTENT_ENCODING),
+    let Some(body) = request.body.decoded() else {
+        return Content::Raw(RawBody {
+            bytes: request.body.raw(),
+            codings: header_values(request, &CONTENT_ENCODING),
             content_type,
         });
     };
-    let read = if media_type.is_json() {
-        Document::read(body, &recipe.ignore).map(Content::Json)
+    let parsed = if media_type.is_json() {
+        Document::parse(body, &recipe.ignore).map(Content::Json)
     } else if media_type.is("application/x-www-form-urlencoded") {
-        Some(Content::Form(Pairs::read(body, by_list)))
+        Some(Content::Form(Pairs::parse(body, by_list)))
     } else if media_type.is("multipart/form-data") {
-        content_type.and_then(|content_type| multipart::parts(content_type, body)).map(Content::Multipart)
+        content_type.and_then(|content_type| multipart::parse(content_type, body)).map(Content::Multipart)
     } else {
         None
     };
-    read.unwrap_or(Content::Raw(Raw { bytes: body, codings: Vec::new(), content_type }))
+    parsed.unwrap_or(Content::Raw(RawBody { bytes: body, codings: Vec::new(), content_type }))
 }
 
-fn lines<'a>(operation: &Operation<'a>, name: &HeaderName) -> Vec<&'a [u8]> {
-    operation.headers.get_all(name).iter().map(HeaderValue::as_bytes).collect()
+fn header_values<'a>(request: &RequestParts<'a>, name: &HeaderName) -> Vec<&'a [u8]> {
+    request.headers.get_all(name).iter().map(HeaderValue::as_bytes).collect()
 }
 
 fn encode_pairs(pairs: &Pairs, encoder: &mut Encoder) {
@@ -156,11 +158,12 @@ fn encode_pairs(pairs: &Pairs, encoder: &mut Encoder) {
     }
 }
 
-/// An absent, an empty and a repeated `Content-Type` are three different things, and none is any media type.
+/// Gives absent, empty and repeated `Content-Type` headers distinct encodings, none of which
+/// collides with a media type.
 fn encode_media_type(media_type: &MediaType<'_>, encoder: &mut Encoder) {
     match media_type {
         MediaType::Absent => encoder.tag(0),
-        MediaType::One(essence) => {
+        MediaType::Single(essence) => {
             encoder.tag(1);
             encoder.bytes(essence);
         }
@@ -171,11 +174,10 @@ fn encode_media_type(media_type: &MediaType<'_>, encoder: &mut Encoder) {
     }
 }
 
-/// Each kind of body has a tag, so that a raw body which happens to look like another one's canonical form is not taken for
-/// it.
+/// Tags each kind of body so that raw bytes cannot collide with the canonical form of a parsed body.
 fn encode_content(content: &Content<'_>, encoder: &mut Encoder) {
     match content {
-        Content::Raw(Raw { bytes, codings, content_type }) => {
+        Content::Raw(RawBody { bytes, codings, content_type }) => {
             let is_plain = codings.is_empty() && content_type.is_none();
             encoder.tag(if is_plain { 0 } else { 4 });
             if !is_plain {
@@ -186,7 +188,7 @@ fn encode_content(content: &Content<'_>, encoder: &mut Encoder) {
         }
         Content::Json(document) => {
             encoder.tag(1);
-            encoder.bytes(document.form().as_bytes());
+            encoder.bytes(document.as_str().as_bytes());
         }
         Content::Form(pairs) => {
             encoder.tag(2);

@@ -1,9 +1,9 @@
-//! Content codings of requests (F6): what a body says once they are taken off, in bounded memory and time.
+//! Decodes compressed request bodies in bounded memory and time (protocol rule F6).
 //!
-//! Decoding is strict: a body that is cut short, damaged or followed by anything doesn't decode, and counts as the bytes
-//! that were sent. The size is bounded after each coding, so that nothing that grows on the way to a small result costs
-//! more than a large result does. Beside the result, a decoder takes its window: 32 KiB, for `br`
-//! and `zstd` up to about twice what the result may be.
+//! Decoding is strict. A body that is truncated, corrupt or followed by extra data is fingerprinted
+//! as sent. The size limit applies after each coding, so it also covers intermediate results. Each
+//! decoder additionally allocates a window: 32 KiB, or up to about twice the limit for `br` and
+//! `zstd`.
 
 mod brotli;
 mod inflate;
@@ -12,34 +12,32 @@ mod zstd;
 use http::HeaderMap;
 use http::header::CONTENT_ENCODING;
 
-/// How many codings may lie over each other; each costs as much as the body may be large.
-const MOST_CODINGS: usize = 4;
+/// Maximum number of stacked codings. Each one can cost as much as a body of the maximum size.
+const MAX_CODINGS: usize = 4;
 
-/// A request's body.
+/// A request body and its decoded form.
 #[derive(Debug)]
 pub struct Body<'a> {
-    sent: &'a [u8],
-    plain: Plain,
+    raw: &'a [u8],
+    decoded: DecodedBody,
 }
 
 #[derive(Debug)]
-enum Plain {
-    /// It travels under no coding.
-    AsSent,
-    /// It decoded to this.
+enum DecodedBody {
+    /// No content coding was applied.
+    Identity,
     Decoded(Vec<u8>),
-    /// It says that it is encoded, and isn't, or by a coding that nobody here knows.
+    /// The coding is unsupported, or the body is not valid in it.
     Undecodable,
 }
 
-/// The decoded body is larger than it may be.
+/// The decoded body exceeds the size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the decoded body is too large")]
-pub struct TooLarge;
+pub struct BodyTooLargeError;
 
-/// Why a body has no decoded form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Undecoded {
+enum DecodeError {
     TooLarge,
     Undecodable,
 }
@@ -54,64 +52,65 @@ enum Coding {
 }
 
 impl<'a> Body<'a> {
-    /// A body as sent, decoded by what `Content-Encoding` says if that gives no more than `max` bytes. Takes time linear in
-    /// `sent` and `max`.
-    pub fn decode(headers: &HeaderMap, sent: &'a [u8], max: u64) -> Result<Self, TooLarge> {
-        let codings = codings(headers);
-        let plain = match decode_all(&codings, sent, usize::try_from(max).unwrap_or(usize::MAX)) {
-            _ if codings.is_empty() => Plain::AsSent,
-            Ok(decoded) => Plain::Decoded(decoded),
-            Err(Undecoded::Undecodable) => Plain::Undecodable,
-            Err(Undecoded::TooLarge) => return Err(TooLarge),
+    /// Decodes `raw` according to `Content-Encoding`, in time linear in its length and `max`.
+    ///
+    /// Returns an error if the output exceeds `max` bytes.
+    pub fn decode(headers: &HeaderMap, raw: &'a [u8], max: u64) -> Result<Self, BodyTooLargeError> {
+        let codings = parse_codings(headers);
+        let decoded = match decode_all(&codings, raw, usize::try_from(max).unwrap_or(usize::MAX)) {
+            _ if codings.is_empty() => DecodedBody::Identity,
+            Ok(decoded) => DecodedBody::Decoded(decoded),
+            Err(DecodeError::Undecodable) => DecodedBody::Undecodable,
+            Err(DecodeError::TooLarge) => return Err(BodyTooLargeError),
         };
-        Ok(Self { sent, plain })
+        Ok(Self { raw, decoded })
     }
 
-    /// A body that travels under no coding.
-    pub const fn under_no_coding(sent: &'a [u8]) -> Self {
-        Self { sent, plain: Plain::AsSent }
+    /// Wraps a body that has no content coding.
+    pub const fn unencoded(raw: &'a [u8]) -> Self {
+        Self { raw, decoded: DecodedBody::Identity }
     }
 
-    /// The bytes that were sent.
-    pub(super) const fn sent(&self) -> &'a [u8] {
-        self.sent
+    pub(super) const fn raw(&self) -> &'a [u8] {
+        self.raw
     }
 
-    /// Whether it says that it travels under a coding other than `identity`.
+    /// Whether the request declares a coding other than `identity`.
     pub(super) const fn is_encoded(&self) -> bool {
-        !matches!(self.plain, Plain::AsSent)
+        !matches!(self.decoded, DecodedBody::Identity)
     }
 
-    /// What its media type speaks of, if it can be read.
-    pub(super) fn plain(&self) -> Option<&[u8]> {
-        match &self.plain {
-            Plain::AsSent => Some(self.sent),
-            Plain::Decoded(decoded) => Some(decoded),
-            Plain::Undecodable => None,
+    /// Returns the decoded bytes, or `None` if decoding failed.
+    pub(super) fn decoded(&self) -> Option<&[u8]> {
+        match &self.decoded {
+            DecodedBody::Identity => Some(self.raw),
+            DecodedBody::Decoded(decoded) => Some(decoded),
+            DecodedBody::Undecodable => None,
         }
     }
 }
 
-/// The most bytes of decoded bodies that [`Body::decode`] holds beside the body as sent, if that may decode to `max`; 0 if
-/// there is nothing to decode. Windows are not in it.
-pub fn decoding_room(headers: &HeaderMap, max: u64) -> u64 {
-    match codings(headers).as_slice() {
+/// Returns the maximum number of bytes that [`Body::decode`] buffers for a limit of `max`, or 0 if
+/// the body is not encoded. Excludes the input and decoder windows.
+pub fn decode_buffer_size(headers: &HeaderMap, max: u64) -> u64 {
+    match parse_codings(headers).as_slice() {
         [] => 0,
         [Coding::Gzip | Coding::Deflate | Coding::Brotli] => max,
-        // One coding's result is the next one's source, and `zstd` keeps what it has decoded beside what it gives.
+        // Stacked codings hold an input and an output at once, and `zstd` keeps an internal copy of
+        // its output.
         _ => max.saturating_mul(2),
     }
 }
 
-/// The codings in the order in which they were applied, without `identity`, which is none.
-fn codings(headers: &HeaderMap) -> Vec<Coding> {
+/// Returns the codings in the order they were applied, omitting `identity`.
+fn parse_codings(headers: &HeaderMap) -> Vec<Coding> {
     let lines = headers.get_all(CONTENT_ENCODING).iter();
     let names = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii);
     let names = names.filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(b"identity"));
-    names.map(|name| coding(&name.to_ascii_lowercase())).collect()
+    names.map(|name| parse_coding(&name.to_ascii_lowercase())).collect()
 }
 
-fn coding(name: &[u8]) -> Coding {
+fn parse_coding(name: &[u8]) -> Coding {
     match name {
         b"gzip" | b"x-gzip" => Coding::Gzip,
         b"deflate" => Coding::Deflate,
@@ -121,54 +120,54 @@ fn coding(name: &[u8]) -> Coding {
     }
 }
 
-fn decode_all(codings: &[Coding], sent: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
-    // Before any work: the codings below an unknown one are out of reach.
-    if codings.len() > MOST_CODINGS || codings.contains(&Coding::Unknown) {
-        return Err(Undecoded::Undecodable);
+fn decode_all(codings: &[Coding], raw: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
+    // Check first to avoid decoding outer layers when an inner one is certain to fail.
+    if codings.len() > MAX_CODINGS || codings.contains(&Coding::Unknown) {
+        return Err(DecodeError::Undecodable);
     }
     let mut decoded: Option<Vec<u8>> = None;
     for coding in codings.iter().rev() {
-        decoded = Some(decode_one(*coding, decoded.as_deref().unwrap_or(sent), max)?);
+        decoded = Some(decode_one(*coding, decoded.as_deref().unwrap_or(raw), max)?);
     }
-    decoded.ok_or(Undecoded::Undecodable)
+    decoded.ok_or(DecodeError::Undecodable)
 }
 
-fn decode_one(coding: Coding, body: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
+fn decode_one(coding: Coding, body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     match coding {
         Coding::Gzip => inflate::gzip(body, max),
         Coding::Deflate => inflate::deflate(body, max),
         Coding::Brotli => brotli::decode(body, max),
         Coding::Zstd => zstd::decode(body, max),
-        Coding::Unknown => Err(Undecoded::Undecodable),
+        Coding::Unknown => Err(DecodeError::Undecodable),
     }
 }
 
-/// Decoded bytes as they come, up to a size.
-struct Output {
+/// An output buffer with a size limit.
+struct LimitedBuffer {
     bytes: Vec<u8>,
     max: usize,
 }
 
-impl Output {
+impl LimitedBuffer {
     const fn new(max: usize) -> Self {
         Self { bytes: Vec::new(), max }
     }
 
-    fn push(&mut self, piece: &[u8]) -> Result<(), Undecoded> {
-        if piece.len() > self.room() {
-            return Err(Undecoded::TooLarge);
+    fn push(&mut self, chunk: &[u8]) -> Result<(), DecodeError> {
+        if chunk.len() > self.remaining() {
+            return Err(DecodeError::TooLarge);
         }
-        let needed = self.bytes.len() + piece.len();
+        let needed = self.bytes.len() + chunk.len();
         if needed > self.bytes.capacity() {
-            // Grows in steps, but never past what it may hold.
-            let grown = self.bytes.capacity().saturating_mul(2).min(self.max).max(needed);
-            self.bytes.reserve_exact(grown - self.bytes.len());
+            // Double the capacity, but never allocate more than the limit.
+            let capacity = self.bytes.capacity().saturating_mul(2).min(self.max).max(needed);
+            self.bytes.reserve_exact(capacity - self.bytes.len());
         }
-        self.bytes.extend_from_slice(piece);
+        self.bytes.extend_from_slice(chunk);
         Ok(())
     }
 
-    const fn room(&self) -> usize {
+    const fn remaining(&self) -> usize {
         self.max - self.bytes.len()
     }
 }

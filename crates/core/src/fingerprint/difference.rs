@@ -1,56 +1,59 @@
-//! What makes two requests differ, part by part, for people.
+//! Human-readable differences between two requests.
 
 use std::collections::BTreeMap;
 
-use super::canonical::{Canonical, Content};
-use super::json::difference::places;
+use super::canonical::{CanonicalRequest, Content};
+use super::display::{escape_bytes, format_content};
+use super::json::difference::diff_json;
 use super::media_type::MediaType;
 use super::multipart::Part;
 use super::pairs::Pairs;
-use super::show::{shown, spelled};
 use crate::json_text::write_string;
 
-/// How many bytes around the first differing one are shown of raw bytes.
-const EXCERPT: usize = 32;
+/// Number of raw bytes to show, starting at the first difference.
+const EXCERPT_LEN: usize = 32;
 
 /// One difference between two requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// Which part: `method`, `path`, `query`, `media_type`, `header`, `json`, `form`, `multipart` or `body` (bytes that are
-    /// read as nothing).
+    /// The part that differs: `method`, `path`, `query`, `media_type`, `header`, `json`, `form`,
+    /// `multipart` or `body` (unparsed bytes).
     pub part: &'static str,
-    /// Which one of that part: the name of a pair or a header, a JSON pointer, a part of a form; empty where there is one.
+    /// The location within the part: a parameter or header name, a JSON pointer, or a form part.
+    /// Empty if the whole part differs.
     pub name: String,
-    /// What each request has there; `None` for nothing.
+    /// The value in each request, or `None` if absent.
     pub values: [Option<String>; 2],
 }
 
 impl Difference {
-    /// All differences between two requests; none exactly if their fingerprints are equal. Both should be made by one
-    /// recipe, as the gateway compares them: requests by different recipes never have equal fingerprints.
-    pub fn between(one: &Canonical<'_>, other: &Canonical<'_>) -> Vec<Self> {
-        let mut found = Vec::new();
-        let mut note = |part, values: [&str; 2]| {
+    /// Lists all differences between two requests that were normalized with the same recipe.
+    ///
+    /// The list is empty if and only if the fingerprints are equal. Fingerprints from different
+    /// recipes are never equal.
+    pub fn between(left: &CanonicalRequest<'_>, right: &CanonicalRequest<'_>) -> Vec<Self> {
+        let mut diffs = Vec::new();
+        let mut push = |part, values: [&str; 2]| {
             if values[0] != values[1] {
                 let values = values.map(|value| Some(value.to_owned()));
-                found.push(Self { part, name: String::new(), values });
+                diffs.push(Self { part, name: String::new(), values });
             }
         };
-        note("method", [one.method.as_str(), other.method.as_str()]);
-        note("path", [one.path, other.path]);
-        of_pairs("query", &one.query, &other.query, &mut found);
-        of_media_types([&one.media_type, &other.media_type], &mut found);
-        of_headers(one, other, &mut found);
-        of_contents(&one.content, &other.content, &mut found);
-        found
+        push("method", [left.method.as_str(), right.method.as_str()]);
+        push("path", [left.path, right.path]);
+        diff_pairs("query", &left.query, &right.query, &mut diffs);
+        diff_media_types([&left.media_type, &right.media_type], &mut diffs);
+        diff_headers(left, right, &mut diffs);
+        diff_contents(&left.content, &right.content, &mut diffs);
+        diffs
     }
 }
 
-fn of_pairs(part: &'static str, one: &Pairs, other: &Pairs, found: &mut Vec<Difference>) {
+fn diff_pairs(part: &'static str, left: &Pairs, right: &Pairs, diffs: &mut Vec<Difference>) {
     let mut by_name: BTreeMap<_, [Vec<_>; 2]> = BTreeMap::new();
-    for (side, pairs) in [one, other].into_iter().enumerate() {
+    for (side, pairs) in [left, right].into_iter().enumerate() {
         for pair in pairs.iter() {
-            by_name.entry(pairs.ordering_name(pair.0)).or_default()[side].push(pair);
+            by_name.entry(pairs.sort_key(pair.0)).or_default()[side].push(pair);
         }
     }
     for (list, values) in by_name {
@@ -59,119 +62,119 @@ fn of_pairs(part: &'static str, one: &Pairs, other: &Pairs, found: &mut Vec<Diff
                 [] => value.to_vec(),
                 rest => [rest, b"=", value].concat(),
             };
-            let values = values.map(|pairs| listed(&pairs.iter().map(value).collect::<Vec<_>>()));
-            found.push(Difference { part, name: spelled(list), values });
+            let values = values.map(|pairs| format_values(&pairs.iter().map(value).collect::<Vec<_>>()));
+            diffs.push(Difference { part, name: escape_bytes(list), values });
         }
     }
 }
 
-/// One value as it is, several as a JSON list.
-fn listed<T: AsRef<[u8]>>(values: &[T]) -> Option<String> {
+/// Formats a single value directly and multiple values as a JSON array.
+fn format_values<T: AsRef<[u8]>>(values: &[T]) -> Option<String> {
     match values {
         [] => None,
-        [value] => Some(spelled(value.as_ref())),
+        [value] => Some(escape_bytes(value.as_ref())),
         values => {
             let mut list = vec![b'['];
             for (index, value) in values.iter().enumerate() {
                 if index > 0 {
                     list.push(b',');
                 }
-                write_string(&spelled(value.as_ref()), &mut list);
+                write_string(&escape_bytes(value.as_ref()), &mut list);
             }
             list.push(b']');
-            Some(String::from_utf8(list).expect("JSON strings of texts are text"))
+            Some(String::from_utf8(list).expect("escaping preserves UTF-8"))
         }
     }
 }
 
-fn of_media_types(media_types: [&MediaType<'_>; 2], found: &mut Vec<Difference>) {
+fn diff_media_types(media_types: [&MediaType<'_>; 2], diffs: &mut Vec<Difference>) {
     if media_types[0] != media_types[1] {
         let values = media_types.map(|media_type| match media_type {
             MediaType::Absent => None,
-            MediaType::One(essence) => Some(spelled(essence)),
-            MediaType::Repeated(lines) => listed(lines),
+            MediaType::Single(essence) => Some(escape_bytes(essence)),
+            MediaType::Repeated(lines) => format_values(lines),
         });
-        found.push(Difference { part: "media_type", name: String::new(), values });
+        diffs.push(Difference { part: "media_type", name: String::new(), values });
     }
 }
 
-fn of_headers(one: &Canonical<'_>, other: &Canonical<'_>, found: &mut Vec<Difference>) {
-    let lines = |of: &Canonical<'_>, name: &str| {
-        of.headers.iter().find(|(known, _)| *known == name).and_then(|(_, lines)| listed(lines))
+fn diff_headers(left: &CanonicalRequest<'_>, right: &CanonicalRequest<'_>, diffs: &mut Vec<Difference>) {
+    let lines = |request: &CanonicalRequest<'_>, name: &str| {
+        request.headers.iter().find(|(candidate, _)| *candidate == name).and_then(|(_, lines)| format_values(lines))
     };
-    for (name, _) in one.headers.iter().chain(&other.headers) {
-        let values = [lines(one, name.as_str()), lines(other, name.as_str())];
+    for (name, _) in left.headers.iter().chain(&right.headers) {
+        let values = [lines(left, name.as_str()), lines(right, name.as_str())];
         let difference = Difference { part: "header", name: name.to_string(), values };
-        if difference.values[0] != difference.values[1] && !found.contains(&difference) {
-            found.push(difference);
+        if difference.values[0] != difference.values[1] && !diffs.contains(&difference) {
+            diffs.push(difference);
         }
     }
 }
 
-fn of_contents(one: &Content<'_>, other: &Content<'_>, found: &mut Vec<Difference>) {
-    match (one, other) {
-        (Content::Json(one), Content::Json(other)) => {
-            found.extend(places(one, other).into_iter().map(|(name, values)| Difference {
+fn diff_contents(left: &Content<'_>, right: &Content<'_>, diffs: &mut Vec<Difference>) {
+    match (left, right) {
+        (Content::Json(left), Content::Json(right)) => {
+            diffs.extend(diff_json(left, right).into_iter().map(|(name, values)| Difference {
                 part: "json",
                 name,
                 values,
             }));
         }
-        (Content::Form(one), Content::Form(other)) => of_pairs("form", one, other, found),
-        (Content::Multipart(one), Content::Multipart(other)) => of_parts(one, other, found),
-        (Content::Raw(one), Content::Raw(other)) => {
-            let codings = [&one.codings, &other.codings].map(|lines| listed(lines));
-            let content_types = [one.content_type, other.content_type].map(|line| line.map(spelled));
+        (Content::Form(left), Content::Form(right)) => diff_pairs("form", left, right, diffs),
+        (Content::Multipart(left), Content::Multipart(right)) => diff_parts(left, right, diffs),
+        (Content::Raw(left), Content::Raw(right)) => {
+            let codings = [&left.codings, &right.codings].map(|lines| format_values(lines));
+            let content_types = [left.content_type, right.content_type].map(|line| line.map(escape_bytes));
             for (name, values) in [("content-encoding", codings), ("content-type", content_types)] {
                 if values[0] != values[1] {
-                    found.push(Difference { part: "header", name: name.to_owned(), values });
+                    diffs.push(Difference { part: "header", name: name.to_owned(), values });
                 }
             }
-            found.extend(of_bytes(one.bytes, other.bytes).map(|(name, values)| Difference {
+            diffs.extend(diff_bytes(left.bytes, right.bytes).map(|(name, values)| Difference {
                 part: "body",
                 name,
                 values,
             }));
         }
-        (one, other) => {
-            let values = [one, other].map(|content| Some(content.kind().to_owned()));
-            found.push(Difference { part: "body", name: String::new(), values });
+        (left, right) => {
+            let values = [left, right].map(|content| Some(content.kind().to_owned()));
+            diffs.push(Difference { part: "body", name: String::new(), values });
         }
     }
 }
 
-fn of_parts(one: &[Part<'_>], other: &[Part<'_>], found: &mut Vec<Difference>) {
-    for index in 0..one.len().max(other.len()) {
+fn diff_parts(left: &[Part<'_>], right: &[Part<'_>], diffs: &mut Vec<Difference>) {
+    for index in 0..left.len().max(right.len()) {
         let number = index + 1;
-        let mut note = |name: String, values| found.push(Difference { part: "multipart", name, values });
-        let (Some(ours), Some(theirs)) = (one.get(index), other.get(index)) else {
-            let values = [one.get(index), other.get(index)].map(|part| part.map(|part| spelled(part.name)));
-            note(format!("part {number}"), values);
+        let mut push = |name: String, values| diffs.push(Difference { part: "multipart", name, values });
+        let (Some(left_part), Some(right_part)) = (left.get(index), right.get(index)) else {
+            let values = [left.get(index), right.get(index)].map(|part| part.map(|part| escape_bytes(part.name)));
+            push(format!("part {number}"), values);
             continue;
         };
         let mut fields: BTreeMap<String, [Option<String>; 2]> = BTreeMap::new();
-        for (side, part) in [ours, theirs].into_iter().enumerate() {
-            fields.entry("name".to_owned()).or_default()[side] = Some(spelled(part.name));
-            fields.entry("media type".to_owned()).or_default()[side] = part.media_type.as_deref().map(spelled);
+        for (side, part) in [left_part, right_part].into_iter().enumerate() {
+            fields.entry("name".to_owned()).or_default()[side] = Some(escape_bytes(part.name));
+            fields.entry("media type".to_owned()).or_default()[side] = part.media_type.as_deref().map(escape_bytes);
             for (name, value) in &part.parameters {
-                fields.entry(spelled(name)).or_default()[side] = Some(spelled(value));
+                fields.entry(escape_bytes(name)).or_default()[side] = Some(escape_bytes(value));
             }
         }
         for (field, values) in fields.into_iter().filter(|(_, values)| values[0] != values[1]) {
-            note(format!("part {number} {field}"), values);
+            push(format!("part {number} {field}"), values);
         }
-        if let Some((place, values)) = of_bytes(ours.content, theirs.content) {
-            note(format!("part {number} content from {place}"), values);
+        if let Some((position, values)) = diff_bytes(left_part.content, right_part.content) {
+            push(format!("part {number} content from {position}"), values);
         }
     }
 }
 
-/// The first place at which bytes differ, and what is around it.
-fn of_bytes(one: &[u8], other: &[u8]) -> Option<(String, [Option<String>; 2])> {
-    if one == other {
+/// Returns the offset of the first differing byte and an excerpt of each input.
+fn diff_bytes(left: &[u8], right: &[u8]) -> Option<(String, [Option<String>; 2])> {
+    if left == right {
         return None;
     }
-    let at = one.iter().zip(other).position(|(one, other)| one != other).unwrap_or(one.len().min(other.len()));
-    let excerpt = |bytes: &[u8]| Some(shown(&bytes[at..bytes.len().min(at + EXCERPT)]));
-    Some((format!("byte {at}"), [excerpt(one), excerpt(other)]))
+    let offset = left.iter().zip(right).position(|(left, right)| left != right).unwrap_or(left.len().min(right.len()));
+    let excerpt = |bytes: &[u8]| Some(format_content(&bytes[offset..bytes.len().min(offset + EXCERPT_LEN)]));
+    Some((format!("byte {offset}"), [excerpt(left), excerpt(right)]))
 }

@@ -1,11 +1,11 @@
-//! The canonical form of a JSON body (F3, F4, F7): two bodies have the same one exactly if they say the same, but for what
-//! is left out.
+//! Canonical JSON (protocol rules F3, F4 and F7).
 //!
-//! It is JSON itself: no white space, members sorted by name, strings in one spelling, numbers as exact decimals. So it
-//! can be shown to people, and what keeps two values apart is JSON's own grammar.
+//! Two bodies have the same canonical form if and only if their values are equal, apart from
+//! ignored pointers. The form is JSON with no whitespace, sorted members, uniform string escapes
+//! and exact decimal numbers, which makes it both unambiguous and readable.
 //!
-//! The reading is our own, since it must keep every digit of a number and notice repeated names and lone surrogates;
-//! parsers made for handling data round the one and let the others pass.
+//! A custom parser is needed because general-purpose parsers round numbers and accept duplicate
+//! names or lone surrogates.
 
 mod decimal;
 pub(super) mod difference;
@@ -16,172 +16,171 @@ mod tests;
 use std::ops::Range;
 
 use self::python::Style;
-use super::pointer::{Below, Pointer};
+use super::pointer::{Pointer, PointerCursor};
 use crate::json_text::write_string;
 
-/// How deep arrays and objects may nest (F4). It also bounds the recursion here.
+/// Maximum nesting of arrays and objects. Also limits the parser's recursion.
 const MAX_DEPTH: usize = 128;
 
-/// Bytes that the names around a place usually take.
-const USUAL: usize = 128;
+/// Enough bytes for the member names of the open objects in a typical body.
+const SCRATCH_CAPACITY: usize = 128;
 
-/// A JSON body, read: its canonical form.
+/// A JSON body in canonical form.
 ///
-/// It is written while the body is read, without a tree in between, which would be many times larger than a body of small
-/// values.
+/// The form is written during parsing. An intermediate tree would be many times larger than a body
+/// made of small values.
 #[derive(Debug)]
 pub(super) struct Document {
-    form: String,
+    canonical: String,
 }
 
 impl Document {
-    /// Reads a body, leaving out the values that `ignore` points to. `None` if it has no canonical form: not JSON, not
-    /// UTF-8, a repeated member name, a lone surrogate, nested too deep, or a number whose exponent takes more than 64 bits.
-    /// What is left out has to be JSON, nested no deeper than the rest, and is not judged otherwise. Takes time linear in
-    /// the body's length, but for the sorting of names, and once more for each level whose members aren't in order. The
-    /// pointers must be sorted.
-    pub(super) fn read(body: &[u8], ignore: &[Pointer]) -> Option<Self> {
-        Reader::new(std::str::from_utf8(body).ok()?, None).document(ignore)
+    /// Parses a body, omitting the values at the `ignore` pointers, which must be sorted.
+    ///
+    /// Returns `None` for invalid JSON or UTF-8, a duplicate member name, a lone surrogate,
+    /// excessive nesting, or an exponent that does not fit in 64 bits. Ignored values are checked
+    /// only for syntax and depth.
+    ///
+    /// Runs in linear time, plus sorting and one extra copy for each nesting level with unsorted members.
+    pub(super) fn parse(body: &[u8], ignore: &[Pointer]) -> Option<Self> {
+        Parser::new(std::str::from_utf8(body).ok()?, None).document(ignore)
     }
 
-    /// Its canonical form.
-    pub(super) fn form(&self) -> &str {
-        &self.form
+    pub(super) fn as_str(&self) -> &str {
+        &self.canonical
     }
 }
 
-/// A member of an object that is being read. Where it ends follows from where the next one begins.
+/// A member of an open object. It ends where the next member starts.
 #[derive(Clone, Copy)]
 struct Member {
-    /// Where its name begins, unescaped, in the reader's text.
+    /// Offset of the unescaped name in `Parser::scratch`.
     name: usize,
-    /// Where it begins in the form.
+    /// Offset of the member in `Parser::output`.
     start: usize,
 }
 
-/// Reads a body once from front to back; each method returns `None` for what has no canonical form.
-struct Reader<'a> {
+/// A single-pass parser. Methods return `None` if the input has no canonical form.
+struct Parser<'a> {
     input: &'a str,
-    at: usize,
-    /// Unescaped: the names of the objects around this place, then the string or the number that is being read.
-    text: String,
-    /// The members of those objects that were read, of the innermost last.
+    pos: usize,
+    /// The unescaped member names of all open objects, followed by the current string or number.
+    scratch: String,
+    /// The members parsed so far in all open objects, innermost last.
     members: Vec<Member>,
-    /// The canonical form of what has been read.
-    form: Vec<u8>,
-    /// Within a value that doesn't count: it has to be JSON, and is not judged otherwise.
-    leaving_out: bool,
-    /// Writes as Python does, in this style, instead of the canonical form.
+    /// The canonical form of the input parsed so far.
+    output: Vec<u8>,
+    /// Set inside an ignored value, where only syntax and depth are checked.
+    ignoring: bool,
+    /// If set, the output imitates Python's `json.dumps` instead of the canonical form.
     python: Option<Style>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Parser<'a> {
     fn new(input: &'a str, python: Option<Style>) -> Self {
-        let (text, form) = (String::with_capacity(input.len().min(USUAL)), Vec::with_capacity(input.len()));
-        Self { input, at: 0, text, members: Vec::new(), form, leaving_out: false, python }
+        let (scratch, output) =
+            (String::with_capacity(input.len().min(SCRATCH_CAPACITY)), Vec::with_capacity(input.len()));
+        Self { input, pos: 0, scratch, members: Vec::new(), output, ignoring: false, python }
     }
 
-    /// All of the input.
     fn document(mut self, ignore: &[Pointer]) -> Option<Document> {
-        self.value(0, Below::root(ignore))?;
-        self.skip_white_space();
-        let form = String::from_utf8(self.form).expect("a canonical form is made of text");
-        (self.at == self.input.len()).then_some(Document { form })
+        self.value(0, PointerCursor::root(ignore))?;
+        self.skip_whitespace();
+        let canonical = String::from_utf8(self.output).expect("canonical JSON is UTF-8");
+        (self.pos == self.input.len()).then_some(Document { canonical })
     }
 
     fn comma(&self) -> &'static [u8] {
         self.python.map_or(",", Style::comma).as_bytes()
     }
 
-    /// Writes what is in the text there.
-    fn write_string(&mut self, text: Range<usize>) {
+    fn write_string(&mut self, range: Range<usize>) {
         match self.python {
-            None => write_string(&self.text[text], &mut self.form),
-            Some(style) => python::write_string(&self.text[text], style.ascii, &mut self.form),
+            None => write_string(&self.scratch[range], &mut self.output),
+            Some(style) => python::write_string(&self.scratch[range], style.ascii, &mut self.output),
         }
     }
 
-    /// A value, with white space before it. `depth` counts the arrays and objects around it; `below` are the pointers to what
-    /// is left out of it.
-    fn value(&mut self, depth: usize, below: Below<'_>) -> Option<()> {
-        self.skip_white_space();
+    /// Parses a value after optional whitespace. `depth` counts the enclosing arrays and objects,
+    /// and `cursor` tracks the ignored pointers inside the value.
+    fn value(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
+        self.skip_whitespace();
         match self.peek()? {
-            b'{' if depth < MAX_DEPTH => self.object(depth + 1, below),
-            b'[' if depth < MAX_DEPTH => self.array(depth + 1, below),
+            b'{' if depth < MAX_DEPTH => self.object(depth + 1, cursor),
+            b'[' if depth < MAX_DEPTH => self.array(depth + 1, cursor),
             b'"' => {
                 let string = self.string()?;
                 self.write_string(string.clone());
-                self.text.truncate(string.start);
+                self.scratch.truncate(string.start);
                 Some(())
             }
-            b't' => self.word("true"),
-            b'f' => self.word("false"),
-            b'n' => self.word("null"),
+            b't' => self.literal("true"),
+            b'f' => self.literal("false"),
+            b'n' => self.literal("null"),
             _ => self.number(),
         }
     }
 
-    /// A value that doesn't count.
-    fn leave_out(&mut self, depth: usize) -> Option<()> {
-        let start = self.form.len();
-        let outer = std::mem::replace(&mut self.leaving_out, true);
-        self.value(depth, Below::root(&[]))?;
-        self.leaving_out = outer;
-        self.form.truncate(start);
+    /// Parses a value and discards its output.
+    fn ignore_value(&mut self, depth: usize) -> Option<()> {
+        let start = self.output.len();
+        let outer = std::mem::replace(&mut self.ignoring, true);
+        self.value(depth, PointerCursor::root(&[]))?;
+        self.ignoring = outer;
+        self.output.truncate(start);
         Some(())
     }
 
-    fn object(&mut self, depth: usize, below: Below<'_>) -> Option<()> {
-        let (names, members) = (self.text.len(), self.members.len());
-        self.at += 1;
-        self.form.push(b'{');
-        self.skip_white_space();
-        if !self.take(b'}') {
+    fn object(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
+        let (names, members) = (self.scratch.len(), self.members.len());
+        self.pos += 1;
+        self.output.push(b'{');
+        self.skip_whitespace();
+        if !self.consume(b'}') {
             loop {
-                self.member(depth, below, members)?;
-                self.skip_white_space();
-                if !self.take(b',') {
+                self.member(depth, cursor, members)?;
+                self.skip_whitespace();
+                if !self.consume(b',') {
                     break;
                 }
             }
             self.expect(b'}')?;
         }
-        if !self.leaving_out {
+        if !self.ignoring {
             self.sort(members)?;
         }
         self.members.truncate(members);
-        self.text.truncate(names);
-        self.form.push(b'}');
+        self.scratch.truncate(names);
+        self.output.push(b'}');
         Some(())
     }
 
-    /// One more member of the object whose members begin at `first`.
-    fn member(&mut self, depth: usize, below: Below<'_>, first: usize) -> Option<()> {
-        self.skip_white_space();
+    /// Parses the next member of the object whose members start at index `first`.
+    fn member(&mut self, depth: usize, cursor: PointerCursor<'_>, first: usize) -> Option<()> {
+        self.skip_whitespace();
         let name = self.string()?;
-        self.skip_white_space();
+        self.skip_whitespace();
         self.expect(b':')?;
-        let below = below.child(&self.text[name.clone()]);
-        if below.ends_here() {
-            self.text.truncate(name.start);
-            return self.leave_out(depth);
+        let cursor = cursor.child(&self.scratch[name.clone()]);
+        if cursor.is_match() {
+            self.scratch.truncate(name.start);
+            return self.ignore_value(depth);
         }
         if self.members.len() > first {
-            self.form.extend(self.comma());
+            self.output.extend(self.comma());
         }
-        self.members.push(Member { name: name.start, start: self.form.len() });
+        self.members.push(Member { name: name.start, start: self.output.len() });
         self.write_string(name);
-        self.form.extend(self.python.map_or(":", Style::colon).as_bytes());
-        self.value(depth, below)
+        self.output.extend(self.python.map_or(":", Style::colon).as_bytes());
+        self.value(depth, cursor)
     }
 
-    /// Puts the members of the object that ends here, which begin at `first`, in the order of their names; `None` if one is
-    /// repeated.
+    /// Sorts the members from index `first` onward by name. Returns `None` on a duplicate name.
     fn sort(&mut self, first: usize) -> Option<()> {
         let members = &self.members[first..];
         let name = |index: usize| {
-            let end = members.get(index + 1).map_or(self.text.len(), |next| next.name);
-            &self.text[members[index].name..end]
+            let end = members.get(index + 1).map_or(self.scratch.len(), |next| next.name);
+            &self.scratch[members[index].name..end]
         };
         if (1..members.len()).all(|index| name(index - 1) < name(index)) {
             return Some(());
@@ -189,7 +188,7 @@ impl<'a> Reader<'a> {
         let mut order: Vec<_> = (0..members.len()).collect();
         order.sort_by(|a, b| name(*a).cmp(name(*b)));
         if self.python.is_some() {
-            // Of members of one name the last counts.
+            // Python keeps the last member with a given name.
             order.reverse();
             order.dedup_by(|earlier, last| name(*earlier) == name(*last));
             order.reverse();
@@ -198,114 +197,114 @@ impl<'a> Reader<'a> {
             return None;
         }
         let comma = self.comma();
-        // Copied behind themselves in their order, and then moved to their place.
-        let (start, end) = (members.first()?.start, self.form.len());
+        // Append the members in sorted order, then remove the originals.
+        let (start, end) = (members.first()?.start, self.output.len());
         for index in order {
-            if self.form.len() > end {
-                self.form.extend_from_slice(comma);
+            if self.output.len() > end {
+                self.output.extend_from_slice(comma);
             }
             let member_end = members.get(index + 1).map_or(end, |next| next.start - comma.len());
-            self.form.extend_from_within(members[index].start..member_end);
+            self.output.extend_from_within(members[index].start..member_end);
         }
-        self.form.drain(start..end);
+        self.output.drain(start..end);
         Some(())
     }
 
-    fn array(&mut self, depth: usize, below: Below<'_>) -> Option<()> {
+    fn array(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
         let (mut index, mut is_first) = (0usize, true);
-        self.at += 1;
-        self.form.push(b'[');
-        self.skip_white_space();
-        if !self.take(b']') {
+        self.pos += 1;
+        self.output.push(b'[');
+        self.skip_whitespace();
+        if !self.consume(b']') {
             loop {
-                let below = if below.is_empty() { below } else { below.child(&index.to_string()) };
-                if below.ends_here() {
-                    self.leave_out(depth)?;
+                let cursor = if cursor.is_empty() { cursor } else { cursor.child(&index.to_string()) };
+                if cursor.is_match() {
+                    self.ignore_value(depth)?;
                 } else {
                     if !is_first {
-                        self.form.extend(self.comma());
+                        self.output.extend(self.comma());
                     }
                     is_first = false;
-                    self.value(depth, below)?;
+                    self.value(depth, cursor)?;
                 }
                 index += 1;
-                self.skip_white_space();
-                if !self.take(b',') {
+                self.skip_whitespace();
+                if !self.consume(b',') {
                     break;
                 }
             }
             self.expect(b']')?;
         }
-        self.form.push(b']');
+        self.output.push(b']');
         Some(())
     }
 
-    fn word(&mut self, word: &str) -> Option<()> {
-        self.rest().starts_with(word).then(|| {
-            self.at += word.len();
-            self.form.extend_from_slice(word.as_bytes());
+    fn literal(&mut self, literal: &str) -> Option<()> {
+        self.rest().starts_with(literal).then(|| {
+            self.pos += literal.len();
+            self.output.extend_from_slice(literal.as_bytes());
         })
     }
 
     fn number(&mut self) -> Option<()> {
-        let begin = self.at;
-        let negative = self.take(b'-');
-        let whole = self.digits()?;
-        if whole.len() > 1 && whole.starts_with('0') {
+        let begin = self.pos;
+        let negative = self.consume(b'-');
+        let integer = self.digits()?;
+        if integer.len() > 1 && integer.starts_with('0') {
             return None;
         }
-        let fraction = if self.take(b'.') { self.digits()? } else { "" };
-        let exponent = if self.take(b'e') || self.take(b'E') { self.exponent()? } else { 0 };
+        let fraction = if self.consume(b'.') { self.digits()? } else { "" };
+        let exponent = if self.consume(b'e') || self.consume(b'E') { self.exponent()? } else { 0 };
         if self.python.is_some() {
-            return python::write_number(&self.input[begin..self.at], &mut self.form);
+            return python::write_number(&self.input[begin..self.pos], &mut self.output);
         }
-        let start = self.text.len();
-        let written = decimal::write(negative, [whole, fraction], exponent, &mut self.text);
-        (written.is_some() || self.leaving_out).then_some(())?;
-        self.form.extend_from_slice(&self.text.as_bytes()[start..]);
-        self.text.truncate(start);
+        let start = self.scratch.len();
+        let written = decimal::write(negative, [integer, fraction], exponent, &mut self.scratch);
+        (written.is_some() || self.ignoring).then_some(())?;
+        self.output.extend_from_slice(&self.scratch.as_bytes()[start..]);
+        self.scratch.truncate(start);
         Some(())
     }
 
     fn exponent(&mut self) -> Option<i64> {
-        let start = self.at;
-        if !self.take(b'+') {
-            self.take(b'-');
+        let start = self.pos;
+        if !self.consume(b'+') {
+            self.consume(b'-');
         }
         self.digits()?;
-        self.input[start..self.at].parse().ok().or(self.leaving_out.then_some(0))
+        self.input[start..self.pos].parse().ok().or(self.ignoring.then_some(0))
     }
 
-    /// One digit or more.
+    /// Parses one or more digits.
     fn digits(&mut self) -> Option<&'a str> {
         let rest = self.rest();
         let length = rest.bytes().position(|byte| !byte.is_ascii_digit()).unwrap_or(rest.len());
-        self.at += length;
+        self.pos += length;
         (length > 0).then(|| &rest[..length])
     }
 
-    /// A string, unescaped into the text.
+    /// Unescapes a string into `scratch` and returns its range.
     fn string(&mut self) -> Option<Range<usize>> {
         self.expect(b'"')?;
-        let start = self.text.len();
+        let start = self.scratch.len();
         loop {
             let rest = self.rest();
-            let plain = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | 0x00..=0x1f))?;
-            self.text.push_str(&rest[..plain]);
-            self.at += plain;
-            if self.take(b'"') {
-                return Some(start..self.text.len());
+            let unescaped_len = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | 0x00..=0x1f))?;
+            self.scratch.push_str(&rest[..unescaped_len]);
+            self.pos += unescaped_len;
+            if self.consume(b'"') {
+                return Some(start..self.scratch.len());
             }
             self.expect(b'\\')?;
             let character = self.escape()?;
-            self.text.push(character);
+            self.scratch.push(character);
         }
     }
 
-    /// What follows a backslash.
+    /// Parses the escape sequence after a backslash.
     fn escape(&mut self) -> Option<char> {
         let kind = self.peek()?;
-        self.at += 1;
+        self.pos += 1;
         Some(match kind {
             b'"' | b'\\' | b'/' => char::from(kind),
             b'b' => '\u{8}',
@@ -318,10 +317,10 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// What follows `\u`: a character, or the first half of a surrogate pair and the second in an escape of its own.
+    /// Parses the digits after `\u`, including the second escape of a surrogate pair.
     fn unicode_escape(&mut self) -> Option<char> {
         let first = self.code_unit()?;
-        if self.leaving_out {
+        if self.ignoring {
             return Some(char::from_u32(first).unwrap_or(char::REPLACEMENT_CHARACTER));
         }
         if !(0xd800..0xdc00).contains(&first) {
@@ -336,36 +335,35 @@ impl<'a> Reader<'a> {
         char::from_u32(0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00))
     }
 
-    /// Four hex digits.
+    /// Parses four hex digits.
     fn code_unit(&mut self) -> Option<u32> {
-        let digits = self.input.get(self.at..self.at + 4)?;
-        self.at += 4;
+        let digits = self.input.get(self.pos..self.pos + 4)?;
+        self.pos += 4;
         digits.chars().try_fold(0, |unit, digit| Some(unit << 4 | digit.to_digit(16)?))
     }
 
-    fn skip_white_space(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
-            self.at += 1;
+            self.pos += 1;
         }
     }
 
-    /// What has not been read.
     fn rest(&self) -> &'a str {
-        &self.input[self.at..]
+        &self.input[self.pos..]
     }
 
     fn peek(&self) -> Option<u8> {
-        self.input.as_bytes().get(self.at).copied()
+        self.input.as_bytes().get(self.pos).copied()
     }
 
     /// Reads `byte` if it comes next.
-    fn take(&mut self, byte: u8) -> bool {
+    fn consume(&mut self, byte: u8) -> bool {
         let next = self.peek() == Some(byte);
-        self.at += usize::from(next);
+        self.pos += usize::from(next);
         next
     }
 
     fn expect(&mut self, byte: u8) -> Option<()> {
-        self.take(byte).then_some(())
+        self.consume(byte).then_some(())
     }
 }

@@ -1,43 +1,39 @@
-//! The media type of a request, as far as the fingerprint knows it (F2): lower case, without its parameters.
+//! Normalization of a request's media type.
 
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue};
 
-/// What `Content-Type` says.
+/// The parsed `Content-Type` header.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum MediaType<'a> {
-    /// There is no such field.
     Absent,
-    /// One line: its type in lower case, without parameters; empty if the line is.
-    One(Vec<u8>),
-    /// Several lines, whole and in order. Which one an upstream believes is its own affair, so all of them count and the
-    /// body is read by none.
+    /// The lowercase media type without parameters. Empty if the header is empty.
+    Single(Vec<u8>),
+    /// All values, unmodified and in order. The upstream could use any of them, so all are hashed
+    /// and the body is not parsed.
     Repeated(Vec<&'a [u8]>),
 }
 
 impl<'a> MediaType<'a> {
-    pub(super) fn of(headers: &'a HeaderMap) -> Self {
+    pub(super) fn from_headers(headers: &'a HeaderMap) -> Self {
         let lines: Vec<_> = headers.get_all(CONTENT_TYPE).iter().map(HeaderValue::as_bytes).collect();
         match lines.as_slice() {
             [] => Self::Absent,
-            [line] => Self::One(essence(line)),
+            [line] => Self::Single(essence(line)),
             _ => Self::Repeated(lines),
         }
     }
 
-    /// Whether a body of this type says that it is JSON (F3).
     pub(super) fn is_json(&self) -> bool {
-        matches!(self, Self::One(essence) if essence == b"application/json" || essence.ends_with(b"+json"))
+        matches!(self, Self::Single(essence) if essence == b"application/json" || essence.ends_with(b"+json"))
     }
 
-    /// Whether a boundary parts a body of this type.
     pub(super) fn is_multipart(&self) -> bool {
-        matches!(self, Self::One(essence) if essence.starts_with(b"multipart/"))
+        matches!(self, Self::Single(essence) if essence.starts_with(b"multipart/"))
     }
 
-    /// Whether it is this one.
     pub(super) fn is(&self, name: &str) -> bool {
-        matches!(self, Self::One(essence) if essence == name.as_bytes())
+        matches!(self, Self::Single(essence) if essence == name.as_bytes())
     }
 }
 

@@ -1,24 +1,24 @@
-//! JSON pointers (RFC 6901): which values of a body don't count (F7).
+//! JSON pointers (RFC 6901) that exclude values from a fingerprint.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// A pointer to a value within a JSON document; never the whole of it.
+/// A pointer to a value inside a JSON document. It never refers to the root.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Pointer(Box<[String]>);
 
-/// Text that is no pointer, or not one that can be left out.
+/// An error from parsing a [`Pointer`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PointerError {
-    /// Nothing would be left to tell two requests apart by.
-    #[error("the empty pointer means the whole body")]
-    Whole,
-    /// The first character is another one.
-    #[error("a pointer begins with `/`")]
-    NoSlash,
-    /// A `~` that encodes nothing.
-    #[error("`~` is written `~0`, and `/` within a name `~1`")]
-    Escape,
+    /// The empty pointer would exclude the whole body.
+    #[error("an empty pointer would ignore the whole body")]
+    Empty,
+    /// The first character is not `/`.
+    #[error("a pointer must start with `/`")]
+    MissingSlash,
+    /// A `~` is not followed by `0` or `1`.
+    #[error("invalid escape; write `~` as `~0` and `/` within a name as `~1`")]
+    InvalidEscape,
 }
 
 impl FromStr for Pointer {
@@ -26,29 +26,29 @@ impl FromStr for Pointer {
 
     fn from_str(text: &str) -> Result<Self, PointerError> {
         if text.is_empty() {
-            return Err(PointerError::Whole);
+            return Err(PointerError::Empty);
         }
-        let tokens = text.strip_prefix('/').ok_or(PointerError::NoSlash)?;
+        let tokens = text.strip_prefix('/').ok_or(PointerError::MissingSlash)?;
         tokens.split('/').map(unescape).collect::<Result<_, _>>().map(Self)
     }
 }
 
 fn unescape(token: &str) -> Result<String, PointerError> {
-    let mut pieces = token.split('~');
-    let mut name = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        let (meant, rest) = match piece.as_bytes().first() {
-            Some(b'0') => ('~', &piece[1..]),
-            Some(b'1') => ('/', &piece[1..]),
-            _ => return Err(PointerError::Escape),
+    let mut segments = token.split('~');
+    let mut name = segments.next().unwrap_or_default().to_owned();
+    for segment in segments {
+        let (unescaped, rest) = match segment.as_bytes().first() {
+            Some(b'0') => ('~', &segment[1..]),
+            Some(b'1') => ('/', &segment[1..]),
+            _ => return Err(PointerError::InvalidEscape),
         };
-        name.push(meant);
+        name.push(unescaped);
         name.push_str(rest);
     }
     Ok(name)
 }
 
-/// A name as a pointer spells it.
+/// Escapes a member name for use in a pointer.
 pub(super) fn escape(name: &str) -> String {
     name.replace('~', "~0").replace('/', "~1")
 }
@@ -59,35 +59,34 @@ impl fmt::Display for Pointer {
     }
 }
 
-/// The pointers that lead on from one place of a document: a part of a sorted list, whose members agree up to `level`.
+/// The sorted pointers whose first `depth` tokens match the current position in a document.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Below<'a> {
+pub(super) struct PointerCursor<'a> {
     pointers: &'a [Pointer],
-    level: usize,
+    depth: usize,
 }
 
-impl<'a> Below<'a> {
-    /// At the root of a document. The pointers must be sorted.
+impl<'a> PointerCursor<'a> {
+    /// Starts at the document root. The pointers must be sorted.
     pub(super) const fn root(pointers: &'a [Pointer]) -> Self {
-        Self { pointers, level: 0 }
+        Self { pointers, depth: 0 }
     }
 
-    /// Whether no pointer comes by here.
     pub(super) const fn is_empty(self) -> bool {
         self.pointers.is_empty()
     }
 
-    /// Whether a pointer ends here: then this value doesn't count. Sorted, the shortest comes first.
-    pub(super) fn ends_here(self) -> bool {
-        self.pointers.first().is_some_and(|pointer| pointer.0.len() == self.level)
+    /// Whether a pointer refers to the current value. Such a pointer always sorts first.
+    pub(super) fn is_match(self) -> bool {
+        self.pointers.first().is_some_and(|pointer| pointer.0.len() == self.depth)
     }
 
-    /// At a member or an item of the value here. No pointer ends here, or nobody would look inside.
+    /// Descends into a member or array item. Must not be called if `is_match` is true.
     pub(super) fn child(self, name: &str) -> Self {
-        let at = |pointer: &Pointer| pointer.0[self.level].as_str().cmp(name);
-        let start = self.pointers.partition_point(|pointer| at(pointer).is_lt());
-        let end = self.pointers.partition_point(|pointer| at(pointer).is_le());
-        Self { pointers: &self.pointers[start..end], level: self.level + 1 }
+        let compare = |pointer: &Pointer| pointer.0[self.depth].as_str().cmp(name);
+        let start = self.pointers.partition_point(|pointer| compare(pointer).is_lt());
+        let end = self.pointers.partition_point(|pointer| compare(pointer).is_le());
+        Self { pointers: &self.pointers[start..end], depth: self.depth + 1 }
     }
 }
 
@@ -96,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pointers_are_read_by_the_rfc_and_written_as_they_were() {
+    fn pointers_round_trip() {
         for (text, names) in [
             ("/", &[""][..]),
             ("/a", &["a"]),
@@ -112,15 +111,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_pointer_is_refused() {
+    fn rejects_invalid_pointers() {
         for (text, error) in [
-            ("", PointerError::Whole),
-            ("a", PointerError::NoSlash),
-            ("#/a", PointerError::NoSlash),
-            ("/~", PointerError::Escape),
-            ("/a~2", PointerError::Escape),
-            ("/~0~", PointerError::Escape),
-            ("/~é", PointerError::Escape),
+            ("", PointerError::Empty),
+            ("a", PointerError::MissingSlash),
+            ("#/a", PointerError::MissingSlash),
+            ("/~", PointerError::InvalidEscape),
+            ("/a~2", PointerError::InvalidEscape),
+            ("/~0~", PointerError::InvalidEscape),
+            ("/~é", PointerError::InvalidEscape),
         ] {
             assert_eq!(text.parse::<Pointer>(), Err(error), "{text}");
         }

@@ -1,4 +1,4 @@
-//! The recipe of a fingerprint (F9): which encoding, and what of the route's settings it was made by.
+//! Fingerprint recipes (protocol rule F9).
 
 use std::fmt::{self, Write};
 use std::str::FromStr;
@@ -7,45 +7,47 @@ use http::HeaderName;
 
 use super::pointer::Pointer;
 
-/// The settings and the encoding version that a fingerprint is made by (F9). A record keeps the recipe of its
-/// fingerprint, so that a retry is compared under it whatever the route's settings are by then.
+/// The encoding version and settings used to compute a fingerprint.
+///
+/// Each record stores its recipe, so retries still match after the route's settings change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Recipe {
     pub(super) encoding: Encoding,
-    /// Sorted, without repetitions.
+    /// Sorted and deduplicated.
     pub(super) headers: Box<[HeaderName]>,
-    /// Sorted, without repetitions.
+    /// Sorted and deduplicated.
     pub(super) ignore: Box<[Pointer]>,
 }
 
-/// The versions of the encoding. None ever changes; new fingerprints are made by the last.
+/// The encoding version. Existing versions must not change. New fingerprints use the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum Encoding {
-    /// Reads JSON alone; a body under a content coding is raw.
+    /// Parses only JSON. Compressed bodies are hashed as raw bytes.
     V1,
-    /// Reads forms and multipart bodies too, and looks through content codings (F5, F6).
+    /// Also parses forms and multipart bodies, and decodes content codings.
     #[default]
     V2,
-    /// The seed's own digest, which a record of its table kept; see [`seed`](super::seed). The digest is part of the recipe,
-    /// since which of several formulas made it shows only by comparing.
-    Seed([u8; 32]),
-    /// Unreadable without a key: digest and recipe are in these bytes, which only what sealed them can open.
-    Sealed(Box<[u8]>),
+    /// The digest of an imported record; see [`legacy`](super::legacy). The recipe includes the
+    /// digest because the formula can only be identified by comparing against it.
+    Legacy([u8; 32]),
+    /// The ciphertext of a digest and recipe.
+    Encrypted(Box<[u8]>),
 }
 
-/// A recipe that can't be used.
+/// An error from creating or parsing a [`Recipe`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecipeError {
-    /// `Authorization` changes with the token, so a refreshed credential would look like another operation (F1).
-    #[error("Authorization can't be part of the fingerprint")]
+    /// `Authorization` was listed. A retry with a refreshed token would look like a different operation.
+    #[error("Authorization cannot be part of the fingerprint")]
     Authorization,
-    /// Text that this version didn't write: a later version's record, or a damaged one.
-    #[error("`{0}` is no recipe that this version knows")]
+    /// The stored recipe is corrupt or was written by a newer version.
+    #[error("unsupported fingerprint recipe `{0}`")]
     Unknown(String),
 }
 
 impl Recipe {
-    /// The present encoding with these request headers named in `fingerprint.headers`; their order doesn't matter.
+    /// Creates a recipe with the current encoding that includes `headers` (the
+    /// `fingerprint.headers` setting), given in any order. Fails if they include `Authorization`.
     pub fn new(headers: &[HeaderName]) -> Result<Self, RecipeError> {
         if headers.contains(&http::header::AUTHORIZATION) {
             return Err(RecipeError::Authorization);
@@ -56,9 +58,9 @@ impl Recipe {
         Ok(Self { headers: headers.into(), ..Self::default() })
     }
 
-    /// The same without what `fingerprint.ignore` points to in JSON bodies (F7); the order doesn't matter.
+    /// Sets the JSON values to exclude (the `fingerprint.ignore` setting), given in any order.
     #[must_use]
-    pub fn ignoring(self, mut pointers: Vec<Pointer>) -> Self {
+    pub fn with_ignored(self, mut pointers: Vec<Pointer>) -> Self {
         pointers.sort();
         pointers.dedup();
         Self { ignore: pointers.into(), ..self }
@@ -66,17 +68,17 @@ impl Recipe {
 }
 
 impl fmt::Display for Recipe {
-    /// The form in which records keep it: `v2`, `v2 headers=a,b`, `v2 ignore=/a,/b`, `v2 headers=a ignore=/a`; `seed` and
-    /// a digest in hex; `sealed` and bytes in hex. What could be taken for its punctuation is percent-encoded in a pointer.
+    /// Writes the stored format, such as `v2`, `v2 headers=a,b ignore=/a,/b`, `seed HEX` or
+    /// `sealed HEX`. Separators inside pointers are percent-encoded.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.encoding {
             Encoding::V1 => f.write_str("v1")?,
             Encoding::V2 => f.write_str("v2")?,
-            Encoding::Seed(digest) => {
+            Encoding::Legacy(digest) => {
                 f.write_str("seed ")?;
                 digest.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
             }
-            Encoding::Sealed(bytes) => {
+            Encoding::Encrypted(bytes) => {
                 f.write_str("sealed ")?;
                 bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
             }
@@ -113,12 +115,12 @@ impl FromStr for Recipe {
             Some("v1") => Encoding::V1,
             Some("v2") => Encoding::V2,
             Some("seed") => {
-                let digest = fields.next().and_then(read_bytes).and_then(|bytes| bytes.try_into().ok());
-                Encoding::Seed(digest.ok_or_else(unknown)?)
+                let digest = fields.next().and_then(parse_hex).and_then(|bytes| bytes.try_into().ok());
+                Encoding::Legacy(digest.ok_or_else(unknown)?)
             }
             Some("sealed") => {
-                let bytes = fields.next().and_then(read_bytes).filter(|bytes| !bytes.is_empty());
-                Encoding::Sealed(bytes.ok_or_else(unknown)?.into())
+                let bytes = fields.next().and_then(parse_hex).filter(|bytes| !bytes.is_empty());
+                Encoding::Encrypted(bytes.ok_or_else(unknown)?.into())
             }
             _ => return Err(unknown()),
         };
@@ -126,37 +128,37 @@ impl FromStr for Recipe {
         for field in fields {
             let (name, list) = field.split_once('=').ok_or_else(unknown)?;
             match name {
-                _ if matches!(encoding, Encoding::Seed(_) | Encoding::Sealed(_)) => return Err(unknown()),
+                _ if matches!(encoding, Encoding::Legacy(_) | Encoding::Encrypted(_)) => return Err(unknown()),
                 "headers" => {
                     let names = list.split(',').map(|name| HeaderName::from_bytes(name.as_bytes()));
                     headers = names.collect::<Result<_, _>>().map_err(|_| unknown())?;
                 }
                 "ignore" if encoding != Encoding::V1 => {
-                    let pointers = list.split(',').map(read_pointer);
+                    let pointers = list.split(',').map(parse_pointer);
                     ignore = pointers.collect::<Option<_>>().ok_or_else(unknown)?;
                 }
                 _ => return Err(unknown()),
             }
         }
-        let recipe = Self { encoding, ..Self::new(&headers)?.ignoring(ignore) };
-        // One recipe has one text. Whatever else reads like one was not written by this version.
+        let recipe = Self { encoding, ..Self::new(&headers)?.with_ignored(ignore) };
+        // Each recipe has exactly one serialization, so any other text was not written by this version.
         if recipe.to_string() == text { Ok(recipe) } else { Err(unknown()) }
     }
 }
 
-fn read_bytes(hex: &str) -> Option<Vec<u8>> {
+fn parse_hex(hex: &str) -> Option<Vec<u8>> {
     if !hex.len().is_multiple_of(2) || !hex.is_ascii() {
         return None;
     }
-    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).ok()).collect()
+    (0..hex.len()).step_by(2).map(|offset| u8::from_str_radix(&hex[offset..offset + 2], 16).ok()).collect()
 }
 
-fn read_pointer(text: &str) -> Option<Pointer> {
-    let mut pieces = text.split('%');
-    let mut decoded = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        decoded.push(u8::from_str_radix(piece.get(..2)?, 16).ok()?);
-        decoded.extend_from_slice(&piece.as_bytes()[2..]);
+fn parse_pointer(text: &str) -> Option<Pointer> {
+    let mut segments = text.split('%');
+    let mut decoded = segments.next()?.as_bytes().to_vec();
+    for segment in segments {
+        decoded.push(u8::from_str_radix(segment.get(..2)?, 16).ok()?);
+        decoded.extend_from_slice(&segment.as_bytes()[2..]);
     }
     String::from_utf8(decoded).ok()?.parse().ok()
 }

@@ -1,60 +1,65 @@
-//! What is done about unknown outcomes (E7), and what a route's policy costs its promise (G1). The one place where an
-//! `unknown` standing is judged; asking the upstream and executing is the engine's.
+//! Chooses how to recover from an unknown outcome (protocol rule E7), and reports how a route's
+//! policy limits its guarantee. The engine performs the chosen action.
 
 use std::time::Duration;
 
 use super::{OnStoreError, Policy};
-use crate::{PromiseClass, Record, State, Timestamp};
+use crate::{GuaranteeLevel, Record, State, Timestamp};
 
-/// The route's answer to unknown outcomes.
+/// How a route handles unknown outcomes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum OnUnknown {
     /// Nothing is executed until an operator resolves the record or it expires.
     #[default]
     Hold,
-    /// The next retry executes again with the same key: for an upstream that is idempotent itself.
+    /// The next retry executes again with the same key. The upstream must be idempotent itself.
     Retry,
-    /// The next retry asks the upstream.
+    /// The next retry queries the upstream for the outcome.
     Probe {
-        /// How long after the claim "there is no such thing" means that nothing was executed.
+        /// Time after the claim from which a "not found" result means that the operation did not execute.
         settle: Duration,
     },
 }
 
-/// What a request may do that meets an unknown outcome.
+/// The action to take when a request finds a record with an unknown outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Remedy {
-    /// Nothing, now or later.
+pub enum RecoveryAction {
+    /// Do not attempt recovery, now or later.
     Hold,
-    /// Nothing for now.
+    /// Do not attempt recovery yet.
     Wait,
     /// Take the record over and execute.
     Execute,
-    /// Ask the upstream. Where it says that nothing was executed, the record may be taken over if `may_execute`.
-    Ask {
-        /// Whether enough time has passed, and there is an attempt left.
+    /// Query the upstream. If it reports no execution and `may_execute` is set, take over the record.
+    Probe {
+        /// Whether the settle time has passed and an attempt remains.
         may_execute: bool,
     },
 }
 
 impl Policy {
-    /// Judges a record that stands as unknown at `now`, a reading of the store's clock from before anyone is asked. A clock
-    /// that isn't trusted (it ran ahead, E9) makes living owners look gone and young claims old, so nothing is executed by
-    /// it; an outcome that was written down as unknown needs no clock.
-    pub fn remedy(&self, record: &Record, now: Timestamp, trust_clock: bool) -> Remedy {
-        let left = record.attempts < self.max_attempts;
+    /// Chooses the action for a record whose effective state is unknown. `now` is the store's time,
+    /// read before any probe is sent.
+    ///
+    /// A clock that jumped ahead makes live owners look dead and recent claims look old. If
+    /// `trust_clock` is false, no execution is allowed on the basis of time. Retrying a record that
+    /// is stored as `unknown` does not depend on the clock.
+    pub fn recovery_action(&self, record: &Record, now: Timestamp, trust_clock: bool) -> RecoveryAction {
+        let has_attempts = record.attempts < self.max_attempts;
         match self.on_unknown {
-            OnUnknown::Retry if left && (trust_clock || record.state == State::Unknown) => Remedy::Execute,
-            OnUnknown::Retry if left => Remedy::Wait,
-            OnUnknown::Hold | OnUnknown::Retry => Remedy::Hold,
-            OnUnknown::Probe { settle } => {
-                Remedy::Ask { may_execute: left && trust_clock && now >= record.times.started.after(settle) }
+            OnUnknown::Retry if has_attempts && (trust_clock || record.state == State::Unknown) => {
+                RecoveryAction::Execute
             }
+            OnUnknown::Retry if has_attempts => RecoveryAction::Wait,
+            OnUnknown::Hold | OnUnknown::Retry => RecoveryAction::Hold,
+            OnUnknown::Probe { settle } => RecoveryAction::Probe {
+                may_execute: has_attempts && trust_clock && now >= record.times.started.after(settle),
+            },
         }
     }
 
-    /// Whether a retry may settle an outcome that is unknown after `attempts` executions.
-    pub fn settles(&self, attempts: u32) -> bool {
+    /// Whether a retry can resolve an outcome that is unknown after `attempts` executions.
+    pub fn can_recover(&self, attempts: u32) -> bool {
         match self.on_unknown {
             OnUnknown::Hold => false,
             OnUnknown::Retry => attempts < self.max_attempts,
@@ -62,25 +67,25 @@ impl Policy {
         }
     }
 
-    /// What the policy keeps the route from promising, whatever the store promises (G1).
-    pub fn shortfalls(&self) -> Vec<Shortfall> {
-        let shortfall = |class, setting| Shortfall { class, setting };
+    /// Lists the settings that limit the route's guarantee regardless of the store.
+    pub fn guarantee_limits(&self) -> Vec<GuaranteeLimit> {
+        let limit = |level, setting| GuaranteeLimit { level, setting };
         let on_unknown = match self.on_unknown {
             OnUnknown::Hold => None,
-            OnUnknown::Retry => Some(shortfall(PromiseClass::BestEffort, "on_unknown = \"retry\"")),
-            OnUnknown::Probe { .. } => Some(shortfall(PromiseClass::AtMostOnceUntilFailover, "on_unknown = \"probe\"")),
+            OnUnknown::Retry => Some(limit(GuaranteeLevel::BestEffort, "on_unknown = \"retry\"")),
+            OnUnknown::Probe { .. } => Some(limit(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\"")),
         };
-        let open = self.on_store_error == OnStoreError::Open;
-        let on_store_error = open.then(|| shortfall(PromiseClass::BestEffort, "on_store_error = \"open\""));
+        let fails_open = self.on_store_error == OnStoreError::Open;
+        let on_store_error = fails_open.then(|| limit(GuaranteeLevel::BestEffort, "on_store_error = \"open\""));
         on_unknown.into_iter().chain(on_store_error).collect()
     }
 }
 
-/// A setting under which a route promises no more than a class.
+/// A setting that limits a route's guarantee level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Shortfall {
-    /// The most that is promised.
-    pub class: PromiseClass,
-    /// The setting and its value, as the file has them.
+pub struct GuaranteeLimit {
+    /// The highest level possible with this setting.
+    pub level: GuaranteeLevel,
+    /// The setting and its value, in configuration file syntax.
     pub setting: &'static str,
 }

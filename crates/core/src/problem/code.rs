@@ -1,58 +1,57 @@
-//! The codes of problems, and what follows from each: its HTTP status, chosen here and nowhere else, whether repeating
-//! helps, and what a client is told.
+//! Problem codes with their HTTP statuses, retry advice and default messages.
 
 use http::StatusCode;
 
-use super::style::Profile;
+use super::format::Profile;
 
-/// What went wrong, as clients, metrics and logs name it.
+/// Identifies a problem in responses, metrics and logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Code {
-    /// The route requires a key and the request has none (K6).
+    /// The route requires a key and the request has none.
     KeyMissing,
-    /// What stands in the key field is no key (K3, K4, K5).
+    /// The key header is invalid or repeated.
     KeyInvalid,
-    /// No source yields a scope (S2).
+    /// No configured source provided a scope.
     ScopeMissing,
-    /// A source yields something that is no scope (S2).
+    /// A source provided an invalid scope.
     ScopeInvalid,
-    /// The request itself can't be executed: ill-framed, malformed, or keyed and asking for an upgrade (H1, H4).
+    /// The request is malformed, has invalid framing, or combines a key with a protocol upgrade.
     RequestInvalid,
-    /// The key belongs to another request (F8).
+    /// The key was already used for a different request.
     KeyReused,
-    /// The first request with this key still runs (W2).
+    /// The first request with this key is still running.
     InProgress,
-    /// The request's body is over `max_request`.
+    /// The request body exceeds `max_request`.
     BodyTooLarge,
-    /// It is completed, and its response was not kept (R5).
+    /// The operation completed, but its response body was not stored.
     ResponseNotStored,
-    /// It is known that the upstream got nothing (E6).
+    /// The request is known not to have reached the upstream.
     UpstreamUnreachable,
-    /// It may have taken effect, and nobody can tell (E7).
+    /// The operation may or may not have taken effect.
     OutcomeUnknown,
-    /// The store didn't answer at claim time (D1).
+    /// The store was unavailable when claiming the key.
     StoreUnavailable,
-    /// Bounds of memory or concurrency are reached (W3).
+    /// A memory or concurrency limit was reached.
     Overloaded,
-    /// The scope has as many records as it may have (`max_records_per_scope`).
+    /// The scope has reached `max_records_per_scope`.
     QuotaExceeded,
-    /// The record is there and can't be read.
+    /// The record exists but cannot be read.
     RecordUnreadable,
 }
 
-/// Whether repeating the request helps.
+/// Tells a client whether and how to retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {
-    /// Repeat it as it is.
+    /// Retry the request unchanged.
     SameKey,
-    /// Fix the request and take a new key.
+    /// Fix the request and use a new key.
     NewKey,
-    /// Repeating won't help.
+    /// Retrying will not help.
     Never,
 }
 
 impl Retry {
-    /// The member `retry` of a problem.
+    /// Returns the value of the problem's `retry` member.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SameKey => "same-key",
@@ -63,7 +62,7 @@ impl Retry {
 }
 
 impl Code {
-    /// All codes, so that every counter is there from the start.
+    /// All codes, for example to register every counter at startup.
     pub const ALL: [Self; 15] = [
         Self::KeyMissing,
         Self::KeyInvalid,
@@ -82,7 +81,7 @@ impl Code {
         Self::RecordUnreadable,
     ];
 
-    /// The code as clients see it: in `code`, `type`, `Oncekey-Problem` and metrics.
+    /// Returns the name used in `code`, `type`, `Oncekey-Problem` and metrics.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::KeyMissing => "key-missing",
@@ -103,7 +102,7 @@ impl Code {
         }
     }
 
-    /// The HTTP status in a profile; the only place where it is chosen. That of `in-progress` may be set per route (W2).
+    /// Returns the HTTP status in `profile`. A route can override the status of `in-progress`.
     pub const fn status(self, profile: Profile) -> StatusCode {
         match self {
             Self::KeyMissing | Self::KeyInvalid | Self::ScopeMissing | Self::ScopeInvalid | Self::RequestInvalid => {
@@ -128,7 +127,7 @@ impl Code {
         }
     }
 
-    /// Whether repeating helps.
+    /// Returns the default retry advice.
     pub const fn retry(self) -> Retry {
         match self {
             Self::KeyMissing
@@ -148,8 +147,8 @@ impl Code {
         }
     }
 
-    /// Whether it usually passes by itself, so that `Retry-After` makes sense.
-    pub(super) const fn passes(self) -> bool {
+    /// Whether the condition usually clears by itself, which makes `Retry-After` useful.
+    pub(super) const fn is_transient(self) -> bool {
         matches!(
             self,
             Self::InProgress
@@ -160,7 +159,7 @@ impl Code {
         )
     }
 
-    /// The problem's short name, the same each time.
+    /// Returns the problem's fixed title.
     pub const fn title(self) -> &'static str {
         match self {
             Self::KeyMissing => "Idempotency key missing",
@@ -181,42 +180,44 @@ impl Code {
         }
     }
 
-    /// What a client should do, where nothing more is known than the code.
-    pub(super) const fn advice(self) -> &'static str {
+    pub(super) const fn default_detail(self) -> &'static str {
         match self {
-            Self::KeyMissing => "Send a key of your own with this request, and the same key with each of its retries.",
+            Self::KeyMissing => "Send a unique idempotency key with this request, and reuse it for every retry.",
             Self::KeyInvalid => {
-                "Send the key on one field line, as 1 to 255 visible ASCII characters, quoted if it holds a comma."
+                "Send the key in a single header as 1 to 255 visible ASCII characters, quoted if it contains a comma."
             }
-            Self::ScopeMissing => "Say whose request this is, in the place that the setting `scope` names.",
-            Self::ScopeInvalid => "Say once whose request this is, in at most 255 characters.",
-            Self::RequestInvalid => "Send the request as well-formed HTTP, without asking for an upgrade.",
+            Self::ScopeMissing => "Identify the caller using a source listed in the `scope` setting.",
+            Self::ScopeInvalid => "Identify the caller with a single value of at most 255 characters.",
+            Self::RequestInvalid => "Send a well-formed HTTP request without a protocol upgrade.",
             Self::KeyReused => {
-                "This key belongs to another request: take a new key for this one, or repeat that one unchanged."
+                "This key was already used for a different request; use a new key, or retry the original \
+                 request unchanged."
             }
-            Self::InProgress => "The first request with this key still runs; repeat this one as it is in a moment.",
-            Self::BodyTooLarge => "Send a smaller body, under a new key.",
+            Self::InProgress => "A request with this key is still in progress; retry shortly with the same key.",
+            Self::BodyTooLarge => "Send a smaller body with a new key.",
             Self::ResponseNotStored => {
-                "The operation is completed, but its response was not kept; look up its result instead of repeating it."
+                "The operation is completed, but its response was not stored; look up the result instead of retrying."
             }
             Self::UpstreamUnreachable => {
-                "The service behind could not be reached and this request was not executed; repeat it as it is."
+                "The upstream service is unreachable and this request was not executed; retry with the same key."
             }
             Self::OutcomeUnknown => {
-                "The operation may have taken effect and nobody can tell yet: do not repeat it under a new key, \
-                 but ask for its state by its operation id, or repeat it under the same key later."
+                "The operation may have taken effect, so do not repeat it under a new key; check its status \
+                 by operation ID, or retry later with the same key."
             }
             Self::StoreUnavailable => {
-                "This request was not executed, since it could not be recorded; repeat it as it is in a moment."
+                "This request was not executed because it could not be recorded; retry shortly with the same key."
             }
-            Self::Overloaded => "Nothing was executed; repeat the request as it is in a moment.",
+            Self::Overloaded => {
+                "Nothing was executed because the server is overloaded; retry shortly with the same key."
+            }
             Self::QuotaExceeded => {
-                "Nothing was executed, since too many operations of this account are kept already; repeat the request as \
-                 it is when some of them have expired."
+                "Nothing was executed because this account has too many stored operations; retry with the \
+                 same key after some have expired."
             }
             Self::RecordUnreadable => {
-                "There is a record of this operation and it can't be read; have the operator look at it by its \
-                 operation id, and do not repeat the operation under a new key."
+                "The record of this operation cannot be read; report the operation ID to the service \
+                 operator, and do not repeat the operation under a new key."
             }
         }
     }

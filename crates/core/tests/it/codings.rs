@@ -1,17 +1,17 @@
-//! Bodies under content codings (F6): one request however it is compressed, and never at a price.
+//! Fingerprinting and size limits of compressed bodies.
 
 use std::io::Write;
 
 use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
 use flate2::{Compression, GzBuilder};
 use oncekey_core::Recipe;
-use oncekey_core::fingerprint::{Body, Canonical, Operation, TooLarge, decoding_room};
+use oncekey_core::fingerprint::{Body, BodyTooLargeError, CanonicalRequest, RequestParts, decode_buffer_size};
 use proptest::prelude::*;
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
-use crate::fingerprint::{JSON, headers, of, of_body};
+use crate::fingerprint::{JSON, hash_body, hash_request, headers};
 
-/// `[1, "a", …]`, by the encoders of others: `br` by Node's zlib, `zstd` by the command of that name with a checksum.
+/// `text()` compressed by independent encoders: Node's zlib for `br`, and the `zstd` command with a checksum.
 const BROTLI: &str = "1bc20100444f96aa3d2bb46a827d9a91c1069c70a01a59688bc259546bc35450b0b7ec4f7a76fe5feca227";
 const ZSTD: &str =
     "28b52ffd64c3002d0100f05b312c202261222c20226f6e636520616e64206f6e6c79206f6e6365325d010088a63a9d7efe1f3a";
@@ -25,10 +25,10 @@ fn text() -> String {
 }
 
 fn unhex(hex: &str) -> Vec<u8> {
-    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
+    (0..hex.len()).step_by(2).map(|offset| u8::from_str_radix(&hex[offset..offset + 2], 16).unwrap()).collect()
 }
 
-/// A body in a coding. `br` is stored uncompressed: this crate has no encoder for it.
+/// Encodes a body. `br` uses uncompressed blocks because no Brotli encoder is available here.
 fn encode(coding: &str, body: &[u8]) -> Vec<u8> {
     match coding {
         "gzip" | "x-gzip" => {
@@ -43,41 +43,41 @@ fn encode(coding: &str, body: &[u8]) -> Vec<u8> {
         }
         "br" => brotli_stored(body),
         "zstd" => compress_to_vec(body, CompressionLevel::Fastest),
-        other => panic!("{other} is no coding of these tests"),
+        other => panic!("unsupported test coding {other}"),
     }
 }
 
-/// Window bits 16 (`0`), metablocks of up to 64 KiB that hold bytes as they are, and an empty last one.
+/// Writes window bits 16 (`0`), uncompressed metablocks of up to 64 KiB, and an empty final metablock.
 fn brotli_stored(body: &[u8]) -> Vec<u8> {
     let mut stored = Vec::new();
-    for (index, piece) in body.chunks(1 << 16).enumerate() {
-        let length = u32::try_from(piece.len() - 1).unwrap();
-        // ISLAST 0, MNIBBLES 4, length in 16 bits, ISUNCOMPRESSED 1, then up to a whole byte; before the first, the window.
+    for (index, chunk) in body.chunks(1 << 16).enumerate() {
+        let length = u32::try_from(chunk.len() - 1).unwrap();
+        // ISLAST 0, MNIBBLES 4, a 16-bit length, ISUNCOMPRESSED 1, padding. The window bit precedes
+        // the first block.
         let header = length << 3 | 1 << 19;
         let header = if index == 0 { header << 1 } else { header };
         stored.extend_from_slice(&header.to_le_bytes()[..3]);
-        stored.extend_from_slice(piece);
+        stored.extend_from_slice(chunk);
     }
-    // ISLAST and ISLASTEMPTY, after the window where nothing came before.
+    // ISLAST and ISLASTEMPTY, preceded by the window bit if this is the first block.
     stored.push(if body.is_empty() { 0b110 } else { 0b11 });
     stored
 }
 
-fn encoded(coding: &'static str) -> [(&'static str, &'static str); 2] {
+fn coding_headers(coding: &'static str) -> [(&'static str, &'static str); 2] {
     [JSON, ("content-encoding", coding)]
 }
 
-fn decode(coding: &'static str, body: &[u8], max: u64) -> Result<(), TooLarge> {
-    Body::decode(&headers(&encoded(coding)), body, max).map(|_| ())
+fn decode(coding: &'static str, body: &[u8], max: u64) -> Result<(), BodyTooLargeError> {
+    Body::decode(&headers(&coding_headers(coding)), body, max).map(|_| ())
 }
 
-/// Whether a body decodes to `plain`, and not just to itself.
 fn decodes_to(coding: &'static str, body: &[u8], plain: &str) -> bool {
-    of(&encoded(coding), body, &Recipe::default()) == of_body(&[JSON], plain)
+    hash_request(&coding_headers(coding), body, &Recipe::default()) == hash_body(&[JSON], plain)
 }
 
 #[test]
-fn a_request_is_the_same_under_each_coding() {
+fn coding_does_not_affect_fingerprint() {
     let plain = text();
     for coding in ["gzip", "x-gzip", "deflate", "br", "zstd"] {
         assert!(decodes_to(coding, &encode(coding, plain.as_bytes()), &plain), "{coding}");
@@ -88,7 +88,7 @@ fn a_request_is_the_same_under_each_coding() {
 }
 
 #[test]
-fn bare_deflate_is_taken_too() {
+fn accepts_raw_deflate() {
     let plain = text();
     let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
     encoder.write_all(plain.as_bytes()).unwrap();
@@ -96,26 +96,26 @@ fn bare_deflate_is_taken_too() {
 }
 
 #[test]
-fn several_codings_are_taken_off_in_turn() {
+fn decodes_stacked_codings() {
     let plain = text();
     let twice = encode("br", &encode("gzip", plain.as_bytes()));
     assert!(decodes_to("gzip, br", &twice, &plain));
     assert!(decodes_to("identity, gzip,,identity ,br", &twice, &plain));
     assert!(!decodes_to("br, gzip", &twice, &plain));
     let lines = [JSON, ("content-encoding", "gzip"), ("content-encoding", "br")];
-    assert_eq!(of(&lines, &twice, &Recipe::default()), of_body(&[JSON], &plain));
+    assert_eq!(hash_request(&lines, &twice, &Recipe::default()), hash_body(&[JSON], &plain));
     let four = (0..4).fold(plain.clone().into_bytes(), |body, _| encode("gzip", &body));
     assert!(decodes_to("gzip,gzip,gzip,gzip", &four, &plain));
-    assert!(!decodes_to("gzip,gzip,gzip,gzip,gzip", &encode("gzip", &four), &plain), "more than anyone sends");
+    assert!(!decodes_to("gzip,gzip,gzip,gzip,gzip", &encode("gzip", &four), &plain), "too many codings");
 }
 
-/// Decoders that stop after the first one see another request in the same bytes.
+/// A decoder that stops after the first member or frame would see a different request.
 #[test]
-fn more_than_one_gzip_member_or_zstd_frame_is_raw() {
+fn multiple_gzip_members_or_zstd_frames_are_raw() {
     let plain = text();
     let (start, end) = plain.as_bytes().split_at(100);
     for coding in ["gzip", "zstd"] {
-        let [start, end, empty] = [start, end, b""].map(|piece| encode(coding, piece));
+        let [start, end, empty] = [start, end, b""].map(|chunk| encode(coding, chunk));
         let whole = encode(coding, plain.as_bytes());
         for sent in [[start, end].concat(), [whole.clone(), empty.clone()].concat(), [empty, whole].concat()] {
             assert!(is_raw(coding, &sent), "{coding}");
@@ -126,21 +126,21 @@ fn more_than_one_gzip_member_or_zstd_frame_is_raw() {
     assert!(is_raw("zstd", &[unhex(ZSTD).as_slice(), skippable].concat()));
 }
 
-/// Who knows a coding that is unknown here, or reads damaged bodies, reads each of these as another one.
+/// An upstream that supports more codings or tolerates corruption could read each of these differently.
 #[test]
-fn bytes_that_do_not_decode_are_another_request_under_another_coding() {
+fn coding_affects_fingerprint_of_undecodable_body() {
     let plain = [("content-type", "text/plain")];
-    let of = |coding| of(&[plain[0], ("content-encoding", coding)], b"amount=1", &Recipe::default());
-    let all = ["gzip", "br", "unheard-of", "unheard-of, gzip"].map(of);
+    let hash = |coding| hash_request(&[plain[0], ("content-encoding", coding)], b"amount=1", &Recipe::default());
+    let all = ["gzip", "br", "unheard-of", "unheard-of, gzip"].map(hash);
     for (index, one) in all.iter().enumerate() {
-        assert_ne!(*one, of_body(&plain, "amount=1"));
+        assert_ne!(*one, hash_body(&plain, "amount=1"));
         assert!(all[..index].iter().all(|other| one != other), "{index}");
     }
-    assert_eq!(all[0], of("gzip"));
+    assert_eq!(all[0], hash("gzip"));
 }
 
 #[test]
-fn what_is_cut_short_or_followed_by_anything_is_raw() {
+fn truncated_or_padded_body_is_raw() {
     let plain = text();
     let bodies = [
         ("gzip", encode("gzip", plain.as_bytes())),
@@ -160,28 +160,28 @@ fn what_is_cut_short_or_followed_by_anything_is_raw() {
     }
 }
 
-/// Whether a body that says JSON counts as the very bytes that were sent.
+/// Whether a JSON body is fingerprinted without being decoded.
 fn is_raw(coding: &'static str, body: &[u8]) -> bool {
-    let (headers, recipe) = (headers(&encoded(coding)), Recipe::default());
+    let (headers, recipe) = (headers(&coding_headers(coding)), Recipe::default());
     let decoded = Body::decode(&headers, body, 1 << 20).unwrap();
     let operation =
-        Operation { method: &http::Method::POST, path: "/", query: None, headers: &headers, body: &decoded };
-    Canonical::of(&operation, &recipe).to_string().contains("content-encoding")
+        RequestParts { method: &http::Method::POST, path: "/", query: None, headers: &headers, body: &decoded };
+    CanonicalRequest::new(&operation, &recipe).to_string().contains("content-encoding")
 }
 
 #[test]
-fn a_wrong_checksum_or_size_is_raw() {
+fn wrong_checksum_or_size_is_raw() {
     let plain = text();
-    let damage = |mut body: Vec<u8>, from_end: usize| {
-        let at = body.len() - from_end;
-        body[at] ^= 1;
+    let corrupt = |mut body: Vec<u8>, from_end: usize| {
+        let offset = body.len() - from_end;
+        body[offset] ^= 1;
         body
     };
     for (coding, body) in [
-        ("gzip", damage(encode("gzip", plain.as_bytes()), 1)),
-        ("gzip", damage(encode("gzip", plain.as_bytes()), 8)),
-        ("deflate", damage(encode("deflate", plain.as_bytes()), 1)),
-        ("zstd", damage(unhex(ZSTD), 1)),
+        ("gzip", corrupt(encode("gzip", plain.as_bytes()), 1)),
+        ("gzip", corrupt(encode("gzip", plain.as_bytes()), 8)),
+        ("deflate", corrupt(encode("deflate", plain.as_bytes()), 1)),
+        ("zstd", corrupt(unhex(ZSTD), 1)),
         ("zstd", {
             let mut body = unhex(ZSTD);
             body[5] ^= 1;
@@ -193,81 +193,81 @@ fn a_wrong_checksum_or_size_is_raw() {
 }
 
 #[test]
-fn a_decoded_body_may_be_as_large_as_it_may_be_and_no_larger() {
+fn decoded_size_limit_is_exact() {
     let body = vec![b' '; 300_000];
     for coding in ["gzip", "deflate", "br", "zstd"] {
         let sent = encode(coding, &body);
         assert_eq!(decode(coding, &sent, 300_000), Ok(()), "{coding}");
-        assert_eq!(decode(coding, &sent, 299_999), Err(TooLarge), "{coding}");
-        assert_eq!(decode(coding, &sent, 0), Err(TooLarge), "{coding}");
+        assert_eq!(decode(coding, &sent, 299_999), Err(BodyTooLargeError), "{coding}");
+        assert_eq!(decode(coding, &sent, 0), Err(BodyTooLargeError), "{coding}");
         assert_eq!(decode(coding, &encode(coding, b""), 0), Ok(()), "{coding}");
     }
 }
 
-/// Each of these says that it holds far more than memory has; only what is allowed is ever decoded.
+/// Each input expands far beyond the limit, so decoding must stop early.
 #[test]
-fn bombs_are_too_large_and_cost_no_more_than_is_allowed() {
+fn rejects_decompression_bombs() {
     let zeros = vec![0; 1 << 20];
     let gzip = encode("gzip", &zeros.repeat(100));
-    assert_eq!(decode("gzip", &gzip, 1 << 20), Err(TooLarge));
-    assert_eq!(decode("br", &unhex(BROTLI_BOMB), 1 << 20), Err(TooLarge));
-    // One frame without a size: a window of 1 GiB, then blocks that each repeat a byte 128 KiB times, without an end.
+    assert_eq!(decode("gzip", &gzip, 1 << 20), Err(BodyTooLargeError));
+    assert_eq!(decode("br", &unhex(BROTLI_BOMB), 1 << 20), Err(BodyTooLargeError));
+    // An unterminated frame with no declared size, a 1 GiB window, and run-length blocks of 128 KiB each.
     let block = ((1u32 << 17) << 3 | 1 << 1).to_le_bytes();
     let blocks = [&block[..3], b"x"].concat().repeat(200_000);
     let zstd = [&b"\x28\xb5\x2f\xfd\x00\xa0"[..], &blocks].concat();
-    assert_eq!(decode("zstd", &zstd, 1 << 20), Err(TooLarge));
-    // Each layer alone is bounded: what is small in the end may not be large on the way.
+    assert_eq!(decode("zstd", &zstd, 1 << 20), Err(BodyTooLargeError));
+    // The limit applies to intermediate layers even if the final result is small.
     let mut long = GzBuilder::new().comment(vec![b'a'; 2 << 20]).write(Vec::new(), Compression::default());
     long.write_all(b"small").unwrap();
     let nested = encode("gzip", &long.finish().unwrap());
     assert!(nested.len() < 1 << 16);
-    assert_eq!(decode("gzip, gzip", &nested, 1 << 20), Err(TooLarge));
+    assert_eq!(decode("gzip, gzip", &nested, 1 << 20), Err(BodyTooLargeError));
 }
 
 #[test]
-fn only_codings_other_than_identity_take_room() {
+fn buffer_size_depends_on_codings() {
     let sizes = [("", 0), ("identity", 0), ("gzip", 7), ("identity, br", 7), ("gzip, br", 14), ("zstd", 14), ("x", 14)];
     for (coding, expected) in sizes {
-        assert_eq!(decoding_room(&headers(&encoded(coding)), 7), expected, "{coding}");
+        assert_eq!(decode_buffer_size(&headers(&coding_headers(coding)), 7), expected, "{coding}");
     }
-    assert_eq!(decoding_room(&headers(&[JSON]), 7), 0);
+    assert_eq!(decode_buffer_size(&headers(&[JSON]), 7), 0);
 }
 
 proptest! {
     #[test]
-    fn any_body_is_one_request_under_all_codings(
+    fn arbitrary_body_matches_across_codings(
         body in prop::collection::vec(prop_oneof![4 => Just(b'a'), 1 => any::<u8>()], 0..3000),
         codings in prop::collection::vec(prop::sample::select(vec!["gzip", "deflate", "br", "zstd"]), 1..4)
     ) {
         let sent = codings.iter().fold(body.clone(), |body, coding| encode(coding, &body));
-        let mut fields = headers(&[]);
-        fields.insert("content-encoding", codings.join(", ").parse().unwrap());
-        let decoded = Body::decode(&fields, &sent, 1 << 20).unwrap();
-        let operation = |headers, body| Operation {
+        let mut encoded_headers = headers(&[]);
+        encoded_headers.insert("content-encoding", codings.join(", ").parse().unwrap());
+        let decoded = Body::decode(&encoded_headers, &sent, 1 << 20).unwrap();
+        let operation = |headers, body| RequestParts {
             method: &http::Method::POST, path: "/", query: None, headers, body,
         };
         let plain_headers = headers(&[]);
         let plain = Body::decode(&plain_headers, &body, 1 << 20).unwrap();
         let recipe = Recipe::default();
         prop_assert_eq!(
-            oncekey_core::Fingerprint::of(&operation(&fields, &decoded), &recipe),
-            oncekey_core::Fingerprint::of(&operation(&plain_headers, &plain), &recipe)
+            oncekey_core::Fingerprint::compute(&operation(&encoded_headers, &decoded), &recipe),
+            oncekey_core::Fingerprint::compute(&operation(&plain_headers, &plain), &recipe)
         );
     }
 
     #[test]
-    fn damaged_bodies_never_panic(
+    fn corrupt_bodies_never_panic(
         coding in prop::sample::select(vec!["gzip", "deflate", "br", "zstd"]), fixture in any::<bool>(),
-        damages in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4), cut in any::<prop::sample::Index>()
+        mutations in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4), cut in any::<prop::sample::Index>()
     ) {
         let mut body = match (coding, fixture) {
             ("br", true) => unhex(BROTLI),
             ("zstd", true) => unhex(ZSTD),
             (coding, _) => encode(coding, text().as_bytes()),
         };
-        for (at, byte) in damages {
-            let at = at.index(body.len());
-            body[at] = byte;
+        for (offset, byte) in mutations {
+            let offset = offset.index(body.len());
+            body[offset] = byte;
         }
         let _ = decode(coding, &body, 1 << 16);
         let _ = decode(coding, &body[..cut.index(body.len())], 1 << 16);

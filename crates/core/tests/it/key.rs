@@ -1,70 +1,70 @@
-//! Keys (K2, K3, K5), beyond the shared vectors.
+//! Key and identity tests that supplement the shared vectors.
 
 use oncekey_core::{Identity, Key, KeyError, KeyFormat, Namespace, RecordId, Scope};
 use proptest::prelude::*;
 
-fn parse(sent: &str, format: KeyFormat) -> Result<String, KeyError> {
-    Key::parse(sent.as_bytes(), format).map(|key| key.as_str().to_owned())
+fn parse(input: &str, format: KeyFormat) -> Result<String, KeyError> {
+    Key::parse(input.as_bytes(), format).map(|key| key.as_str().to_owned())
 }
 
 const V4: &str = "2c9a1e9b-4b9e-4d6e-9e67-6e3b2e7c1e32";
 const V7: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 
 #[test]
-fn each_refusal_says_what_to_change() {
-    for (sent, error) in [
+fn invalid_keys_report_specific_errors() {
+    for (input, error) in [
         ("", KeyError::Empty),
         (" \t", KeyError::Empty),
         ("\"\"", KeyError::Empty),
-        ("a\tb", KeyError::Character),
-        ("\u{7f}", KeyError::Character),
-        ("a,b", KeyError::Character),
-        (",", KeyError::Character),
-        ("\"", KeyError::Quoting),
-        ("\"a", KeyError::Quoting),
-        ("\"a\", \"b\"", KeyError::Quoting),
-        ("\"a\";", KeyError::Quoting),
-        ("\"a\" ;v=1", KeyError::Quoting),
-        ("\"a\";V=1", KeyError::Quoting),
-        ("\"é\"", KeyError::Quoting),
-        ("é", KeyError::Character),
+        ("a\tb", KeyError::InvalidCharacter),
+        ("\u{7f}", KeyError::InvalidCharacter),
+        ("a,b", KeyError::InvalidCharacter),
+        (",", KeyError::InvalidCharacter),
+        ("\"", KeyError::InvalidQuoting),
+        ("\"a", KeyError::InvalidQuoting),
+        ("\"a\", \"b\"", KeyError::InvalidQuoting),
+        ("\"a\";", KeyError::InvalidQuoting),
+        ("\"a\" ;v=1", KeyError::InvalidQuoting),
+        ("\"a\";V=1", KeyError::InvalidQuoting),
+        ("\"é\"", KeyError::InvalidQuoting),
+        ("é", KeyError::InvalidCharacter),
     ] {
-        assert_eq!(parse(sent, KeyFormat::Any), Err(error), "{sent:?}");
+        assert_eq!(parse(input, KeyFormat::Any), Err(error), "{input:?}");
     }
-    assert_eq!(Key::parse(b"a\xff", KeyFormat::Any), Err(KeyError::Character));
+    assert_eq!(Key::parse(b"a\xff", KeyFormat::Any), Err(KeyError::InvalidCharacter));
     assert_eq!(parse(&"k".repeat(256), KeyFormat::Any), Err(KeyError::TooLong));
 }
 
 #[test]
-fn parameters_of_a_quoted_key_are_ignored_and_white_space_around_it_is_trimmed() {
-    for sent in ["\"a\"", "\t \"a\" \t", "\"a\";v", "\"a\"; v=\"x,y\";w=?1"] {
-        assert_eq!(parse(sent, KeyFormat::Any).as_deref(), Ok("a"), "{sent:?}");
+fn quoted_key_ignores_parameters_and_whitespace() {
+    for input in ["\"a\"", "\t \"a\" \t", "\"a\";v", "\"a\"; v=\"x,y\";w=?1"] {
+        assert_eq!(parse(input, KeyFormat::Any).as_deref(), Ok("a"), "{input:?}");
     }
 }
 
 #[test]
-fn the_length_is_that_of_the_decoded_key() {
+fn length_limit_applies_after_decoding() {
     let escaped = format!("\"{}\"", "\\\"".repeat(255));
     assert_eq!(parse(&escaped, KeyFormat::Any), Ok("\"".repeat(255)));
 }
 
 #[test]
-fn a_uuid_route_takes_hyphenated_uuids_in_either_case_and_spelling_as_one_key() {
+fn uuid_format_normalizes_hyphenated_uuids() {
     for format in [KeyFormat::Uuid, KeyFormat::Uuid4] {
-        for sent in [V4.to_owned(), V4.to_uppercase(), format!("\"{}\"", V4.to_uppercase())] {
-            assert_eq!(parse(&sent, format).as_deref(), Ok(V4), "{sent}");
+        for input in [V4.to_owned(), V4.to_uppercase(), format!("\"{}\"", V4.to_uppercase())] {
+            assert_eq!(parse(&input, format).as_deref(), Ok(V4), "{input}");
         }
         let (braced, urn, bare) = (format!("{{{V4}}}"), format!("urn:uuid:{V4}"), V4.replace('-', ""));
         let moved = "2c9a1e9b4-b9e-4d6e-9e67-6e3b2e7c1e32";
-        for sent in [&braced, &urn, &bare, &V4.replace('c', "g"), moved, &V4[1..], "x"] {
-            assert_eq!(parse(sent, format), Err(KeyError::NotUuid), "{sent}");
+        for input in [&braced, &urn, &bare, &V4.replace('c', "g"), moved, &V4[1..], "x"] {
+            assert_eq!(parse(input, format), Err(KeyError::NotUuid), "{input}");
         }
     }
-    assert_eq!(parse(&V4.to_uppercase(), KeyFormat::Any), Ok(V4.to_uppercase()), "other routes know case");
+    assert_eq!(parse(&V4.to_uppercase(), KeyFormat::Any), Ok(V4.to_uppercase()), "other keys are case-sensitive");
 }
 
 #[test]
-fn a_uuid4_route_takes_version_4_of_the_standard_variant_only() {
+fn uuid4_format_checks_version_and_variant() {
     assert_eq!(parse(V7, KeyFormat::Uuid).as_deref(), Ok(V7));
     assert_eq!(parse(V7, KeyFormat::Uuid4), Err(KeyError::NotUuid));
     let other_variant = V4.replace("-9e67-", "-ce67-");
@@ -73,7 +73,7 @@ fn a_uuid4_route_takes_version_4_of_the_standard_variant_only() {
 }
 
 #[test]
-fn debug_output_holds_no_key() {
+fn debug_omits_key() {
     let key = Key::parse(b"secret", KeyFormat::Any).unwrap();
     assert_eq!(format!("{key:?}"), "Key(6 characters)");
 }
@@ -83,7 +83,7 @@ fn identity(namespace: &str, source: &str, scope: &str, key: &str) -> Identity {
 }
 
 #[test]
-fn every_part_of_an_identity_counts_and_none_runs_into_the_next() {
+fn distinct_identities_have_distinct_ids() {
     let identities = [
         identity("n", "header:X-A", "a:b", "c"),
         identity("n", "header:X-A", "a", "b:c"),
@@ -101,9 +101,9 @@ fn every_part_of_an_identity_counts_and_none_runs_into_the_next() {
     }
 }
 
-/// Stores keep records under their ids, so an id never changes. It was worked out apart from this crate.
+/// Records are stored by ID, so this value must not change. It was computed independently of this crate.
 #[test]
-fn an_operation_id_stays_as_it_is_and_is_a_uuid_of_version_8() {
+fn operation_id_is_stable_uuid_v8() {
     let id = identity("default", "header:X-Account-Id", "acc-1", "abc").id();
     assert_eq!(id.to_string(), "dae8d47c-b97f-8bc8-bb1a-699e0c5388ee");
     assert_eq!(id.to_string().parse::<RecordId>(), Ok(id));
@@ -119,36 +119,37 @@ fn an_operation_id_stays_as_it_is_and_is_a_uuid_of_version_8() {
     }
 }
 
-/// Providers remember these, so a forwarded key never changes either. It was worked out apart from this crate.
+/// Providers store forwarded keys, so this value must not change. It was computed independently of
+/// this crate.
 #[test]
-fn a_forwarded_key_stays_as_it_is_and_is_a_uuid_of_version_4_that_the_operation_id_does_not_tell() {
+fn forwarded_key_is_stable_uuid_v4() {
     let identity = identity("default", "header:X-Account-Id", "acc-1", "abc");
     assert_eq!(identity.forwarded_key(), "0461b51f-6dcf-4c20-a31d-d3b5d0381b4e");
 }
 
 #[test]
-fn an_identity_is_debugged_without_its_scope_and_key() {
+fn identity_debug_omits_scope_and_key() {
     let identity = identity("n", "header:X-A", "acc-77", "secret");
     let debug = format!("{identity:?} {:?}", identity.scope());
     assert!(!debug.contains("acc-77") && !debug.contains("secret"), "{debug}");
 }
 
 #[test]
-fn shadow_modes_namespaces_are_kept_and_cannot_be_configured() {
+fn shadow_namespaces_can_be_stored_but_not_configured() {
     let longest: Namespace = "n".repeat(64).parse().unwrap();
     for shadow in [longest.shadow(), longest.shadow_keys()] {
         assert!(shadow.as_str().parse::<Namespace>().is_err(), "{}", shadow.as_str());
-        assert_eq!(Namespace::kept(shadow.as_str()), Ok(shadow));
+        assert_eq!(Namespace::from_stored(shadow.as_str()), Ok(shadow));
     }
-    assert_eq!(Namespace::kept(longest.as_str()), Ok(longest.clone()));
+    assert_eq!(Namespace::from_stored(longest.as_str()), Ok(longest.clone()));
     assert_ne!(longest.shadow(), longest.shadow_keys());
-    for wrong in ["~shadow", "a~other", "a~shadow~shadow", "a b~keys", ""] {
-        assert!(Namespace::kept(wrong).is_err(), "{wrong}");
+    for invalid in ["~shadow", "a~other", "a~shadow~shadow", "a b~keys", ""] {
+        assert!(Namespace::from_stored(invalid).is_err(), "{invalid}");
     }
 }
 
 #[test]
-fn a_namespace_is_1_to_64_plain_characters() {
+fn validates_namespace_length_and_characters() {
     assert_eq!(Namespace::default().as_str(), "default");
     for text in ["a", "prod.eu_1-b", &"n".repeat(64)] {
         assert_eq!(text.parse::<Namespace>().unwrap().as_str(), text);
@@ -160,7 +161,7 @@ fn a_namespace_is_1_to_64_plain_characters() {
 
 proptest! {
     #[test]
-    fn a_key_reads_the_same_quoted_and_bare(key in "[!-~]{1,255}") {
+    fn quoted_and_bare_keys_are_equal(key in "[!-~]{1,255}") {
         let quoted = format!("\"{}\"", key.replace('\\', "\\\\").replace('"', "\\\""));
         prop_assert_eq!(parse(&quoted, KeyFormat::Any), Ok(key.clone()));
         if !key.contains(',') && !key.starts_with('"') {
@@ -169,8 +170,8 @@ proptest! {
     }
 
     #[test]
-    fn whatever_is_taken_for_a_key_is_one(sent in prop::collection::vec(any::<u8>(), 0..300)) {
-        if let Ok(key) = Key::parse(&sent, KeyFormat::Any) {
+    fn parsed_keys_are_valid(input in prop::collection::vec(any::<u8>(), 0..300)) {
+        if let Ok(key) = Key::parse(&input, KeyFormat::Any) {
             prop_assert!((1..=255).contains(&key.as_str().len()));
             prop_assert!(key.as_str().bytes().all(|byte| (0x21..=0x7e).contains(&byte)));
             prop_assert_eq!(Key::from_decoded(key.as_str()), Ok(key));
@@ -178,7 +179,7 @@ proptest! {
     }
 
     #[test]
-    fn an_id_is_read_back_from_its_text_and_its_bytes(bytes in any::<[u8; 16]>(), text in ".{0,40}") {
+    fn record_id_round_trips(bytes in any::<[u8; 16]>(), text in ".{0,40}") {
         let id = RecordId::from_bytes(bytes);
         prop_assert_eq!(id.to_string().parse::<RecordId>(), Ok(id));
         prop_assert_eq!(RecordId::from_bytes(*id.as_bytes()), id);
@@ -188,9 +189,9 @@ proptest! {
     }
 }
 
-/// A provider knows it: another one would be another charge.
+/// Providers store step keys, so changing one could cause a second charge.
 #[test]
-fn a_steps_key_stays_as_it_is_and_is_the_steps_own() {
+fn step_keys_are_stable_and_distinct() {
     let id: RecordId = "0f0e0d0c-0b0a-8908-8706-050403020100".parse().unwrap();
     assert_eq!(id.step_key("charge"), "c691b3c8-a1f8-4c16-abb5-fedca667d969");
     assert_eq!(id.step_key("refund"), "5e752d93-24d1-4818-8800-7d2ca5157ae8");

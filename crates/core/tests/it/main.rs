@@ -1,20 +1,20 @@
-//! What oncekey-core promises its callers, through its public API only.
+//! Tests of the public API of `oncekey-core`.
 
-#![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod codings;
 mod differences;
+mod effective_state;
 mod fingerprint;
 mod forms;
-mod ignoring;
+mod ignored_values;
 mod key;
+mod legacy;
 mod multipart;
 mod problem;
 mod problem_pages;
+mod recovery;
 mod response;
 mod scope;
-mod seed;
-mod standing;
 mod transition;
-mod unknowns;
 mod vectors;

@@ -1,26 +1,26 @@
-//! Multipart forms (F5): the parts in their order; what is no strict multipart is raw bytes.
+//! Fingerprints of multipart forms.
 
-use oncekey_core::fingerprint::{Body, Operation};
+use oncekey_core::fingerprint::{Body, RequestParts};
 use oncekey_core::{Fingerprint, Recipe};
 use proptest::prelude::*;
 
-use crate::fingerprint::{MAX, headers};
+use crate::fingerprint::{MAX_BODY, headers};
 
-fn of(content_type: &str, body: &[u8]) -> Fingerprint {
+fn hash_body(content_type: &str, body: &[u8]) -> Fingerprint {
     let mut headers = headers(&[]);
     headers.insert("content-type", content_type.parse().unwrap());
-    let body = &Body::decode(&headers, body, MAX).unwrap();
-    let operation = Operation { method: &http::Method::POST, path: "/", query: None, headers: &headers, body };
-    Fingerprint::of(&operation, &Recipe::default())
+    let body = &Body::decode(&headers, body, MAX_BODY).unwrap();
+    let operation = RequestParts { method: &http::Method::POST, path: "/", query: None, headers: &headers, body };
+    Fingerprint::compute(&operation, &Recipe::default())
 }
 
-/// Whether a body of boundary `b` is read: then the boundary doesn't count.
+/// Detects parsing by checking whether replacing the boundary `b` preserves the fingerprint.
 #[track_caller]
-fn is_read(body: &str) -> bool {
-    let other = body.replace("--b", "--other-b");
-    assert_ne!(body, other);
-    of("multipart/form-data; boundary=b", body.as_bytes())
-        == of("multipart/form-data; boundary=other-b", other.as_bytes())
+fn is_parsed(body: &str) -> bool {
+    let replaced = body.replace("--b", "--other-b");
+    assert_ne!(body, replaced);
+    hash_body("multipart/form-data; boundary=b", body.as_bytes())
+        == hash_body("multipart/form-data; boundary=other-b", replaced.as_bytes())
 }
 
 fn with_head(head: &str) -> String {
@@ -28,7 +28,7 @@ fn with_head(head: &str) -> String {
 }
 
 #[test]
-fn what_is_multipart_is_read() {
+fn parses_valid_multipart() {
     for body in [
         "--b--\r\n",
         "--b--",
@@ -39,12 +39,12 @@ fn what_is_multipart_is_read() {
         &with_head("Content-Transfer-Encoding: Binary\r\nContent-Disposition: form-data; name=a; filename*=utf-8''c"),
         "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n--b\r\nContent-Disposition: form-data; name=a\r\n\r\n--c\r\n-\r\n\r\n--b--",
     ] {
-        assert!(is_read(body), "{body:?}");
+        assert!(is_parsed(body), "{body:?}");
     }
 }
 
 #[test]
-fn what_is_no_strict_multipart_is_raw() {
+fn nonconforming_multipart_is_raw() {
     let head = "Content-Disposition: form-data; name=a";
     for body in [
         "--b",
@@ -90,16 +90,16 @@ fn what_is_no_strict_multipart_is_raw() {
         &with_head(head).replace('x', "x\r--b--"),
         &with_head(head).replace('x', "x--b"),
     ] {
-        assert!(!is_read(body), "{body:?}");
+        assert!(!is_parsed(body), "{body:?}");
     }
 }
 
 #[test]
-fn a_boundary_is_one_as_the_rfc_has_it() {
+fn boundary_must_conform_to_rfc() {
     let same = |content_type: &str, boundary: &str| {
         let body = with_head("Content-Disposition: form-data; name=a");
         let sent = body.replace("--b", &format!("--{boundary}"));
-        of(content_type, sent.as_bytes()) == of("multipart/form-data; boundary=b", body.as_bytes())
+        hash_body(content_type, sent.as_bytes()) == hash_body("multipart/form-data; boundary=b", body.as_bytes())
     };
     for (parameters, boundary) in [
         ("boundary=B", "B"),
@@ -128,13 +128,12 @@ fn a_boundary_is_one_as_the_rfc_has_it() {
     assert!(!same("multipart/mixed; boundary=b", "b"));
 }
 
-/// A part as rule F5 knows it is its head, too, as far as anybody takes a name from it.
 #[test]
-fn all_parameters_of_a_part_count() {
-    let of = |parameters: &str| {
+fn all_part_parameters_are_hashed() {
+    let hash = |parameters: &str| {
         let body = with_head(&format!("Content-Disposition: form-data; {parameters}"));
-        assert!(is_read(&body), "{body}");
-        of("multipart/form-data; boundary=b", body.as_bytes())
+        assert!(is_parsed(&body), "{body}");
+        hash_body("multipart/form-data; boundary=b", body.as_bytes())
     };
     let all = [
         "name=a",
@@ -146,42 +145,42 @@ fn all_parameters_of_a_part_count() {
         "name=\"a; filename=c\"",
         "name=a; filename=\"\"",
     ]
-    .map(of);
-    for (index, one) in all.iter().enumerate() {
-        assert!(all[..index].iter().all(|other| one != other), "{index}");
+    .map(hash);
+    for (index, left) in all.iter().enumerate() {
+        assert!(all[..index].iter().all(|right| left != right), "{index}");
     }
-    assert_eq!(of("filename=c ;name=\"a\""), of("name=a;filename=c"));
+    assert_eq!(hash("filename=c ;name=\"a\""), hash("name=a;filename=c"));
 }
 
-/// The same bytes, parted elsewhere: a form that is raw here has parts to more lenient readers.
+/// A lenient parser would split the same bytes differently for each boundary.
 #[test]
-fn bytes_that_are_no_form_are_another_request_under_another_boundary() {
+fn boundary_affects_fingerprint_of_raw_body() {
     let part = |boundary: &str, amount: &str| {
         format!("--{boundary}\r\nContent-Disposition: form-data; name=amount\r\n\r\n{amount}\r\n")
     };
     let body = format!("preamble\r\n{}{}--c--\r\n--b--\r\n", part("b", "1"), part("c", "1000"));
     for media_type in ["multipart/form-data", "multipart/mixed"] {
-        let of = |boundary: &str| of(&format!("{media_type}; boundary={boundary}"), body.as_bytes());
-        assert_ne!(of("b"), of("c"), "{media_type}");
-        assert_eq!(of("b"), of("b"), "{media_type}");
+        let hash = |boundary: &str| hash_body(&format!("{media_type}; boundary={boundary}"), body.as_bytes());
+        assert_ne!(hash("b"), hash("c"), "{media_type}");
+        assert_eq!(hash("b"), hash("b"), "{media_type}");
     }
 }
 
-/// Each line could be the beginning of a boundary, and none is one.
+/// Every line starts like the boundary without matching it.
 #[test]
-fn a_mebibyte_of_near_boundaries_is_read_in_one_go() {
+fn handles_many_near_boundaries() {
     let content = format!("\r\n--{}", "x".repeat(69)).repeat(10_000) + &"\r\n".repeat(150_000);
     let body = |boundary: &str| {
         format!("--{boundary}\r\nContent-Disposition: form-data; name=a\r\n\r\n{content}\r\n--{boundary}--")
     };
-    let [one, other] = ["x".repeat(69) + "y", "z".to_owned()];
+    let [left, right] = ["x".repeat(69) + "y", "z".to_owned()];
     assert_eq!(
-        of(&format!("multipart/form-data; boundary={one}"), body(&one).as_bytes()),
-        of(&format!("multipart/form-data; boundary={other}"), body(&other).as_bytes())
+        hash_body(&format!("multipart/form-data; boundary={left}"), body(&left).as_bytes()),
+        hash_body(&format!("multipart/form-data; boundary={right}"), body(&right).as_bytes())
     );
 }
 
-/// A part as rule F5 knows it.
+/// A part's name, filename, media type and content.
 type Model = (String, Option<String>, Option<String>, Vec<u8>);
 
 fn model() -> impl Strategy<Value = Vec<Model>> {
@@ -191,7 +190,7 @@ fn model() -> impl Strategy<Value = Vec<Model>> {
     prop::collection::vec(part, 0..4)
 }
 
-/// The parts as a client spells them that makes its choices by `style`.
+/// Renders `parts`, using `style` to vary insignificant formatting.
 fn render(parts: &[Model], boundary: &str, style: u8) -> Vec<u8> {
     let mut body = Vec::new();
     let [disposition, media_type, colon] = match style % 3 {
@@ -216,24 +215,24 @@ fn render(parts: &[Model], boundary: &str, style: u8) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn bodies_are_equal_exactly_if_their_parts_are(
-        one in model(), other in model(), styles in any::<[u8; 2]>(), boundaries in prop::array::uniform2("[x-z]{3}( z)?")
+    fn bodies_match_iff_parts_match(
+        left in model(), right in model(), styles in any::<[u8; 2]>(), boundaries in prop::array::uniform2("[x-z]{3}( z)?")
     ) {
-        let fingerprints: Vec<_> = [(&one, 0), (&other, 1)].map(|(parts, side)| {
+        let fingerprints: Vec<_> = [(&left, 0), (&right, 1)].map(|(parts, side)| {
             let boundary: &str = &boundaries[side];
-            of(&format!("multipart/form-data; boundary=\"{boundary}\""), &render(parts, boundary, styles[side]))
+            hash_body(&format!("multipart/form-data; boundary=\"{boundary}\""), &render(parts, boundary, styles[side]))
         }).into();
-        prop_assert_eq!(fingerprints[0] == fingerprints[1], one == other);
+        prop_assert_eq!(fingerprints[0] == fingerprints[1], left == right);
     }
 
     #[test]
-    fn the_style_of_a_client_does_not_count(parts in model(), styles in any::<[u8; 2]>()) {
-        let of = |side: usize| of(&format!("multipart/form-data; boundary=x{side}"), &render(&parts, &format!("x{side}"), styles[side]));
-        prop_assert_eq!(of(0), of(1));
+    fn formatting_is_ignored(parts in model(), styles in any::<[u8; 2]>()) {
+        let hash = |side: usize| hash_body(&format!("multipart/form-data; boundary=x{side}"), &render(&parts, &format!("x{side}"), styles[side]));
+        prop_assert_eq!(hash(0), hash(1));
     }
 
     #[test]
-    fn bytes_never_panic(body in "(--b|\r\n|--|Content-Disposition: form-data; name=|[a\":;= -]){0,20}") {
-        let _ = of("multipart/form-data; boundary=b", body.as_bytes());
+    fn arbitrary_bytes_never_panic(body in "(--b|\r\n|--|Content-Disposition: form-data; name=|[a\":;= -]){0,20}") {
+        let _ = hash_body("multipart/form-data; boundary=b", body.as_bytes());
     }
 }

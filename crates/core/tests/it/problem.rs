@@ -1,22 +1,22 @@
-//! What clients see when something is wrong (rules P).
+//! Problem statuses and bodies.
 
 use http::{HeaderName, StatusCode};
-use oncekey_core::problem::{Code, Problem, Profile, Style};
+use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
 use oncekey_core::{KeyError, RecordId, ScopeError};
 use serde_json::{Value, json};
 
 fn body(problem: &Problem) -> Value {
-    body_in(problem, &Style::default())
+    body_with(problem, &ProblemFormat::default())
 }
 
-fn body_in(problem: &Problem, style: &Style) -> Value {
+fn body_with(problem: &Problem, style: &ProblemFormat) -> Value {
     serde_json::from_slice(&problem.body(style)).unwrap()
 }
 
-/// The table of section 8, written out, and `request-invalid` beside it: the statuses in the profiles `default`, `ietf` and
-/// `stripe`.
+/// The problem table in `docs/protocol.md`, plus `request-invalid`. Statuses are for the `default`,
+/// `ietf` and `stripe` profiles.
 #[test]
-fn every_code_has_the_statuses_and_the_retry_of_the_table() {
+fn statuses_and_retry_advice_match_protocol() {
     let table = [
         ("key-missing", [400, 400, 400], "new-key"),
         ("key-invalid", [400, 400, 400], "new-key"),
@@ -40,26 +40,26 @@ fn every_code_has_the_statuses_and_the_retry_of_the_table() {
 }
 
 #[test]
-fn a_problem_states_the_status_of_its_profile() {
+fn body_status_follows_profile() {
     for profile in Profile::ALL {
-        let style = Style::of(profile);
+        let style = ProblemFormat::new(profile);
         for code in Code::ALL {
             assert_eq!(style.status(code), code.status(profile), "{code:?}");
             if style.status(code) != StatusCode::ACCEPTED {
-                let stated = body_in(&Problem::new(code), &style)["status"].as_u64();
-                assert_eq!(stated, Some(u64::from(code.status(profile).as_u16())), "{code:?}");
+                let status = body_with(&Problem::new(code), &style)["status"].as_u64();
+                assert_eq!(status, Some(u64::from(code.status(profile).as_u16())), "{code:?}");
             }
         }
-        assert_eq!(Profile::named(profile.name()), Some(profile));
+        assert_eq!(Profile::from_name(profile.name()), Some(profile));
     }
-    assert_eq!(Profile::named("strip"), None);
+    assert_eq!(Profile::from_name("strip"), None);
 }
 
 #[test]
-fn a_problem_says_in_json_what_to_do() {
+fn serializes_all_members() {
     let id = RecordId::from_bytes([0xab; 16]);
-    let problem = Problem::response_not_stored(StatusCode::CREATED).about(id);
-    assert_eq!(problem.media_type(&Style::default()), "application/problem+json");
+    let problem = Problem::response_not_stored(StatusCode::CREATED).with_operation_id(id);
+    assert_eq!(problem.media_type(&ProblemFormat::default()), "application/problem+json");
     assert_eq!(
         body(&problem),
         json!({
@@ -76,42 +76,43 @@ fn a_problem_says_in_json_what_to_do() {
 }
 
 #[test]
-fn what_a_problem_does_not_know_is_absent_from_it() {
+fn omits_unset_members() {
     let members = body(&Problem::new(Code::KeyReused));
     assert!(members.get("operation_id").is_none() && members.get("original_status").is_none());
 }
 
 #[test]
-fn the_type_base_can_be_replaced() {
-    let style = Style { type_base: "https://e.example/p/".to_owned(), ..Style::default() };
-    assert_eq!(body_in(&Problem::new(Code::Overloaded), &style)["type"], "https://e.example/p/overloaded");
+fn type_base_is_configurable() {
+    let style = ProblemFormat { type_base: "https://e.example/p/".to_owned(), ..ProblemFormat::default() };
+    assert_eq!(body_with(&Problem::new(Code::Overloaded), &style)["type"], "https://e.example/p/overloaded");
 }
 
 #[test]
-fn a_detail_of_any_characters_is_valid_json() {
+fn detail_is_escaped() {
     let detail: String = ('\0'..='\u{ff}').chain(['"', '\\', '\u{2028}', '😀']).collect();
-    assert_eq!(body(&Problem::because(Code::RequestInvalid, detail.clone()))["detail"], detail);
+    assert_eq!(body(&Problem::with_detail(Code::RequestInvalid, detail.clone()))["detail"], detail);
 }
 
 #[test]
-fn a_request_in_progress_is_a_202_without_the_form_of_a_problem_unless_the_route_says_otherwise() {
+fn in_progress_is_plain_json_only_for_202() {
     let id = RecordId::from_bytes([0; 16]);
-    let problem = Problem::new(Code::InProgress).about(id);
+    let problem = Problem::new(Code::InProgress).with_operation_id(id);
     let expected = json!({"detail": "Processing", "status": "processing", "operation_id": id.to_string()});
-    let said_as = |in_progress: u16| {
-        let style = Style { in_progress: StatusCode::from_u16(in_progress).unwrap(), ..Style::default() };
-        (style.status(Code::InProgress).as_u16(), problem.media_type(&style), body_in(&problem, &style))
+    let render = |in_progress: u16| {
+        let style =
+            ProblemFormat { in_progress: StatusCode::from_u16(in_progress).unwrap(), ..ProblemFormat::default() };
+        (style.status(Code::InProgress).as_u16(), problem.media_type(&style), body_with(&problem, &style))
     };
-    assert_eq!(said_as(202), (202, "application/json", expected));
+    assert_eq!(render(202), (202, "application/json", expected));
     for other in [409, 423, 425] {
-        let (status, media_type, body) = said_as(other);
+        let (status, media_type, body) = render(other);
         assert_eq!((status, media_type), (other, "application/problem+json"));
         assert_eq!((&body["status"], &body["code"]), (&json!(other), &json!("in-progress")));
     }
 }
 
 #[test]
-fn details_name_what_was_looked_for_and_what_to_change() {
+fn details_are_actionable() {
     let detail = Problem::scope_missing(["header:X-Account-Id", "authorization"]).detail;
     assert!(detail.contains("header:X-Account-Id, then authorization") && detail.contains("`scope`"), "{detail}");
     let detail = Problem::key_missing(&HeaderName::from_static("idempotency-key")).detail;
@@ -125,11 +126,11 @@ fn details_name_what_was_looked_for_and_what_to_change() {
 }
 
 #[test]
-fn every_code_has_a_detail_and_a_title_of_its_own() {
-    let mut said: Vec<_> =
+fn details_and_titles_are_unique() {
+    let mut messages: Vec<_> =
         Code::ALL.iter().flat_map(|code| [Problem::new(*code).detail, code.title().to_owned()]).collect();
-    assert!(said.iter().all(|text| !text.is_empty()));
-    said.sort();
-    said.dedup();
-    assert_eq!(said.len(), 2 * Code::ALL.len());
+    assert!(messages.iter().all(|text| !text.is_empty()));
+    messages.sort();
+    messages.dedup();
+    assert_eq!(messages.len(), 2 * Code::ALL.len());
 }

@@ -1,5 +1,4 @@
-//! The pages on problems say what the code does: one for each code and no other, with its statuses, its title, its `retry`
-//! and an example that is a problem.
+//! Checks that the pages in `docs/problems` match the code.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,35 +6,35 @@ use std::path::PathBuf;
 
 use http::StatusCode;
 use oncekey_core::RecordId;
-use oncekey_core::problem::{Code, Problem, Profile, Style};
+use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
 use serde_json::Value;
 
-fn folder() -> PathBuf {
+fn docs_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/problems")
 }
 
 fn page(name: &str) -> String {
-    let path = folder().join(name).with_extension("md");
+    let path = docs_dir().join(name).with_extension("md");
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 #[test]
-fn there_is_a_page_for_each_code_and_no_other() {
-    let files = fs::read_dir(folder()).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
+fn pages_match_codes() {
+    let files = fs::read_dir(docs_dir()).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
     let pages: BTreeSet<String> = files.filter(|name| name != "README.md").collect();
     let expected: BTreeSet<String> = Code::ALL.iter().map(|code| format!("{}.md", code.as_str())).collect();
     assert_eq!(pages, expected);
 }
 
 #[test]
-fn each_page_states_the_codes_statuses_and_its_retry() {
+fn pages_list_statuses_and_retry_advice() {
     for code in Code::ALL {
         let page = page(code.as_str());
         let rows =
             Profile::ALL.map(|profile| format!("| `{}` | {} |\n", profile.name(), code.status(profile).as_u16()));
         let table = format!("| profile | status |\n|---|---|\n{}", rows.concat());
         for part in [table, format!("\n`retry`: `{}`.", code.retry().as_str())] {
-            assert!(page.contains(&part), "docs/problems/{}.md must hold:\n{part}", code.as_str());
+            assert!(page.contains(&part), "docs/problems/{}.md must contain:\n{part}", code.as_str());
         }
         let title = format!("# `{}`: {}", code.as_str(), code.title());
         let first = page.lines().next().unwrap();
@@ -48,38 +47,39 @@ fn each_page_states_the_codes_statuses_and_its_retry() {
 }
 
 #[test]
-fn each_example_is_the_problem_that_oncekey_makes() {
+fn examples_match_generated_problems() {
     for code in Code::ALL {
         let page = page(code.as_str());
-        let (_, example) = page.split_once("```http\n").expect("an example");
-        let (example, _) = example.split_once("```").expect("its end");
-        let (head, body) = example.split_once("\n\n").expect("a head and a body");
+        let (_, example) = page.split_once("```http\n").expect("page has an example");
+        let (example, _) = example.split_once("```").expect("example has a closing fence");
+        let (head, body) = example.split_once("\n\n").expect("example has headers and a body");
         assert!(head.contains(&format!("\nOncekey-Problem: {}", code.as_str())), "{head}");
-        let said: Value = serde_json::from_str(body).unwrap_or_else(|error| panic!("{}: {error}", code.as_str()));
+        let documented: Value = serde_json::from_str(body).unwrap_or_else(|error| panic!("{}: {error}", code.as_str()));
 
-        // The 202 of W2 is no problem document; the page shows the problem of the other profiles.
+        // The default 202 is not a problem document, so the page shows the 409 used by other profiles.
         let style = match code {
-            Code::InProgress => Style { in_progress: StatusCode::CONFLICT, ..Style::default() },
-            _ => Style::default(),
+            Code::InProgress => ProblemFormat { in_progress: StatusCode::CONFLICT, ..ProblemFormat::default() },
+            _ => ProblemFormat::default(),
         };
         assert!(head.starts_with(&format!("HTTP/1.1 {} ", style.status(code).as_u16())), "{head}");
-        let mut problem = Problem::because(code, said["detail"].as_str().expect("a detail"));
-        problem.operation_id =
-            said.get("operation_id").map(|id| id.as_str().and_then(|id| id.parse::<RecordId>().ok()).expect("an id"));
+        let mut problem = Problem::with_detail(code, documented["detail"].as_str().expect("detail is a string"));
+        problem.operation_id = documented
+            .get("operation_id")
+            .map(|id| id.as_str().and_then(|id| id.parse::<RecordId>().ok()).expect("valid operation ID"));
         problem.original_status = (code == Code::ResponseNotStored).then_some(StatusCode::CREATED);
-        let made: Value = serde_json::from_slice(&problem.body(&style)).unwrap();
-        assert_eq!(said, made);
+        let actual: Value = serde_json::from_slice(&problem.body(&style)).unwrap();
+        assert_eq!(documented, actual);
     }
 }
 
 #[test]
-fn the_index_has_a_row_for_each_code() {
+fn index_lists_every_code() {
     let index = page("README");
     for code in Code::ALL {
         let (name, retry) = (code.as_str(), code.retry().as_str());
         let [default, ietf, stripe] = Profile::ALL.map(|profile| code.status(profile).as_u16());
         let row = format!("| [`{name}`]({name}.md) | {default} | {ietf} | {stripe} | `{retry}` | {} |", code.title());
-        assert!(index.contains(&row), "docs/problems/README.md must hold:\n{row}");
+        assert!(index.contains(&row), "docs/problems/README.md must contain:\n{row}");
     }
     assert_eq!(index.matches(".md) |").count(), Code::ALL.len());
 }

@@ -1,9 +1,9 @@
-//! What of an answer is recorded (R2, R3), and how it survives being kept.
+//! Header filtering and the storage format of recorded responses.
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use oncekey_core::policy::Recording;
-use oncekey_core::response::{DecodeError, RecordedBody, end_hop, end_to_end_trailers, strip_own};
+use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::response::{DecodeError, RecordedBody, end_to_end_trailers, strip_hop_by_hop, strip_reserved};
 use oncekey_core::{InvalidTraceContext, RecordedResponse, TraceContext};
 use proptest::prelude::*;
 
@@ -17,30 +17,30 @@ fn headers(lines: &[(&str, &str)]) -> HeaderMap {
     headers
 }
 
-fn passed_on(lines: &[(&str, &str)]) -> HeaderMap {
+fn forwarded(lines: &[(&str, &str)]) -> HeaderMap {
     let mut headers = headers(lines);
-    end_hop(&mut headers);
+    strip_hop_by_hop(&mut headers);
     headers
 }
 
-fn recorded(lines: &[(&str, &str)], recording: &Recording) -> HeaderMap {
-    RecordedResponse::of(StatusCode::OK, &headers(lines), RecordedBody::NotStored, recording).headers
+fn recorded(lines: &[(&str, &str)], recording: &RecordingPolicy) -> HeaderMap {
+    RecordedResponse::new(StatusCode::OK, &headers(lines), RecordedBody::NotStored, recording).headers
 }
 
 #[test]
-fn taking_lines_out_leaves_the_others_in_their_order() {
+fn filtering_preserves_header_order() {
     let lines =
         [("Date", "d"), ("B", "1"), ("Keep-Alive", "k"), ("Oncekey-Problem", "p"), ("A", "2"), ("B", "3"), ("C", "4")];
-    let mut first = passed_on(&lines);
-    strip_own(&mut first, &HeaderName::from_static("idempotency-key"));
-    let replayed = recorded(&lines, &Recording::default());
+    let mut first = forwarded(&lines);
+    strip_reserved(&mut first, &HeaderName::from_static("idempotency-key"));
+    let replayed = recorded(&lines, &RecordingPolicy::default());
     let names = |headers: &HeaderMap| headers.iter().map(|(name, _)| name.as_str().to_owned()).collect::<Vec<_>>();
     assert_eq!(names(&first), ["date", "b", "b", "a", "c"]);
     assert_eq!(names(&replayed), ["b", "b", "oncekey-problem", "a", "c"]);
 }
 
 #[test]
-fn fields_of_the_first_answer_only_are_not_recorded() {
+fn per_response_headers_are_not_recorded() {
     let dropped = [
         "Connection",
         "Keep-Alive",
@@ -62,12 +62,12 @@ fn fields_of_the_first_answer_only_are_not_recorded() {
     ];
     for name in dropped {
         assert_eq!(
-            recorded(&[(name, "1"), ("X-Kept", "1"), (name, "2")], &Recording::default()),
+            recorded(&[(name, "1"), ("X-Kept", "1"), (name, "2")], &RecordingPolicy::default()),
             headers(&[("X-Kept", "1")]),
             "{name}"
         );
     }
-    let kept = [
+    let retained = [
         "Content-Type",
         "Content-Encoding",
         "Location",
@@ -78,33 +78,33 @@ fn fields_of_the_first_answer_only_are_not_recorded() {
         "X-Proxy-Status",
         "Set-Cookie2",
     ];
-    for name in kept {
-        assert_eq!(recorded(&[(name, "1")], &Recording::default()), headers(&[(name, "1")]), "{name}");
+    for name in retained {
+        assert_eq!(recorded(&[(name, "1")], &RecordingPolicy::default()), headers(&[(name, "1")]), "{name}");
     }
 }
 
 #[test]
-fn cookies_are_recorded_if_the_route_says_so_and_dropped_headers_never() {
-    let recording = Recording {
+fn honors_store_set_cookie_and_drop_headers() {
+    let recording = RecordingPolicy {
         store_set_cookie: true,
         drop_headers: vec![HeaderName::from_static("x-trace"), HeaderName::from_static("etag")],
-        ..Recording::default()
+        ..RecordingPolicy::default()
     };
     let lines = [("Set-Cookie", "a=1"), ("X-Trace", "t"), ("Set-Cookie", "b=2"), ("ETag", "e")];
     assert_eq!(recorded(&lines, &recording), headers(&[("Set-Cookie", "a=1"), ("Set-Cookie", "b=2")]));
-    let recording = Recording { drop_headers: vec![http::header::SET_COOKIE], ..recording };
+    let recording = RecordingPolicy { drop_headers: vec![http::header::SET_COOKIE], ..recording };
     assert_eq!(recorded(&[("Set-Cookie", "a=1")], &recording), HeaderMap::new());
 }
 
 #[test]
-fn the_lines_of_one_name_keep_their_order() {
+fn repeated_header_values_keep_order() {
     let lines = [("Link", "b"), ("X-A", "1"), ("Link", "a"), ("Date", "now"), ("Link", "b"), ("Link", "")];
-    let kept: Vec<_> = recorded(&lines, &Recording::default()).get_all("link").iter().cloned().collect();
-    assert_eq!(kept, ["b", "a", "b", ""]);
+    let retained: Vec<_> = recorded(&lines, &RecordingPolicy::default()).get_all("link").iter().cloned().collect();
+    assert_eq!(retained, ["b", "a", "b", ""]);
 }
 
 #[test]
-fn what_connection_names_stays_on_its_hop() {
+fn strips_headers_listed_in_connection() {
     let lines = [
         ("Connection", "close, X-One ,, not a name"),
         ("Connection", "x-two"),
@@ -113,12 +113,12 @@ fn what_connection_names_stays_on_its_hop() {
         ("X-Three", "3"),
         ("Close", "a field like any other, were it not named"),
     ];
-    assert_eq!(passed_on(&lines), headers(&[("X-Three", "3")]));
-    assert_eq!(recorded(&lines, &Recording::default()), headers(&[("X-Three", "3")]));
+    assert_eq!(forwarded(&lines), headers(&[("X-Three", "3")]));
+    assert_eq!(recorded(&lines, &RecordingPolicy::default()), headers(&[("X-Three", "3")]));
 }
 
 #[test]
-fn a_first_answer_keeps_every_end_to_end_field() {
+fn first_response_keeps_end_to_end_headers() {
     let lines = [
         ("Date", "now"),
         ("Set-Cookie", "a=1"),
@@ -129,7 +129,7 @@ fn a_first_answer_keeps_every_end_to_end_field() {
         ("Trailer", "X-Sum"),
         ("Proxy-Authenticate", "Basic"),
     ];
-    assert_eq!(passed_on(&lines), headers(&lines));
+    assert_eq!(forwarded(&lines), headers(&lines));
     let hop_by_hop = [
         ("Keep-Alive", "5"),
         ("TE", "trailers"),
@@ -137,12 +137,12 @@ fn a_first_answer_keeps_every_end_to_end_field() {
         ("Upgrade", "h2c"),
         ("Proxy-Connection", "x"),
     ];
-    assert_eq!(passed_on(&hop_by_hop), HeaderMap::new());
+    assert_eq!(forwarded(&hop_by_hop), HeaderMap::new());
 }
 
 #[test]
-fn an_upstream_can_not_speak_for_oncekey() {
-    let mut answer = headers(&[
+fn strips_reserved_headers() {
+    let mut upstream_headers = headers(&[
         ("Idempotent-Replayed", "true"),
         ("Oncekey-Problem", "key-reused"),
         ("Oncekey-Problem-Json", "{}"),
@@ -152,13 +152,13 @@ fn an_upstream_can_not_speak_for_oncekey() {
         ("X-Key", "again"),
         ("Idempotency-Key", "not the key field of this route"),
     ]);
-    strip_own(&mut answer, &HeaderName::from_static("x-key"));
-    assert_eq!(answer, headers(&[("Idempotency-Key", "not the key field of this route")]));
+    strip_reserved(&mut upstream_headers, &HeaderName::from_static("x-key"));
+    assert_eq!(upstream_headers, headers(&[("Idempotency-Key", "not the key field of this route")]));
 }
 
-/// Stores keep heads of version 1, so it never changes.
+/// Heads are stored, so the format of each version must not change.
 #[test]
-fn version_1_of_a_kept_head_stays_as_it_is() {
+fn head_v1_is_stable() {
     let mut response = RecordedResponse {
         status: StatusCode::CREATED,
         headers: headers(&[("Location", "/a:b"), ("Link", "1"), ("Link", " ")]),
@@ -172,9 +172,8 @@ fn version_1_of_a_kept_head_stays_as_it_is() {
     assert_eq!(response.encode_head(), b"1 201 not-stored\n\n");
 }
 
-/// Nor do those of version 2.
 #[test]
-fn version_2_of_a_kept_head_is_version_1_and_its_trailers() {
+fn head_v2_adds_trailers() {
     let mut response = RecordedResponse {
         status: StatusCode::OK,
         headers: headers(&[("A", "1")]),
@@ -186,12 +185,11 @@ fn version_2_of_a_kept_head_is_version_1_and_its_trailers() {
     response.headers.clear();
     assert_eq!(response.encode_head(), b"2 200 stored\n\ngrpc-status:0\nb:2\nb:1\n\n");
     response.trailers.clear();
-    assert_eq!(response.encode_head(), b"1 200 stored\n\n", "programs that know no trailers read it");
+    assert_eq!(response.encode_head(), b"1 200 stored\n\n", "uses v1 without trailers");
 }
 
-/// Nor do those of version 3.
 #[test]
-fn version_3_of_a_kept_head_names_the_span_of_its_execution() {
+fn head_v3_adds_trace_context() {
     let trace = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331".parse().ok();
     assert!(trace.is_some());
     let trailers = headers(&[("B", "2")]);
@@ -204,20 +202,19 @@ fn version_3_of_a_kept_head_names_the_span_of_its_execution() {
     assert_eq!(response.encode_head(), [&line[..], b"a:1\n\n\n"].concat());
     assert_eq!(response.without_body().trace, trace);
     response.trace = None;
-    assert_eq!(response.encode_head(), b"1 200 stored\na:1\n\n", "untraced, any program reads it");
-}
-
-/// Nor do those of version 4.
-#[test]
-fn version_4_of_a_kept_head_is_its_status_and_all_else_is_sealed() {
-    let sealed = RecordedResponse::sealed(StatusCode::CREATED, Bytes::from_static(b"x"));
-    assert_eq!(sealed.encode_head(), b"4 201 sealed\n\n");
-    assert_eq!(RecordedResponse::decode(b"4 201 sealed\n\n", Some(Bytes::from_static(b"x"))), Ok(sealed));
+    assert_eq!(response.encode_head(), b"1 200 stored\na:1\n\n", "uses v1 without a trace");
 }
 
 #[test]
-fn a_span_that_names_nothing_is_refused() {
-    for wrong in [
+fn head_v4_exposes_only_status() {
+    let encrypted = RecordedResponse::encrypted(StatusCode::CREATED, Bytes::from_static(b"x"));
+    assert_eq!(encrypted.encode_head(), b"4 201 sealed\n\n");
+    assert_eq!(RecordedResponse::decode(b"4 201 sealed\n\n", Some(Bytes::from_static(b"x"))), Ok(encrypted));
+}
+
+#[test]
+fn rejects_invalid_trace_context() {
+    for invalid in [
         "",
         "0af7651916cd43dd8448eb211c80319c",
         "0af7651916cd43dd8448eb211c80319c-",
@@ -228,14 +225,14 @@ fn a_span_that_names_nothing_is_refused() {
         "0af7651916cd43dd8448eb211c80319c-0000000000000000",
         "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
     ] {
-        assert_eq!(wrong.parse::<TraceContext>(), Err(InvalidTraceContext), "{wrong}");
+        assert_eq!(invalid.parse::<TraceContext>(), Err(InvalidTraceContext), "{invalid}");
     }
     assert_eq!(TraceContext::new([0; 16], [1; 8]), None);
 }
 
 #[test]
-fn trailers_that_frame_route_describe_or_carry_credentials_go_nowhere() {
-    let never = [
+fn drops_forbidden_trailers() {
+    let forbidden = [
         "Authorization",
         "Connection",
         "Content-Encoding",
@@ -254,32 +251,33 @@ fn trailers_that_frame_route_describe_or_carry_credentials_go_nowhere() {
         "Upgrade",
         "WWW-Authenticate",
     ];
-    let kept = [("Grpc-Status", "0"), ("X-Sum", "1"), ("X-Sum", "2"), ("Server-Timing", "a")];
-    let all: Vec<_> = never.map(|name| (name, "1")).into_iter().chain(kept).collect();
-    let passed = end_to_end_trailers(&headers(&all));
-    assert_eq!(passed, headers(&kept));
-    let response = RecordedResponse::of(
+    let retained = [("Grpc-Status", "0"), ("X-Sum", "1"), ("X-Sum", "2"), ("Server-Timing", "a")];
+    let all: Vec<_> = forbidden.map(|name| (name, "1")).into_iter().chain(retained).collect();
+    let filtered = end_to_end_trailers(&headers(&all));
+    assert_eq!(filtered, headers(&retained));
+    let response = RecordedResponse::new(
         StatusCode::OK,
         &HeaderMap::new(),
         RecordedBody::Stored(Bytes::new()),
-        &Recording { store_set_cookie: true, ..Recording::default() },
+        &RecordingPolicy { store_set_cookie: true, ..RecordingPolicy::default() },
     );
-    assert_eq!(response.with_trailers(&headers(&all), &Recording::default()).trailers, headers(&kept));
+    assert_eq!(response.with_trailers(&headers(&all), &RecordingPolicy::default()).trailers, headers(&retained));
 }
 
 #[test]
-fn of_trailers_no_more_is_recorded_than_of_headers() {
-    let recording = Recording { drop_headers: vec![HeaderName::from_static("x-trace")], ..Recording::default() };
+fn trailers_are_filtered_like_headers() {
+    let recording =
+        RecordingPolicy { drop_headers: vec![HeaderName::from_static("x-trace")], ..RecordingPolicy::default() };
     let lines = [("Date", "d"), ("Age", "1"), ("Authentication-Info", "a"), ("X-Trace", "t"), ("X-Sum", "1")];
     let response =
-        RecordedResponse::of(StatusCode::OK, &HeaderMap::new(), RecordedBody::Stored(Bytes::new()), &recording);
+        RecordedResponse::new(StatusCode::OK, &HeaderMap::new(), RecordedBody::Stored(Bytes::new()), &recording);
     let response = response.with_trailers(&headers(&lines), &recording);
     assert_eq!(response.trailers, headers(&[("X-Sum", "1")]));
     assert!(response.without_body().trailers.is_empty());
 }
 
 #[test]
-fn a_head_that_was_not_kept_so_is_refused() {
+fn rejects_malformed_head() {
     for (head, error) in [
         (&b""[..], DecodeError::Version),
         (b"1", DecodeError::Version),
@@ -333,16 +331,16 @@ fn a_head_that_was_not_kept_so_is_refused() {
 }
 
 #[test]
-fn more_lines_than_a_header_map_takes_are_refused() {
+fn rejects_too_many_headers() {
     let lines: Vec<_> = (0..40_000).map(|number| format!("x-{number}:")).collect();
     let head = format!("1 200 not-stored\n{}\n\n", lines.join("\n"));
     assert_eq!(RecordedResponse::decode(head.as_bytes(), None), Err(DecodeError::Header));
 }
 
 #[test]
-fn debug_output_holds_no_body() {
+fn debug_omits_body() {
     assert_eq!(format!("{:?}", RecordedBody::Stored(Bytes::from_static(b"secret"))), "Stored(6 bytes)");
-    assert_eq!(format!("{:?}", RecordedBody::Sealed(Bytes::from_static(b"secret"))), "Sealed(6 bytes)");
+    assert_eq!(format!("{:?}", RecordedBody::Encrypted(Bytes::from_static(b"secret"))), "Encrypted(6 bytes)");
 }
 
 fn response() -> impl Strategy<Value = RecordedResponse> {
@@ -366,27 +364,27 @@ fn response() -> impl Strategy<Value = RecordedResponse> {
 }
 
 fn body_of(response: &RecordedResponse) -> Option<Bytes> {
-    response.body.kept().cloned()
+    response.body.stored_bytes().cloned()
 }
 
 proptest! {
     #[test]
-    fn a_response_is_read_back_as_it_was_kept(response in response()) {
+    fn responses_round_trip(response in response()) {
         let head = response.encode_head();
         let decoded = RecordedResponse::decode(&head, body_of(&response)).unwrap();
-        prop_assert_eq!(decoded.encode_head(), head, "the order of lines too");
+        prop_assert_eq!(decoded.encode_head(), head, "header order is preserved");
         prop_assert_eq!(decoded, response);
     }
 
     #[test]
-    fn a_head_that_was_cut_off_is_refused(response in response(), cut in any::<prop::sample::Index>()) {
+    fn rejects_truncated_head(response in response(), cut in any::<prop::sample::Index>()) {
         let head = response.encode_head();
         let head = &head[..cut.index(head.len())];
         prop_assert!(RecordedResponse::decode(head, body_of(&response)).is_err());
     }
 
     #[test]
-    fn what_is_read_from_any_bytes_is_what_they_say(
+    fn decodable_bytes_round_trip(
         start in "([123] [0-9]{3} (not-)?stored( 0{31}1-0{15}1)?\n(a:b\n\n)?|[123] |)", rest in prop::collection::vec(any::<u8>(), 0..40), end in "(\n\n|)"
     ) {
         let head = [start.as_bytes(), &rest, end.as_bytes()].concat();

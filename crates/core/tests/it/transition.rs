@@ -1,69 +1,70 @@
-//! The transition table (E4, E5, A3), written out and not derived: every state, every event, held or not.
+//! Checks the state machine against a handwritten table and its invariants.
 
-use Event::{Claim, Complete, Fail, Lapse, ResolveCompleted, ResolveFailed, WriteOff};
-use Refusal::{AlreadyWritten, Fenced, State as WrongState};
+use Event::{Claim, Complete, ExpireClaim, Fail, MarkUnknown, ResolveCompleted, ResolveFailed};
 use State::{Completed, Failed, Processing, Unknown};
-use oncekey_core::{Event, Refusal, State, transition};
+use TransitionError::{AlreadyWritten, Fenced, InvalidState as WrongState};
+use oncekey_core::{Event, State, TransitionError, transition};
 use proptest::prelude::*;
 
-type Row = (Option<State>, Event, Result<State, Refusal>, Result<State, Refusal>);
+type Row = (Option<State>, Event, Result<State, TransitionError>, Result<State, TransitionError>);
 
-/// From, event, result when the writer's token (for a claim: token and state) is the record's, result when it isn't.
+/// Columns: state, event, result if the writer's token matches, result if it does not. A claim must
+/// also match the state.
 #[rustfmt::skip]
 const TABLE: [Row; 35] = [
     (None,             Claim,            Ok(Processing),      Ok(Processing)),
     (None,             Complete,         Err(WrongState),     Err(WrongState)),
     (None,             Fail,             Err(WrongState),     Err(WrongState)),
-    (None,             WriteOff,         Err(WrongState),     Err(WrongState)),
-    (None,             Lapse,            Err(WrongState),     Err(WrongState)),
+    (None,             MarkUnknown,         Err(WrongState),     Err(WrongState)),
+    (None,             ExpireClaim,            Err(WrongState),     Err(WrongState)),
     (None,             ResolveCompleted, Err(WrongState),     Err(WrongState)),
     (None,             ResolveFailed,    Err(WrongState),     Err(WrongState)),
-    // A claim on `processing` replaces one that lapsed and expired unnoticed.
+    // A claim can replace a `processing` record that expired without being marked unknown.
     (Some(Processing), Claim,            Ok(Processing),      Err(Fenced)),
     (Some(Processing), Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Processing), Fail,             Ok(Failed),          Err(Fenced)),
-    (Some(Processing), WriteOff,         Ok(Unknown),         Err(Fenced)),
-    (Some(Processing), Lapse,            Ok(Unknown),         Err(Fenced)),
+    (Some(Processing), MarkUnknown,         Ok(Unknown),         Err(Fenced)),
+    (Some(Processing), ExpireClaim,            Ok(Unknown),         Err(Fenced)),
     (Some(Processing), ResolveCompleted, Err(WrongState),     Err(Fenced)),
     (Some(Processing), ResolveFailed,    Err(WrongState),     Err(Fenced)),
-    // A claim on `completed` replaces an expired one; nothing else moves it.
+    // Only a claim on an expired record can replace `completed`.
     (Some(Completed),  Claim,            Ok(Processing),      Err(Fenced)),
     (Some(Completed),  Complete,         Err(AlreadyWritten), Err(Fenced)),
     (Some(Completed),  Fail,             Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  WriteOff,         Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  Lapse,            Err(WrongState),     Err(Fenced)),
+    (Some(Completed),  MarkUnknown,         Err(WrongState),     Err(Fenced)),
+    (Some(Completed),  ExpireClaim,            Err(WrongState),     Err(Fenced)),
     (Some(Completed),  ResolveCompleted, Err(WrongState),     Err(Fenced)),
     (Some(Completed),  ResolveFailed,    Err(WrongState),     Err(Fenced)),
     (Some(Failed),     Claim,            Ok(Processing),      Err(Fenced)),
-    // Late, after an operator's `failed` and before a retry: the truth wins.
+    // A late outcome overrides an operator's `failed` until a retry claims the record.
     (Some(Failed),     Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Failed),     Fail,             Err(AlreadyWritten), Err(Fenced)),
-    (Some(Failed),     WriteOff,         Err(WrongState),     Err(Fenced)),
-    (Some(Failed),     Lapse,            Err(WrongState),     Err(Fenced)),
+    (Some(Failed),     MarkUnknown,         Err(WrongState),     Err(Fenced)),
+    (Some(Failed),     ExpireClaim,            Err(WrongState),     Err(Fenced)),
     (Some(Failed),     ResolveCompleted, Err(WrongState),     Err(Fenced)),
     (Some(Failed),     ResolveFailed,    Err(WrongState),     Err(Fenced)),
     (Some(Unknown),    Claim,            Ok(Processing),      Err(Fenced)),
-    // Lapsed and not taken over: a late outcome counts.
+    // A late outcome is accepted if the record has not been reclaimed.
     (Some(Unknown),    Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Unknown),    Fail,             Ok(Failed),          Err(Fenced)),
-    (Some(Unknown),    WriteOff,         Err(AlreadyWritten), Err(Fenced)),
-    (Some(Unknown),    Lapse,            Err(AlreadyWritten), Err(Fenced)),
+    (Some(Unknown),    MarkUnknown,         Err(AlreadyWritten), Err(Fenced)),
+    (Some(Unknown),    ExpireClaim,            Err(AlreadyWritten), Err(Fenced)),
     (Some(Unknown),    ResolveCompleted, Ok(Completed),       Err(Fenced)),
     (Some(Unknown),    ResolveFailed,    Ok(Failed),          Err(Fenced)),
 ];
 
 #[test]
-fn every_transition_is_as_the_table_says() {
-    for (from, event, held, not_held) in TABLE {
-        assert_eq!(transition(from, event, true), held, "{from:?} {event:?}, held");
-        assert_eq!(transition(from, event, false), not_held, "{from:?} {event:?}, not held");
+fn transitions_match_table() {
+    for (from, event, on_match, on_mismatch) in TABLE {
+        assert_eq!(transition(from, event, true), on_match, "{from:?} {event:?}, token matches");
+        assert_eq!(transition(from, event, false), on_mismatch, "{from:?} {event:?}, token differs");
     }
 }
 
 #[test]
-fn the_table_has_every_state_and_event_once() {
-    let froms = std::iter::once(None).chain(State::ALL.map(Some));
-    for from in froms {
+fn table_is_exhaustive() {
+    let states = std::iter::once(None).chain(State::ALL.map(Some));
+    for from in states {
         for event in Event::ALL {
             let rows = TABLE.iter().filter(|row| row.0 == from && row.1 == event);
             assert_eq!(rows.count(), 1, "{from:?} {event:?}");
@@ -71,92 +72,92 @@ fn the_table_has_every_state_and_event_once() {
     }
 }
 
-/// What a store does with a record: state and token, changed by events of which each bears a token.
+/// A minimal model of a record in a store.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct Stored {
+struct StoredRecord {
     state: State,
     token: u8,
 }
 
-/// An event by the writer `token`. A claim is made on what its claimant `saw`.
+/// An event from the holder of `token`. A claim is conditional on the `observed` record.
 #[derive(Clone, Copy, Debug)]
 struct Write {
     event: Event,
     token: u8,
-    saw: Option<Stored>,
+    observed: Option<StoredRecord>,
 }
 
-fn apply(stored: Option<Stored>, write: Write) -> Option<Stored> {
+fn apply(stored: Option<StoredRecord>, write: Write) -> Option<StoredRecord> {
     let matches = match write.event {
-        Event::Claim => stored == write.saw,
+        Event::Claim => stored == write.observed,
         _ => stored.is_some_and(|stored| stored.token == write.token),
     };
     match transition(stored.map(|stored| stored.state), write.event, matches) {
         Err(_) => stored,
         Ok(state) if matches!(write.event, Event::Claim | Event::ResolveCompleted) => {
-            Some(Stored { state, token: write.token })
+            Some(StoredRecord { state, token: write.token })
         }
-        Ok(state) => Some(Stored { state, token: stored.map_or(write.token, |stored| stored.token) }),
+        Ok(state) => Some(StoredRecord { state, token: stored.map_or(write.token, |stored| stored.token) }),
     }
 }
 
-fn stored() -> impl Strategy<Value = Stored> {
-    (prop::sample::select(State::ALL.to_vec()), 0..3u8).prop_map(|(state, token)| Stored { state, token })
+fn stored() -> impl Strategy<Value = StoredRecord> {
+    (prop::sample::select(State::ALL.to_vec()), 0..3u8).prop_map(|(state, token)| StoredRecord { state, token })
 }
 
 fn write() -> impl Strategy<Value = Write> {
     (prop::sample::select(Event::ALL.to_vec()), 0..3u8, prop::option::of(stored()))
-        .prop_map(|(event, token, saw)| Write { event, token, saw })
+        .prop_map(|(event, token, observed)| Write { event, token, observed })
 }
 
 proptest! {
     #[test]
-    fn a_fenced_writer_changes_nothing(stored in stored(), write in write()) {
+    fn fenced_write_has_no_effect(stored in stored(), write in write()) {
         if write.event != Event::Claim && write.token != stored.token {
             prop_assert_eq!(apply(Some(stored), write), Some(stored));
         }
     }
 
     #[test]
-    fn only_a_claim_that_saw_it_leaves_completed(token in 0..3u8, write in write()) {
-        let completed = Stored { state: State::Completed, token };
+    fn only_matching_claim_replaces_completed(token in 0..3u8, write in write()) {
+        let completed = StoredRecord { state: State::Completed, token };
         if apply(Some(completed), write) != Some(completed) {
             prop_assert_eq!(write.event, Event::Claim);
-            prop_assert_eq!(write.saw, Some(completed));
+            prop_assert_eq!(write.observed, Some(completed));
         }
     }
 
     #[test]
-    fn a_write_that_is_repeated_changes_nothing_more(stored in prop::option::of(stored()), write in write()) {
+    fn writes_are_idempotent(stored in prop::option::of(stored()), write in write()) {
         let once = apply(stored, write);
-        let after_own_claim = write.event == Event::Claim && once == write.saw;
+        let after_own_claim = write.event == Event::Claim && once == write.observed;
         if !after_own_claim {
             prop_assert_eq!(apply(once, write), once);
         }
     }
 
     #[test]
-    fn of_two_claims_on_the_same_sight_one_is_granted(saw in prop::option::of(stored()), tokens in prop::array::uniform2(3..6u8)) {
+    fn only_one_competing_claim_is_granted(observed in prop::option::of(stored()), tokens in prop::array::uniform2(3..6u8)) {
         prop_assume!(tokens[0] != tokens[1]);
-        let claim = |token| Write { event: Event::Claim, token, saw };
-        let first = apply(saw, claim(tokens[0]));
-        prop_assert_eq!(first, Some(Stored { state: State::Processing, token: tokens[0] }));
+        let claim = |token| Write { event: Event::Claim, token, observed };
+        let first = apply(observed, claim(tokens[0]));
+        prop_assert_eq!(first, Some(StoredRecord { state: State::Processing, token: tokens[0] }));
         prop_assert_eq!(apply(first, claim(tokens[1])), first);
     }
 
     #[test]
-    fn after_an_operators_completed_no_owner_writes(token in 0..3u8, write in write()) {
-        let unknown = Stored { state: State::Unknown, token };
+    fn resolving_as_completed_fences_owner(token in 0..3u8, write in write()) {
+        let unknown = StoredRecord { state: State::Unknown, token };
         let resolution = transition(Some(unknown.state), Event::ResolveCompleted, true);
         prop_assert_eq!(resolution, Ok(State::Completed));
-        let resolved = Stored { state: State::Completed, token: 9 };
+        let resolved = StoredRecord { state: State::Completed, token: 9 };
         if write.event != Event::Claim {
             prop_assert_eq!(apply(Some(resolved), write), Some(resolved));
         }
     }
 
     #[test]
-    fn nothing_but_a_claim_makes_a_record_or_makes_one_run(stored in prop::option::of(stored()), write in write()) {
+    fn only_claim_enters_processing(stored in prop::option::of(stored()), write in write()) {
         let after = apply(stored, write);
         if after != stored && after.is_some_and(|after| after.state == State::Processing) {
             prop_assert_eq!(write.event, Event::Claim);

@@ -1,8 +1,8 @@
-//! The shared vectors: keys (K2, K3) and fingerprints (F1–F8).
+//! Runs the shared key and fingerprint test vectors.
 
 use base64::Engine;
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
-use oncekey_core::fingerprint::{Body, Operation, Pointer};
+use oncekey_core::fingerprint::{Body, Pointer, RequestParts};
 use oncekey_core::{Fingerprint, Key, KeyFormat, Recipe};
 use serde::Deserialize;
 
@@ -55,19 +55,19 @@ impl Request {
         let named: Vec<HeaderName> = self.fingerprint_headers.iter().map(|name| name.parse().unwrap()).collect();
         let ignore: Vec<Pointer> = self.ignore.iter().map(|pointer| pointer.parse().unwrap()).collect();
         let sent = base64::engine::general_purpose::STANDARD.decode(&self.body_base64).unwrap();
-        let operation = Operation {
+        let operation = RequestParts {
             method: &self.method.parse::<Method>().unwrap(),
             path: &self.path,
             query: Some(&self.query),
             headers: &headers,
             body: &Body::decode(&headers, &sent, 1024 * 1024).unwrap(),
         };
-        Fingerprint::of(&operation, &Recipe::new(&named).unwrap().ignoring(ignore))
+        Fingerprint::compute(&operation, &Recipe::new(&named).unwrap().with_ignored(ignore))
     }
 }
 
 #[test]
-fn every_fingerprint_vector_holds() {
+fn fingerprint_vectors_pass() {
     let vectors: Fingerprints = serde_json::from_str(include_str!("../vectors/fingerprint.json")).unwrap();
     assert!(!vectors.cases.is_empty());
     for FingerprintCase { name, same, different, .. } in &vectors.cases {
@@ -98,7 +98,7 @@ struct KeyCase {
 }
 
 #[test]
-fn every_key_vector_holds() {
+fn key_vectors_pass() {
     let vectors: Keys = serde_json::from_str(include_str!("../vectors/keys.json")).unwrap();
     assert!(!vectors.cases.is_empty());
     for case in vectors.cases {

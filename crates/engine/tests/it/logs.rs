@@ -1,4 +1,4 @@
-//! No log line at any level holds a key or a scope (P2).
+//! Log redaction at every level.
 
 use std::time::Duration;
 
@@ -6,40 +6,40 @@ use oncekey_engine::Settings;
 use oncekey_store::{Resolution, Store};
 use oncekey_store_test::{Fault, Log, Op, samples};
 
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, spawn};
+use crate::fixture::{Fixture, spawn};
+use crate::upstream::{Behavior, Upstream};
 
 const KEY: &str = "key-that-no-line-may-hold";
 const SCOPE: &str = "scope-that-no-line-may-hold";
 
 #[tokio::test(start_paused = true)]
-async fn no_log_line_holds_a_key_or_a_scope() {
-    let (log, _listening) = Log::begin();
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_with(Settings { record_retry: Duration::from_secs(1), ..Settings::default() }).await;
+async fn logs_contain_no_keys_or_scopes() {
+    let (log, _guard) = Log::capture();
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node_with(Settings { record_retry: Duration::from_secs(1), ..Settings::default() }).await;
     let call = |part: &str| {
         let mut call = upstream.call(&format!("{KEY}-{part}"));
         call.identity = samples::identity(SCOPE, &format!("{KEY}-{part}"));
         call
     };
     for fault in [Fault::NotApplied, Fault::ReplyLost, Fault::Corrupt] {
-        world.store.fail_next(Op::Claim, fault.clone());
+        fixture.store.fail_next(Op::Claim, fault.clone());
         engine.run(call(&format!("claim-{fault:?}"))).await;
-        world.store.fail_next(Op::Record, fault.clone());
+        fixture.store.fail_next(Op::RecordOutcome, fault.clone());
         engine.run(call(&format!("record-{fault:?}"))).await;
     }
-    for (run, part) in [(Run::Lose, "lost"), (Run::Refuse, "refused")] {
-        upstream.next(run);
+    for (run, part) in [(Behavior::Disconnect, "lost"), (Behavior::Refuse, "refused")] {
+        upstream.push(run);
         engine.run(call(part)).await;
     }
-    let gate = upstream.held(Run::Lose);
+    let gate = upstream.push_gated(Behavior::Disconnect);
     let fenced = spawn(&engine, call("fenced"));
     gate.reached().await;
-    world.clock.advance(Duration::from_secs(631));
-    let verdict = Resolution::Completed { response: samples::response("theirs"), token: samples::token() };
-    world.store.resolve(call("fenced").identity.id(), verdict).await.expect("resolved");
+    fixture.clock.advance(Duration::from_secs(631));
+    let resolution = Resolution::Completed { response: samples::response("theirs"), token: samples::token() };
+    fixture.store.resolve(call("fenced").identity.id(), resolution).await.expect("resolved");
     gate.open();
-    fenced.await.expect("it ends");
+    fenced.await.expect("the call finishes");
     engine.shutdown(Duration::ZERO).await;
 
     let lines = log.text();

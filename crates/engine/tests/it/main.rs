@@ -1,27 +1,27 @@
-//! The engine on the memory store: what it executes, what it answers, and what it leaves in the records.
+//! Engine tests on the memory store.
 
 mod broken_store;
+mod fixture;
 mod upstream;
-mod world;
 
+mod claim_check;
+mod execution;
 mod expiry;
-mod failing;
-mod lapsing;
+mod fail_open;
+mod failures;
+mod jobs;
 mod logs;
 mod mismatch;
 mod nodes;
-mod once;
 mod one_execution;
-mod owning;
-mod probing;
+mod probe_policy;
+mod queue;
 mod quota;
-mod replaying;
-mod retrying;
+mod replay;
+mod retry_policy;
 mod shutdown;
 mod store_faults;
 mod streaming;
 mod transactions;
-mod unguarded;
 mod unrecorded;
-mod waiting;
-mod working;
+mod waiters;

@@ -1,151 +1,151 @@
-//! Two nodes on one store: duplicates across nodes, owners that die, outcomes that come late (W1, W4, E4).
+//! Duplicates and owner failures across two nodes that share a store.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::Verdict;
+use oncekey_core::policy::ResponseClass;
 use oncekey_store::Store;
-use oncekey_store_test::{Fault, Gate, Op, pass};
+use oncekey_store_test::{Fault, Gate, Op, advance_time};
 use tokio::time::Instant;
 
-use crate::broken_store::{Breaks, BrokenStore};
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, count, said, say, settings, settle, spawn};
+use crate::broken_store::{BrokenStore, StoreBug};
+use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::upstream::{Behavior, Upstream};
 
-/// Runs a call on one node, held at the gate; gives the other node.
-struct Apart {
-    world: World,
+/// One node with a call held at `gate`, and a second idle node.
+struct TwoNodes {
+    fixture: Fixture,
     upstream: Arc<Upstream>,
     gate: Gate,
-    first: tokio::task::JoinHandle<oncekey_engine::Ended<u32>>,
+    first: tokio::task::JoinHandle<oncekey_engine::CallOutcome<u32>>,
     other: oncekey_engine::Engine<u32>,
 }
 
-async fn apart(run: Run) -> Apart {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let (node, other) = (world.node().await, world.node().await);
-    let gate = upstream.held(run);
+async fn two_nodes(run: Behavior) -> TwoNodes {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let (node, other) = (fixture.node().await, fixture.node().await);
+    let gate = upstream.push_gated(run);
     let first = spawn(&node, upstream.call("k"));
     gate.reached().await;
-    Apart { world, upstream, gate, first, other }
+    TwoNodes { fixture, upstream, gate, first, other }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_duplicate_on_another_node_waits_and_gets_the_replay() {
-    let Apart { upstream, gate, first, other, .. } = apart(Run::Answer(Verdict::Completed)).await;
+async fn remote_duplicate_waits_for_replay() {
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
     let waiters: Vec<_> = (0..10).map(|_| spawn(&other, upstream.call("k"))).collect();
-    settle().await;
+    run_until_idle().await;
     assert!(waiters.iter().all(|waiter| !waiter.is_finished()));
     gate.open();
-    assert_eq!(count(&said(waiters).await, "waited run 1"), 10);
-    assert_eq!(said(vec![first]).await, ["first 1"]);
+    assert_eq!(count(&join_outcomes(waiters).await, "waited run 1"), 10);
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_duplicate_on_another_node_waits_no_longer_than_wait() {
-    let Apart { world, upstream, first, other, .. } = apart(Run::Answer(Verdict::Completed)).await;
-    let asked = Instant::now();
-    assert_eq!(say(&other.run(upstream.call("k")).await), "in progress");
-    let waited = asked.elapsed();
+async fn remote_duplicate_times_out_after_wait() {
+    let TwoNodes { fixture, upstream, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    let started = Instant::now();
+    assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
+    let waited = started.elapsed();
     assert!(Duration::from_secs(1) <= waited && waited < Duration::from_millis(1100), "{waited:?}");
-    settle().await;
-    let looks = world.store.calls(Op::Peek);
-    pass(Duration::from_secs(5)).await;
-    assert_eq!(world.store.calls(Op::Peek), looks, "nobody waits, nobody asks");
+    run_until_idle().await;
+    let polls = fixture.store.calls(Op::GetMetadata);
+    advance_time(Duration::from_secs(5)).await;
+    assert_eq!(fixture.store.calls(Op::GetMetadata), polls, "polling must stop without waiters");
     assert!(!first.is_finished());
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_request_on_another_node_is_refused() {
-    let Apart { upstream, other, .. } = apart(Run::Answer(Verdict::Completed)).await;
+async fn remote_mismatch_is_rejected() {
+    let TwoNodes { upstream, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
     let same = spawn(&other, upstream.call("k"));
-    settle().await;
-    assert_eq!(say(&other.run(upstream.other_call("k")).await), "mismatch");
+    run_until_idle().await;
+    assert_eq!(describe(&other.run(upstream.mismatched_call("k")).await), "mismatch");
     assert!(!same.is_finished());
 }
 
 #[tokio::test(start_paused = true)]
-async fn waiters_of_another_node_get_the_answer_of_a_failed_run() {
-    let Apart { upstream, gate, first, other, .. } = apart(Run::Answer(Verdict::Failed)).await;
+async fn remote_waiters_share_failed_response() {
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Failed)).await;
     let waiters: Vec<_> = (0..5).map(|_| spawn(&other, upstream.call("k"))).collect();
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    assert_eq!(count(&said(waiters).await, "waited run 1"), 5);
-    assert_eq!(said(vec![first]).await, ["first 1"]);
+    assert_eq!(count(&join_outcomes(waiters).await, "waited run 1"), 5);
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn when_the_other_node_sent_nothing_one_waiter_here_executes() {
-    let Apart { upstream, gate, first, other, .. } = apart(Run::Refuse).await;
+async fn remote_waiter_takes_over_when_nothing_was_sent() {
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Refuse).await;
     let waiters: Vec<_> = (0..5).map(|_| spawn(&other, upstream.call("k"))).collect();
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    let answers = said(waiters).await;
-    assert_eq!((count(&answers, "first 2"), count(&answers, "waited run 2")), (1, 4));
-    assert_eq!(said(vec![first]).await, ["not executed"]);
+    let outcomes = join_outcomes(waiters).await;
+    assert_eq!((count(&outcomes, "first 2"), count(&outcomes, "waited run 2")), (1, 4));
+    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
     assert_eq!(upstream.attempts(), [1, 2]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_still_waits_gets_the_first_answer_when_the_asking_caller_has_left() {
-    let Apart { upstream, gate, first, other, .. } = apart(Run::Refuse).await;
-    let asking = spawn(&other, upstream.call("k"));
-    settle().await;
+async fn remote_waiter_replaces_cancelled_leader() {
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Refuse).await;
+    let leader = spawn(&other, upstream.call("k"));
+    run_until_idle().await;
     let waiter = spawn(&other, upstream.call("k"));
-    settle().await;
-    asking.abort();
-    settle().await;
+    run_until_idle().await;
+    leader.abort();
+    run_until_idle().await;
     gate.open();
-    assert_eq!(said(vec![first, waiter]).await, ["not executed", "first 2"]);
+    assert_eq!(join_outcomes(vec![first, waiter]).await, ["not executed", "first 2"]);
 }
 
-/// Lets the owner fall silent for longer than its lease while a duplicate waits elsewhere.
-async fn owner_gone(face: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> (String, u32) {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let dying = world.second_face();
-    dying.fail_always(Op::Record, Fault::NotApplied);
-    let node = world.node_on(dying.clone(), settings()).await;
-    let other = world.node_on(face(world.store.clone()), settings()).await;
-    upstream.next(Run::Hang);
+/// Expires the owner's lease while a duplicate waits on another node.
+async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> (String, u32) {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let dying = fixture.store_handle();
+    dying.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    let node = fixture.node_on(dying.clone(), settings()).await;
+    let other = fixture.node_on(wrap_store(fixture.store.clone()), settings()).await;
+    upstream.push(Behavior::Hang);
     let _first = spawn(&node, upstream.call("k"));
-    settle().await;
+    run_until_idle().await;
     dying.fail_always(Op::Heartbeat, Fault::NotApplied);
     let waiter = spawn(&other, upstream.call("k"));
-    settle().await;
-    world.clock.advance(Duration::from_secs(31));
-    let answer = said(vec![waiter]).await.remove(0);
-    (answer, upstream.runs())
+    run_until_idle().await;
+    fixture.clock.advance(Duration::from_secs(31));
+    let outcome = join_outcomes(vec![waiter]).await.remove(0);
+    (outcome, upstream.runs())
 }
 
 #[tokio::test(start_paused = true)]
-async fn waiters_are_told_when_the_owner_is_gone_and_nothing_runs_again() {
-    assert_eq!(owner_gone(|store| store).await, ("unknown".to_owned(), 1));
+async fn dead_owner_yields_unknown_without_reexecution() {
+    assert_eq!(run_with_dead_owner(|store| store).await, ("unknown".to_owned(), 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_takes_every_owner_for_alive_is_caught() {
-    let (answer, _) = owner_gone(|store| Arc::new(BrokenStore(store, Breaks::Lapses))).await;
-    assert_ne!(answer, "unknown");
+async fn control_store_ignoring_leases_hides_dead_owner() {
+    let (outcome, _) = run_with_dead_owner(|store| Arc::new(BrokenStore(store, StoreBug::IgnoresLeases))).await;
+    assert_ne!(outcome, "unknown");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_stops_answering_keeps_waiters_no_longer_than_wait() {
+async fn store_outage_does_not_extend_wait() {
     for fault in [Fault::NotApplied, Fault::HeldBefore(Gate::default())] {
-        let Apart { world, upstream, other, .. } = apart(Run::Answer(Verdict::Completed)).await;
-        world.store.fail_always(Op::Peek, fault);
-        assert_eq!(say(&other.run(upstream.call("k")).await), "in progress");
+        let TwoNodes { fixture, upstream, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+        fixture.store.fail_always(Op::GetMetadata, fault);
+        assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_look_that_hangs_does_not_blind_the_node_for_good() {
-    let Apart { world, upstream, gate, other, .. } = apart(Run::Answer(Verdict::Completed)).await;
-    world.store.hold_before(Op::Peek);
-    assert_eq!(say(&other.run(upstream.call("k")).await), "in progress");
-    pass(Duration::from_secs(10)).await;
+async fn poller_recovers_from_hung_query() {
+    let TwoNodes { fixture, upstream, gate, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    fixture.store.hold_before(Op::GetMetadata);
+    assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
+    advance_time(Duration::from_secs(10)).await;
     let waiter = spawn(&other, upstream.call("k"));
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    assert_eq!(said(vec![waiter]).await, ["waited run 1"]);
+    assert_eq!(join_outcomes(vec![waiter]).await, ["waited run 1"]);
 }

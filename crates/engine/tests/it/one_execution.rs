@@ -1,87 +1,90 @@
-//! One execution, however many ask at once (E1, W1), and the negative control.
+//! Concurrent duplicates cause one execution.
 
 use std::sync::Arc;
 
-use oncekey_core::policy::{Policy, Verdict};
+use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_store::Store;
 
-use crate::broken_store::{Breaks, BrokenStore};
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, count, patient, said, settings, settle, spawn};
+use crate::broken_store::{BrokenStore, StoreBug};
+use crate::fixture::{Fixture, count, join_outcomes, long_wait_policy, run_until_idle, settings, spawn};
+use crate::upstream::{Behavior, Upstream};
 
-/// `count` callers at once on one key of a slow upstream.
+/// Runs concurrent calls for one key against a slow upstream.
 async fn storm(callers: usize) -> (Arc<Upstream>, Vec<String>) {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let gate = upstream.held(Run::Answer(Verdict::Completed));
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
     let policy = Policy { max_waiters: callers, ..Policy::default() };
-    let calls = (0..callers).map(|_| spawn(&engine, upstream.call_under("k", policy.clone()))).collect();
+    let calls = (0..callers).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
     gate.reached().await;
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    let answers = said(calls).await;
-    (upstream, answers)
+    let outcomes = join_outcomes(calls).await;
+    (upstream, outcomes)
 }
 
 #[tokio::test(start_paused = true)]
-async fn sixty_four_calls_at_once_are_one_execution_and_one_first_answer() {
-    let (upstream, answers) = storm(64).await;
+async fn sixty_four_duplicates_execute_once() {
+    let (upstream, outcomes) = storm(64).await;
     assert_eq!(upstream.runs(), 1);
-    assert_eq!(count(&answers, "first 1"), 1);
-    assert_eq!(count(&answers, "waited run 1"), 63);
+    assert_eq!(count(&outcomes, "first 1"), 1);
+    assert_eq!(count(&outcomes, "waited run 1"), 63);
 }
 
 #[tokio::test(start_paused = true)]
-async fn five_hundred_calls_at_once_are_one_execution_and_one_first_answer() {
-    let (upstream, answers) = storm(500).await;
+async fn five_hundred_duplicates_execute_once() {
+    let (upstream, outcomes) = storm(500).await;
     assert_eq!(upstream.runs(), 1);
-    assert_eq!(count(&answers, "first 1"), 1);
-    assert_eq!(count(&answers, "waited run 1"), 499);
+    assert_eq!(count(&outcomes, "first 1"), 1);
+    assert_eq!(count(&outcomes, "waited run 1"), 499);
 }
 
-/// Rounds of callers on real threads, spread over two nodes, on a fast upstream; the runs and first answers of each round.
-async fn rounds(face: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<(u32, usize)> {
-    let world = World::new();
+/// Races calls on real threads across two nodes. Returns the number of executions and original
+/// responses in each round.
+async fn rounds(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<(u32, usize)> {
+    let fixture = Fixture::new();
     let mut nodes = Vec::new();
     for _ in 0..2 {
-        nodes.push(world.node_on(face(world.store.clone()), settings()).await);
+        nodes.push(fixture.node_on(wrap_store(fixture.store.clone()), settings()).await);
     }
     let mut rounds = Vec::new();
     for round in 0..50 {
         let upstream = Upstream::new();
-        let call = |index: usize| spawn(&nodes[index % 2], upstream.call_under(&format!("key-{round}"), patient()));
-        let answers = said((0..32).map(call).collect()).await;
-        let firsts = count(&answers, "first 1");
-        let replays = count(&answers, "waited run 1") + count(&answers, "replay run 1");
+        let call = |index: usize| {
+            spawn(&nodes[index % 2], upstream.call_with_policy(&format!("key-{round}"), long_wait_policy()))
+        };
+        let outcomes = join_outcomes((0..32).map(call).collect()).await;
+        let firsts = count(&outcomes, "first 1");
+        let replays = count(&outcomes, "waited run 1") + count(&outcomes, "replay run 1");
         rounds.push((upstream.runs(), if firsts + replays == 32 { firsts } else { usize::MAX }));
     }
     rounds
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn callers_that_race_on_two_nodes_are_one_execution_and_get_one_answer() {
+async fn duplicates_racing_on_two_nodes_execute_once() {
     for (runs, firsts) in rounds(|store| store).await {
         assert_eq!((runs, firsts), (1, 1));
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_store_that_grants_every_claim_is_caught() {
-    let rounds = rounds(|store| Arc::new(BrokenStore(store, Breaks::Claims))).await;
+async fn control_store_granting_all_claims_executes_twice() {
+    let rounds = rounds(|store| Arc::new(BrokenStore(store, StoreBug::GrantsAllClaims))).await;
     assert!(rounds.iter().any(|(runs, _)| *runs > 1), "{rounds:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_and_scopes_do_not_wait_for_each_other() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let gate = upstream.held(Run::Answer(Verdict::Completed));
+async fn keys_and_scopes_are_independent() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
     let slow = spawn(&engine, upstream.call("slow"));
     gate.reached().await;
     let mut same_key = upstream.call("slow");
     same_key.identity = oncekey_store_test::samples::identity("acc-2", "slow");
     let others = vec![spawn(&engine, upstream.call("fast")), spawn(&engine, same_key)];
-    assert_eq!(said(others).await, ["first 2", "first 3"]);
+    assert_eq!(join_outcomes(others).await, ["first 2", "first 3"]);
     gate.open();
-    assert_eq!(said(vec![slow]).await, ["first 1"]);
+    assert_eq!(join_outcomes(vec![slow]).await, ["first 1"]);
 }

@@ -1,110 +1,110 @@
-//! How many records a scope may have (`max_records_per_scope`): whom that stops, and whom it doesn't.
+//! The `max_records_per_scope` quota.
 
 use std::time::Duration;
 
-use oncekey_core::policy::Verdict;
+use oncekey_core::policy::ResponseClass;
 use oncekey_engine::{Engine, Settings};
 use oncekey_store::Store;
 use oncekey_store_test::{Fault, Op, samples};
 
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, said, say, settings, settle, spawn};
+use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::upstream::{Behavior, Upstream};
 
-fn quota(most: u64) -> Settings {
-    Settings { max_records_per_scope: Some(most), ..settings() }
+fn quota(limit: u64) -> Settings {
+    Settings { max_records_per_scope: Some(limit), ..settings() }
 }
 
-async fn node(world: &World, most: u64) -> Engine<u32> {
-    world.node_with(quota(most)).await
+async fn node(fixture: &Fixture, limit: u64) -> Engine<u32> {
+    fixture.node_with(quota(limit)).await
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_scope_gets_no_more_records_than_it_may_have_and_other_scopes_theirs() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = node(&world, 3).await;
-    for (key, what) in
+async fn quota_is_enforced_per_scope() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = node(&fixture, 3).await;
+    for (key, expected) in
         [("a", "first 1"), ("b", "first 2"), ("c", "first 3"), ("d", "quota exceeded"), ("e", "quota exceeded")]
     {
-        assert_eq!(say(&engine.run(upstream.call(key)).await), what);
+        assert_eq!(describe(&engine.run(upstream.call(key)).await), expected);
     }
     let mut other = upstream.call("a");
     other.identity = samples::identity("acc-2", "a");
-    assert_eq!(say(&engine.run(other).await), "first 4");
+    assert_eq!(describe(&engine.run(other).await), "first 4");
     assert_eq!(upstream.runs(), 4);
-    assert_eq!(world.store.calls(Op::Claim), 4, "refused before anything is claimed");
+    assert_eq!(fixture.store.calls(Op::Claim), 4, "rejected calls must not claim");
 }
 
 #[tokio::test(start_paused = true)]
-async fn whatever_has_a_record_is_answered_or_tried_again_however_full_its_scope_is() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = node(&world, 3).await;
-    assert_eq!(say(&engine.run(upstream.call("done")).await), "first 1");
-    upstream.next(Run::Answer(Verdict::Failed));
-    assert_eq!(say(&engine.run(upstream.call("failed")).await), "first 2");
-    let gate = upstream.held(Run::Answer(Verdict::Completed));
+async fn existing_records_bypass_quota() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = node(&fixture, 3).await;
+    assert_eq!(describe(&engine.run(upstream.call("done")).await), "first 1");
+    upstream.push(Behavior::Respond(ResponseClass::Failed));
+    assert_eq!(describe(&engine.run(upstream.call("failed")).await), "first 2");
+    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
     let running = spawn(&engine, upstream.call("running"));
-    settle().await;
-    assert_eq!(say(&engine.run(upstream.call("new")).await), "quota exceeded");
-    assert_eq!(say(&engine.run(upstream.call("done")).await), "replay run 1");
-    assert_eq!(say(&engine.run(upstream.other_call("done")).await), "mismatch");
+    run_until_idle().await;
+    assert_eq!(describe(&engine.run(upstream.call("new")).await), "quota exceeded");
+    assert_eq!(describe(&engine.run(upstream.call("done")).await), "replay run 1");
+    assert_eq!(describe(&engine.run(upstream.mismatched_call("done")).await), "mismatch");
     let waiting = spawn(&engine, upstream.call("running"));
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    assert_eq!(said(vec![running, waiting]).await, ["first 3", "waited run 3"]);
-    assert_eq!(say(&engine.run(upstream.call("failed")).await), "first 4");
+    assert_eq!(join_outcomes(vec![running, waiting]).await, ["first 3", "waited run 3"]);
+    assert_eq!(describe(&engine.run(upstream.call("failed")).await), "first 4");
     assert_eq!(upstream.attempts(), [1, 1, 1, 2]);
-    assert_eq!(say(&engine.run(upstream.call("new")).await), "quota exceeded");
+    assert_eq!(describe(&engine.run(upstream.call("new")).await), "quota exceeded");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_expired_record_is_none_and_its_room_is_free_once_it_is_swept() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_with(Settings { sweep_every: Duration::from_hours(24 * 9), ..quota(1) }).await;
-    assert_eq!(say(&engine.run(upstream.call("a")).await), "first 1");
-    world.clock.advance(Duration::from_hours(49));
-    assert_eq!(say(&engine.run(upstream.call("a")).await), "quota exceeded", "a new record, and not swept yet");
-    assert_eq!(say(&engine.run(upstream.call("b")).await), "quota exceeded");
-    let now = world.store.heartbeat(samples::owner(), Duration::ZERO).await.expect("now");
-    world.store.sweep(now, 100).await.expect("swept");
-    world.clock.advance(Duration::from_secs(1));
-    assert_eq!(say(&engine.run(upstream.call("b")).await), "first 2");
+async fn expired_record_counts_until_swept() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node_with(Settings { sweep_every: Duration::from_hours(24 * 9), ..quota(1) }).await;
+    assert_eq!(describe(&engine.run(upstream.call("a")).await), "first 1");
+    fixture.clock.advance(Duration::from_hours(49));
+    assert_eq!(describe(&engine.run(upstream.call("a")).await), "quota exceeded", "a new record, and not swept yet");
+    assert_eq!(describe(&engine.run(upstream.call("b")).await), "quota exceeded");
+    let now = fixture.store.heartbeat(samples::owner(), Duration::ZERO).await.expect("now");
+    fixture.store.sweep(now, 100).await.expect("swept");
+    fixture.clock.advance(Duration::from_secs(1));
+    assert_eq!(describe(&engine.run(upstream.call("b")).await), "first 2");
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_nodes_records_count_within_a_second_and_a_scope_is_counted_no_oftener() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let (here, there) = (node(&world, 5).await, node(&world, 5).await);
-    let began = world.store.calls(Op::CountScope);
-    assert_eq!(say(&here.run(upstream.call("a")).await), "first 1");
+async fn scope_count_is_cached_for_one_second() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let (local, remote) = (node(&fixture, 5).await, node(&fixture, 5).await);
+    let initial_calls = fixture.store.calls(Op::CountScope);
+    assert_eq!(describe(&local.run(upstream.call("a")).await), "first 1");
     for key in ["b", "c", "d", "e"] {
-        there.run(upstream.call(key)).await;
+        remote.run(upstream.call(key)).await;
     }
-    assert_eq!(world.store.calls(Op::CountScope) - began, 2, "once on each node");
-    assert_eq!(say(&here.run(upstream.call("f")).await), "first 6", "approximately: it isn't seen yet");
-    world.clock.advance(Duration::from_secs(1));
-    assert_eq!(say(&here.run(upstream.call("g")).await), "quota exceeded");
-    assert_eq!(world.store.calls(Op::CountScope) - began, 3);
+    assert_eq!(fixture.store.calls(Op::CountScope) - initial_calls, 2, "once on each node");
+    assert_eq!(describe(&local.run(upstream.call("f")).await), "first 6", "the cached count is stale");
+    fixture.clock.advance(Duration::from_secs(1));
+    assert_eq!(describe(&local.run(upstream.call("g")).await), "quota exceeded");
+    assert_eq!(fixture.store.calls(Op::CountScope) - initial_calls, 3);
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_can_not_be_counted_is_a_store_that_is_away() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = node(&world, 5).await;
-    world.store.fail_next(Op::CountScope, Fault::NotApplied);
-    assert_eq!(say(&engine.run(upstream.call("a")).await), "store unavailable");
-    let gate = world.store.hold_before(Op::CountScope);
-    assert_eq!(say(&engine.run(upstream.call("a")).await), "store unavailable", "in bounded time");
+async fn count_failure_is_store_unavailable() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = node(&fixture, 5).await;
+    fixture.store.fail_next(Op::CountScope, Fault::NotApplied);
+    assert_eq!(describe(&engine.run(upstream.call("a")).await), "store unavailable");
+    let gate = fixture.store.hold_before(Op::CountScope);
+    assert_eq!(describe(&engine.run(upstream.call("a")).await), "store unavailable", "counting must time out");
     gate.open();
-    assert_eq!((upstream.runs(), world.store.calls(Op::Claim)), (0, 0));
-    assert_eq!(say(&engine.run(upstream.call("a")).await), "first 1");
+    assert_eq!((upstream.runs(), fixture.store.calls(Op::Claim)), (0, 0));
+    assert_eq!(describe(&engine.run(upstream.call("a")).await), "first 1");
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_quota_nothing_is_counted() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
+async fn no_quota_skips_counting() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
     for key in ["a", "b", "c"] {
         engine.run(upstream.call(key)).await;
     }
-    assert_eq!(world.store.calls(Op::CountScope), 0);
+    assert_eq!(fixture.store.calls(Op::CountScope), 0);
 }

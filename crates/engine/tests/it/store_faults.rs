@@ -1,64 +1,63 @@
-//! A store that fails at claim time (D1, D2).
+//! Store failures at claim time.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::StatusCode;
-use oncekey_core::{Event, Fingerprint, RecordedResponse, Standing};
+use oncekey_core::{EffectiveState, Event, Fingerprint, RecordedResponse};
 use oncekey_store::{Outcome, Store as _};
 use oncekey_store_test::{Fault, Op, granted, samples, written};
 use tokio::time::Instant;
 
+use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, spawn};
 use crate::upstream::Upstream;
-use crate::world::{World, said, say, settle, spawn};
 
 #[tokio::test(start_paused = true)]
-async fn a_claim_that_is_not_applied_executes_nothing() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    world.store.fail_next(Op::Claim, Fault::NotApplied);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "store unavailable");
+async fn failed_claim_executes_nothing() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    fixture.store.fail_next(Op::Claim, Fault::NotApplied);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "store unavailable");
     assert_eq!(upstream.runs(), 0);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
     assert_eq!(upstream.attempts(), [1]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_that_cannot_be_read_is_never_taken_for_absent() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    world.store.fail_next(Op::Claim, Fault::Corrupt);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "unreadable");
+async fn corrupt_record_is_not_treated_as_absent() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    fixture.store.fail_next(Op::Claim, Fault::Corrupt);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unreadable");
     assert_eq!(upstream.runs(), 0);
 }
 
-/// Sealed by who has a key, and read without what opens it (or damaged): whichever part of it, whatever its state, whether
-/// it is met by a claim or waited for.
+/// Covers each encrypted part and each record state, both for claims and for waiters.
 #[tokio::test(start_paused = true)]
-async fn a_record_that_is_sealed_is_unreadable_and_never_executed_anew() {
-    let sealed = Arc::new(RecordedResponse::sealed(StatusCode::CREATED, Bytes::from_static(b"sealed")));
-    for event in [Event::Complete, Event::Fail, Event::WriteOff] {
+async fn undecryptable_record_is_never_reexecuted() {
+    let encrypted = Arc::new(RecordedResponse::encrypted(StatusCode::CREATED, Bytes::from_static(b"sealed")));
+    for event in [Event::Complete, Event::Fail, Event::MarkUnknown] {
         for both in [false, true] {
-            let (world, upstream) = (World::new(), Upstream::new());
-            let engine = world.node().await;
+            let (fixture, upstream) = (Fixture::new(), Upstream::new());
+            let engine = fixture.node().await;
             let mut claim = samples::claim(&upstream.call("k").identity, samples::owner());
-            claim.fingerprint = if both || event == Event::WriteOff {
-                Fingerprint::sealed(b"sealed")
+            claim.fingerprint = if both || event == Event::MarkUnknown {
+                Fingerprint::encrypted(b"sealed")
             } else {
                 upstream.call("k").fingerprint
             };
-            granted(&world.store.claim(claim.clone()).await);
-            world.store.heartbeat(claim.owner, Duration::from_mins(1)).await.expect("a heartbeat");
+            granted(&fixture.store.claim(claim.clone()).await);
+            fixture.store.heartbeat(claim.owner, Duration::from_mins(1)).await.expect("a heartbeat");
             let waiting = both.then(|| spawn(&engine, upstream.call("k")));
-            settle().await;
-            let response = (event != Event::WriteOff).then(|| Arc::clone(&sealed));
-            written(&world.store.record(claim.identity.id(), claim.token, Outcome { event, response }).await);
+            run_until_idle().await;
+            let response = (event != Event::MarkUnknown).then(|| Arc::clone(&encrypted));
+            written(&fixture.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response }).await);
             for _ in 0..2 {
-                assert_eq!(say(&engine.run(upstream.call("k")).await), "unreadable", "{event:?}");
+                assert_eq!(describe(&engine.run(upstream.call("k")).await), "unreadable", "{event:?}");
             }
             if let Some(waiting) = waiting {
-                assert_eq!(said(vec![waiting]).await, ["unreadable"], "{event:?}");
+                assert_eq!(join_outcomes(vec![waiting]).await, ["unreadable"], "{event:?}");
             }
             assert_eq!(upstream.runs(), 0);
         }
@@ -66,85 +65,85 @@ async fn a_record_that_is_sealed_is_unreadable_and_never_executed_anew() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_claim_that_hangs_is_given_up_in_time_and_released_once_it_is_answered() {
+async fn hung_claim_times_out_and_is_released() {
     for after in [false, true] {
-        let (world, upstream) = (World::new(), Upstream::new());
-        let engine = world.node().await;
-        let gate = if after { world.store.hold_after(Op::Claim) } else { world.store.hold_before(Op::Claim) };
-        let asked = Instant::now();
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let engine = fixture.node().await;
+        let gate = if after { fixture.store.hold_after(Op::Claim) } else { fixture.store.hold_before(Op::Claim) };
+        let started = Instant::now();
         let calls = vec![spawn(&engine, upstream.call("k"))];
-        assert_eq!(said(calls).await, ["store unavailable"]);
-        assert_eq!(asked.elapsed().as_secs(), 5);
+        assert_eq!(join_outcomes(calls).await, ["store unavailable"]);
+        assert_eq!(started.elapsed().as_secs(), 5);
         gate.open();
-        settle().await;
-        assert_eq!(world.stands("k").await, Standing::Failed, "released by its token");
-        assert_eq!(upstream.runs(), 0, "a claim that was given up is never executed");
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+        run_until_idle().await;
+        assert_eq!(fixture.state("k").await, EffectiveState::Failed, "released by its token");
+        assert_eq!(upstream.runs(), 0, "an abandoned claim must not execute");
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_retry_that_overtakes_a_claim_under_way_executes_and_is_not_released_with_it() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let gate = world.store.hold_before(Op::Claim);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "store unavailable");
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
+async fn releasing_abandoned_claim_does_not_affect_retry() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let gate = fixture.store.hold_before(Op::Claim);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "store unavailable");
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
     gate.open();
-    settle().await;
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+    run_until_idle().await;
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_acknowledgement_of_a_claim_is_settled_and_executes_once() {
+async fn lost_claim_acknowledgement_executes_once() {
     for fault in [Fault::ReplyLost, Fault::RequestLost] {
-        let (world, upstream) = (World::new(), Upstream::new());
-        let engine = world.node().await;
-        world.store.fail_next(Op::Claim, fault);
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-        assert_eq!(upstream.attempts(), [1], "it finds its own claim and doesn't lock itself out");
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let engine = fixture.node().await;
+        fixture.store.fail_next(Op::Claim, fault);
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+        assert_eq!(upstream.attempts(), [1], "the leader must recognize its own claim");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_claim_whose_acknowledgement_was_lost_before_the_store_went_away_is_released() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    world.store.fail_next(Op::Claim, Fault::ReplyLost);
-    world.store.fail_next(Op::Claim, Fault::NotApplied);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "store unavailable");
-    settle().await;
-    assert_eq!((upstream.runs(), world.stands("k").await), (0, Standing::Failed));
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
+async fn ambiguous_claim_is_released_after_store_failure() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    fixture.store.fail_next(Op::Claim, Fault::ReplyLost);
+    fixture.store.fail_next(Op::Claim, Fault::NotApplied);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "store unavailable");
+    run_until_idle().await;
+    assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_stays_ambiguous_is_given_up_in_time() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    world.store.fail_always(Op::Claim, Fault::ReplyLost);
-    let asked = Instant::now();
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "store unavailable");
-    assert!(asked.elapsed() <= Duration::from_secs(5));
-    world.store.heal(Op::Claim);
-    settle().await;
-    assert_eq!((upstream.runs(), world.stands("k").await), (0, Standing::Failed));
+async fn repeatedly_ambiguous_claim_times_out() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    fixture.store.fail_always(Op::Claim, Fault::ReplyLost);
+    let started = Instant::now();
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "store unavailable");
+    assert!(started.elapsed() <= Duration::from_secs(5));
+    fixture.store.heal(Op::Claim);
+    run_until_idle().await;
+    assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn waiters_of_a_claim_that_failed_are_told_so() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let gate = world.store.hold_before(Op::Claim);
+async fn waiters_share_claim_failure() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let gate = fixture.store.hold_before(Op::Claim);
     let mut slow = upstream.call("k");
     let mut policy = oncekey_core::policy::Policy::default();
     policy.timing.wait = Duration::from_secs(10);
     slow.policy = std::sync::Arc::new(policy.clone());
-    let calls = vec![spawn(&engine, slow), spawn(&engine, upstream.call_under("k", policy))];
-    assert_eq!(said(calls).await, ["store unavailable", "store unavailable"]);
+    let calls = vec![spawn(&engine, slow), spawn(&engine, upstream.call_with_policy("k", policy))];
+    assert_eq!(join_outcomes(calls).await, ["store unavailable", "store unavailable"]);
     gate.open();
-    settle().await;
+    run_until_idle().await;
     assert_eq!(upstream.runs(), 0);
 }

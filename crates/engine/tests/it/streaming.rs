@@ -1,46 +1,46 @@
-//! Answers that reach the first caller as they arrive (R7).
+//! Streamed responses.
 
-use oncekey_core::Standing;
+use oncekey_core::EffectiveState;
 use oncekey_store_test::{Gate, Op};
 
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, said, say, settle, spawn};
+use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, spawn};
+use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_is_recorded_before_its_first_answer_is_given() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
+async fn stream_is_recorded_before_response_starts() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
     let rest = Gate::default();
-    upstream.next(Run::Stream(rest.clone()));
-    let recording = world.store.hold_before(Op::Record);
+    upstream.push(Behavior::Stream(rest.clone()));
+    let recording = fixture.store.hold_before(Op::RecordOutcome);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
-    settle().await;
+    run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!(world.stands("k").await, Standing::Completed);
-    assert_eq!(upstream.ended(), 0, "the rest is still on its way");
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "replay not stored");
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(fixture.state("k").await, EffectiveState::Completed);
+    assert_eq!(upstream.finished(), 0, "the stream is still open");
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay not stored");
     rest.open();
-    settle().await;
-    assert_eq!((upstream.runs(), upstream.ended()), (1, 1));
+    run_until_idle().await;
+    assert_eq!((upstream.runs(), upstream.finished()), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_rest_of_a_stream_is_read_to_its_end_without_its_caller() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
+async fn stream_is_drained_after_caller_disconnects() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
     let rest = Gate::default();
-    upstream.next(Run::Stream(rest.clone()));
-    let recording = world.store.hold_before(Op::Record);
+    upstream.push(Behavior::Stream(rest.clone()));
+    let recording = fixture.store.hold_before(Op::RecordOutcome);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     first.abort();
-    settle().await;
+    run_until_idle().await;
     recording.open();
     rest.reached().await;
     rest.open();
-    settle().await;
-    assert_eq!(upstream.ended(), 1);
+    run_until_idle().await;
+    assert_eq!(upstream.finished(), 1);
 }

@@ -1,46 +1,46 @@
-//! Transactional mode (G3): rows and record together or not at all, and what is answered when the transaction ends otherwise.
+//! Transactional mode.
 
+mod begin;
 #[cfg(feature = "fault-points")]
 mod controls;
-mod deferring;
-mod ends;
-mod in_the_way;
+mod deferred;
+mod finish;
 mod jobs;
-mod traced;
+mod spans;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::Standing;
-use oncekey_core::policy::{Policy, Timing, Verdict};
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_engine::{Call, Engine};
-use oncekey_store_test::{EndFault, Gate, ScriptedTransactions, pass};
+use oncekey_store_test::{FinishFault, Gate, ScriptedTransactions, advance_time};
 
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, count, said, say, settle, spawn};
+use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, spawn};
+use crate::upstream::{Behavior, Upstream};
 
 /// A node in transactional mode.
-struct Stage {
-    world: World,
+struct Harness {
+    fixture: Fixture,
     engine: Engine<u32>,
     upstream: Arc<Upstream>,
     transactions: Arc<ScriptedTransactions>,
 }
 
-impl Stage {
+impl Harness {
     async fn new() -> Self {
-        let world = World::new();
-        let engine = world.node().await;
-        let transactions = Arc::new(ScriptedTransactions::new(world.store.clone()));
-        Self { world, engine, upstream: Upstream::new(), transactions }
+        let fixture = Fixture::new();
+        let engine = fixture.node().await;
+        let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
+        Self { fixture, engine, upstream: Upstream::new(), transactions }
     }
 
     fn call(&self) -> Call<u32> {
-        self.upstream.call_within("k", &self.transactions)
+        self.upstream.transactional_call("k", &self.transactions)
     }
 
     async fn run(&self) -> String {
-        say(&self.engine.run(self.call()).await)
+        describe(&self.engine.run(self.call()).await)
     }
 
     fn rows(&self) -> Vec<String> {
@@ -49,159 +49,165 @@ impl Stage {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rows_and_record_are_there_together_and_nothing_before() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Answer(Verdict::Completed));
-    let first = spawn(&stage.engine, stage.call());
+async fn rows_and_record_commit_atomically() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
-    assert_eq!((stage.world.stands("k").await, stage.rows().len()), (Standing::Absent, 0), "nothing is committed");
+    assert_eq!(
+        (harness.fixture.state("k").await, harness.rows().len()),
+        (EffectiveState::Absent, 0),
+        "nothing is committed"
+    );
     gate.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!((stage.world.stands("k").await, stage.rows()), (Standing::Completed, vec!["row 1".to_owned()]));
-    assert_eq!((stage.run().await, stage.upstream.runs()), ("replay run 1".to_owned(), 1));
-    assert_eq!(stage.transactions.open(), 0);
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(
+        (harness.fixture.state("k").await, harness.rows()),
+        (EffectiveState::Completed, vec!["row 1".to_owned()])
+    );
+    assert_eq!((harness.run().await, harness.upstream.runs()), ("replay run 1".to_owned(), 1));
+    assert_eq!(harness.transactions.open_count(), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_error_that_is_recorded_leaves_no_rows() {
-    let stage = Stage::new().await;
-    stage.upstream.next(Run::Answer(Verdict::Declined));
-    assert_eq!((stage.run().await, stage.run().await), ("first 1".to_owned(), "replay run 1".to_owned()));
-    assert_eq!((stage.rows().len(), stage.upstream.runs()), (0, 1));
+async fn recorded_error_rolls_back_rows() {
+    let harness = Harness::new().await;
+    harness.upstream.push(Behavior::Respond(ResponseClass::Declined));
+    assert_eq!((harness.run().await, harness.run().await), ("first 1".to_owned(), "replay run 1".to_owned()));
+    assert_eq!((harness.rows().len(), harness.upstream.runs()), (0, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_after_which_a_retry_may_run_leaves_nothing_and_is_given_as_it_is() {
-    for verdict in [Verdict::Failed, Verdict::Unknown] {
-        let stage = Stage::new().await;
-        stage.upstream.next(Run::Answer(verdict));
-        assert_eq!(stage.run().await, "first 1");
-        assert_eq!((stage.world.found("k").await.is_none(), stage.rows().len()), (true, 0));
-        assert_eq!(stage.run().await, "first 2");
-        assert_eq!((stage.rows(), stage.upstream.attempts()), (vec!["row 2".to_owned()], vec![1, 1]));
+async fn retryable_response_rolls_back_everything() {
+    for class in [ResponseClass::Failed, ResponseClass::Unknown] {
+        let harness = Harness::new().await;
+        harness.upstream.push(Behavior::Respond(class));
+        assert_eq!(harness.run().await, "first 1");
+        assert_eq!((harness.fixture.snapshot("k").await.is_none(), harness.rows().len()), (true, 0));
+        assert_eq!(harness.run().await, "first 2");
+        assert_eq!((harness.rows(), harness.upstream.attempts()), (vec!["row 2".to_owned()], vec![1, 1]));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_waited_gets_the_answer_that_was_rolled_back() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Answer(Verdict::Failed));
-    let first = spawn(&stage.engine, stage.call());
+async fn waiters_share_rolled_back_response() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Failed));
+    let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
-    let others = (0..3).map(|_| spawn(&stage.engine, stage.call())).collect();
-    settle().await;
+    let others = (0..3).map(|_| spawn(&harness.engine, harness.call())).collect();
+    run_until_idle().await;
     gate.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!(said(others).await, ["waited run 1"; 3]);
-    assert_eq!(stage.upstream.runs(), 1);
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join_outcomes(others).await, ["waited run 1"; 3]);
+    assert_eq!(harness.upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_handler_that_fails_has_executed_nothing_and_its_waiters_know() {
-    for run in [Run::Panic, Run::Lose, Run::Hang] {
-        let stage = Stage::new().await;
-        let gate = stage.upstream.held(run);
-        let first = spawn(&stage.engine, stage.call());
+async fn handler_failure_is_not_executed() {
+    for run in [Behavior::Panic, Behavior::Disconnect, Behavior::Hang] {
+        let harness = Harness::new().await;
+        let gate = harness.upstream.push_gated(run);
+        let first = spawn(&harness.engine, harness.call());
         gate.reached().await;
-        pass(Duration::from_secs(9 * 60 + 59)).await;
-        let other = spawn(&stage.engine, Call { policy: Arc::new(patient()), ..stage.call() });
-        settle().await;
+        advance_time(Duration::from_secs(9 * 60 + 59)).await;
+        let other = spawn(&harness.engine, Call { policy: Arc::new(long_wait_policy()), ..harness.call() });
+        run_until_idle().await;
         gate.open();
-        // Told to come back after answer_timeout, as in any other mode.
-        assert_eq!(said(vec![first, other]).await, ["in progress", "not executed"]);
-        assert_eq!((stage.world.found("k").await.is_none(), stage.rows().len()), (true, 0));
-        assert_eq!(stage.run().await, "first 2", "a retry runs");
+        // The first caller has reached `answer_timeout`.
+        assert_eq!(join_outcomes(vec![first, other]).await, ["in progress", "not executed"]);
+        assert_eq!((harness.fixture.snapshot("k").await.is_none(), harness.rows().len()), (true, 0));
+        assert_eq!(harness.run().await, "first 2", "a retry runs");
     }
 }
 
-fn patient() -> Policy {
+fn long_wait_policy() -> Policy {
     let timing = Timing { wait: Duration::from_mins(30), ..Timing::default() };
     Policy { timing, ..Policy::default() }
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_provably_did_nothing_is_handed_to_a_waiter() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Refuse);
-    let first = spawn(&stage.engine, stage.call());
+async fn waiter_takes_over_when_nothing_was_executed() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Refuse);
+    let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
-    let other = spawn(&stage.engine, stage.call());
-    settle().await;
+    let other = spawn(&harness.engine, harness.call());
+    run_until_idle().await;
     gate.open();
-    assert_eq!(said(vec![first, other]).await, ["not executed", "first 2"]);
-    assert_eq!(stage.rows(), ["row 2"]);
+    assert_eq!(join_outcomes(vec![first, other]).await, ["not executed", "first 2"]);
+    assert_eq!(harness.rows(), ["row 2"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_answered_before_the_end_and_a_client_that_leaves_changes_nothing() {
-    let stage = Stage::new().await;
+async fn commit_precedes_response_and_survives_disconnect() {
+    let harness = Harness::new().await;
     let gate = Gate::default();
-    stage.transactions.fail_end(EndFault::Held(gate.clone()));
-    let mut first = spawn(&stage.engine, stage.call());
+    harness.transactions.fail_finish(FinishFault::Held(gate.clone()));
+    let mut first = spawn(&harness.engine, harness.call());
     gate.reached().await;
     let early = tokio::time::timeout(Duration::from_secs(30), &mut first).await;
-    assert!(early.is_err(), "answered before the commit, {early:?}", early = early.is_ok());
+    assert!(early.is_err(), "responded before the commit, {early:?}", early = early.is_ok());
     first.abort();
-    settle().await;
+    run_until_idle().await;
     gate.open();
-    settle().await;
-    assert_eq!((stage.rows(), stage.run().await), (vec!["row 1".to_owned()], "replay run 1".to_owned()));
+    run_until_idle().await;
+    assert_eq!((harness.rows(), harness.run().await), (vec!["row 1".to_owned()], "replay run 1".to_owned()));
 }
 
 #[tokio::test(start_paused = true)]
 async fn five_hundred_duplicates_hold_one_transaction() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Answer(Verdict::Completed));
-    let calls: Vec<_> = (0..500).map(|_| spawn(&stage.engine, stage.call())).collect();
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let calls: Vec<_> = (0..500).map(|_| spawn(&harness.engine, harness.call())).collect();
     gate.reached().await;
-    settle().await;
-    assert_eq!((stage.transactions.open(), stage.transactions.opened()), (1, 1));
+    run_until_idle().await;
+    assert_eq!((harness.transactions.open_count(), harness.transactions.total_opened()), (1, 1));
     gate.open();
-    let answers = said(calls).await;
-    assert_eq!((count(&answers, "first 1"), count(&answers, "waited run 1")), (1, 64));
-    assert_eq!(count(&answers, "in progress"), 435, "past max_waiters (W3)");
-    assert_eq!((stage.transactions.opened(), stage.rows().len(), stage.upstream.runs()), (1, 1, 1));
+    let outcomes = join_outcomes(calls).await;
+    assert_eq!((count(&outcomes, "first 1"), count(&outcomes, "waited run 1")), (1, 64));
+    assert_eq!(count(&outcomes, "in progress"), 435, "over max_waiters");
+    assert_eq!((harness.transactions.total_opened(), harness.rows().len(), harness.upstream.runs()), (1, 1, 1));
 }
 
-/// The claim has no lease: it stands as long as its transaction is open.
 #[tokio::test(start_paused = true)]
-async fn a_pause_longer_than_the_lease_costs_nothing() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Answer(Verdict::Completed));
-    let first = spawn(&stage.engine, stage.call());
+async fn open_transaction_outlives_lease() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
-    stage.world.clock.advance(Duration::from_mins(20));
+    harness.fixture.clock.advance(Duration::from_mins(20));
     gate.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!((stage.world.stands("k").await, stage.rows().len()), (Standing::Completed, 1));
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Completed, 1));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_cut_at_the_end_of_a_node_is_rolled_back_and_not_unknown() {
-    let stage = Stage::new().await;
-    let gate = stage.upstream.held(Run::Answer(Verdict::Completed));
-    let first = spawn(&stage.engine, stage.call());
+async fn shutdown_rolls_back_open_transaction() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
-    assert_eq!(stage.engine.shutdown(Duration::from_secs(1)).await, 0, "nothing becomes unknown");
-    assert_eq!(said(vec![first]).await, ["not executed"]);
-    assert_eq!((stage.world.stands("k").await, stage.rows().len()), (Standing::Absent, 0));
-    assert_eq!((stage.transactions.open(), stage.upstream.ended()), (0, 0));
+    assert_eq!(harness.engine.shutdown(Duration::from_secs(1)).await, 0, "nothing becomes unknown");
+    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
+    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+    assert_eq!((harness.transactions.open_count(), harness.upstream.finished()), (0, 0));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_streamed_answer_begins_after_the_commit_and_is_recorded_without_its_body() {
-    let stage = Stage::new().await;
-    let (rest, end) = (Gate::default(), Gate::default());
-    stage.transactions.fail_end(EndFault::Held(end.clone()));
-    stage.upstream.next(Run::Stream(rest.clone()));
-    let first = spawn(&stage.engine, stage.call());
-    end.reached().await;
-    settle().await;
-    assert!(!first.is_finished(), "not before it is committed");
-    end.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!((stage.rows().len(), stage.upstream.ended()), (1, 0), "committed, and not read to its end");
+async fn stream_starts_after_commit_and_is_recorded_without_body() {
+    let harness = Harness::new().await;
+    let (rest, commit) = (Gate::default(), Gate::default());
+    harness.transactions.fail_finish(FinishFault::Held(commit.clone()));
+    harness.upstream.push(Behavior::Stream(rest.clone()));
+    let first = spawn(&harness.engine, harness.call());
+    commit.reached().await;
+    run_until_idle().await;
+    assert!(!first.is_finished(), "the response must wait for the commit");
+    commit.open();
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!((harness.rows().len(), harness.upstream.finished()), (1, 0), "committed while the stream is open");
     rest.open();
-    settle().await;
-    assert_eq!((stage.upstream.ended(), stage.run().await), (1, "replay not stored".to_owned()));
+    run_until_idle().await;
+    assert_eq!((harness.upstream.finished(), harness.run().await), (1, "replay not stored".to_owned()));
 }

@@ -1,153 +1,155 @@
-//! Outcomes that the store doesn't take at once, or not any more (E2, E4, D3).
+//! Delayed, failed and fenced outcome writes.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::Verdict;
-use oncekey_core::{Standing, State};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::{EffectiveState, State};
 use oncekey_engine::Settings;
 use oncekey_store::{Resolution, Store};
-use oncekey_store_test::{Fault, Op, pass, samples};
+use oncekey_store_test::{Fault, Op, advance_time, samples};
 use tokio::time::Instant;
 
-use crate::broken_store::{Breaks, BrokenStore};
-use crate::upstream::{Run, Upstream};
-use crate::world::{World, said, say, settings, settle, spawn};
+use crate::broken_store::{BrokenStore, StoreBug};
+use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
-async fn an_outcome_is_recorded_before_it_is_answered() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let recording = world.store.hold_before(Op::Record);
+async fn outcome_is_recorded_before_response() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let recording = fixture.store.hold_before(Op::RecordOutcome);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
-    settle().await;
+    run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!(world.stands("k").await, Standing::Completed);
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_acknowledges_what_it_does_not_write_is_caught() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_on(Arc::new(BrokenStore(world.store.clone(), Breaks::Outcomes)), settings()).await;
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-    assert_ne!(world.stands("k").await, Standing::Completed);
+async fn control_store_dropping_outcomes_leaves_record_incomplete() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine =
+        fixture.node_on(Arc::new(BrokenStore(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    assert_ne!(fixture.state("k").await, EffectiveState::Completed);
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outcome_that_cannot_be_recorded_is_answered_in_time_and_recorded_later() {
+async fn failed_write_responds_after_timeout_and_retries() {
     for fault in [Fault::NotApplied, Fault::RequestLost, Fault::Misconfigured] {
-        let (world, upstream) = (World::new(), Upstream::new());
-        let engine = world.node().await;
-        world.store.fail_always(Op::Record, fault);
-        let asked = Instant::now();
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-        assert_eq!(asked.elapsed().as_secs(), 5);
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "in progress", "a retry doesn't run it again");
-        world.store.heal(Op::Record);
-        pass(Duration::from_secs(2)).await;
-        assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let engine = fixture.node().await;
+        fixture.store.fail_always(Op::RecordOutcome, fault);
+        let started = Instant::now();
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+        assert_eq!(started.elapsed().as_secs(), 5);
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress", "a retry doesn't run it again");
+        fixture.store.heal(Op::RecordOutcome);
+        advance_time(Duration::from_secs(2)).await;
+        assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
         assert_eq!(upstream.runs(), 1);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outcome_whose_writing_hangs_is_answered_and_recorded_by_a_later_try() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    world.store.hold_before(Op::Record);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-    settle().await;
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+async fn hung_write_responds_and_retries() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    fixture.store.hold_before(Op::RecordOutcome);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    run_until_idle().await;
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
-async fn past_the_bound_in_bytes_an_outcome_is_recorded_without_its_body() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
-    world.store.fail_always(Op::Record, Fault::NotApplied);
+async fn outcome_over_byte_limit_is_recorded_without_body() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
+    fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
     let calls = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
-    assert_eq!(said(calls).await, ["first 1", "first 2"]);
-    world.store.heal(Op::Record);
-    pass(Duration::from_secs(2)).await;
-    let mut answers = [say(&engine.run(upstream.call("a")).await), say(&engine.run(upstream.call("b")).await)];
-    answers.sort();
-    assert!(answers[0] == "replay not stored" && answers[1].starts_with("replay run"), "{answers:?}");
+    assert_eq!(join_outcomes(calls).await, ["first 1", "first 2"]);
+    fixture.store.heal(Op::RecordOutcome);
+    advance_time(Duration::from_secs(2)).await;
+    let mut outcomes =
+        [describe(&engine.run(upstream.call("a")).await), describe(&engine.run(upstream.call("b")).await)];
+    outcomes.sort();
+    assert!(outcomes[0] == "replay not stored" && outcomes[1].starts_with("replay run"), "{outcomes:?}");
     assert_eq!(upstream.runs(), 2);
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_never_changes_when_the_body_was_written_by_an_earlier_try() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
-    world.store.hold_after(Op::Record);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-    settle().await;
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+async fn stripped_retry_preserves_already_written_body() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
+    fixture.store.hold_after(Op::RecordOutcome);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    run_until_idle().await;
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outcome_is_given_up_after_record_retry_and_counts_as_unknown_once_it_lapses() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
-    world.store.fail_always(Op::Record, Fault::NotApplied);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "first 1");
-    pass(Duration::from_secs(70)).await;
-    let tries = world.store.calls(Op::Record);
-    pass(Duration::from_secs(70)).await;
-    assert_eq!(world.store.calls(Op::Record), tries, "it is given up");
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "in progress");
-    world.clock.advance(Duration::from_secs(631));
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "unknown");
+async fn abandoned_outcome_becomes_unknown() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
+    fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    advance_time(Duration::from_secs(70)).await;
+    let tries = fixture.store.calls(Op::RecordOutcome);
+    advance_time(Duration::from_secs(70)).await;
+    assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry");
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    fixture.clock.advance(Duration::from_secs(631));
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
     assert_eq!(upstream.runs(), 1);
 }
 
-/// Lets an operator say how a lapsed execution ended while it still runs; what the caller and a retry get then.
-async fn resolved_meanwhile(breaks: Option<Breaks>) -> [String; 2] {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let store: Arc<dyn Store> = match breaks {
-        Some(breaks) => Arc::new(BrokenStore(world.store.clone(), breaks)),
-        None => world.store.clone(),
+/// Resolves an expired claim while it is still executing. Returns the outcomes of the caller and of a retry.
+async fn resolve_during_execution(bug: Option<StoreBug>) -> [String; 2] {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let store: Arc<dyn Store> = match bug {
+        Some(bug) => Arc::new(BrokenStore(fixture.store.clone(), bug)),
+        None => fixture.store.clone(),
     };
-    let engine = world.node_on(store, settings()).await;
-    let gate = upstream.held(Run::Answer(Verdict::Completed));
+    let engine = fixture.node_on(store, settings()).await;
+    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
-    world.clock.advance(Duration::from_secs(631));
+    fixture.clock.advance(Duration::from_secs(631));
     let id = samples::identity("acc-1", "k").id();
-    let verdict = Resolution::Completed { response: samples::response("the operator's"), token: samples::token() };
-    world.store.resolve(id, verdict).await.expect("resolved");
+    let resolution = Resolution::Completed { response: samples::response("the operator's"), token: samples::token() };
+    fixture.store.resolve(id, resolution).await.expect("resolved");
     gate.open();
-    let first = said(vec![first]).await.remove(0);
-    [first, say(&engine.run(upstream.call("k")).await)]
+    let first = join_outcomes(vec![first]).await.remove(0);
+    [first, describe(&engine.run(upstream.call("k")).await)]
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outcome_that_an_operator_was_faster_than_is_refused_and_all_get_the_operators() {
-    assert_eq!(resolved_meanwhile(None).await, ["waited the operator's", "replay the operator's"]);
+async fn operator_resolution_fences_late_outcome() {
+    assert_eq!(resolve_during_execution(None).await, ["waited the operator's", "replay the operator's"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_does_not_compare_tokens_is_caught() {
+async fn control_store_ignoring_tokens_skips_fencing() {
     assert_ne!(
-        resolved_meanwhile(Some(Breaks::Tokens)).await,
+        resolve_during_execution(Some(StoreBug::IgnoresTokens)).await,
         ["waited the operator's".to_owned(), "replay the operator's".to_owned()]
     );
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_late_outcome_counts_as_long_as_nobody_took_the_record_over() {
-    let (world, upstream) = (World::new(), Upstream::new());
-    let engine = world.node().await;
-    let gate = upstream.held(Run::Answer(Verdict::Completed));
+async fn late_outcome_is_recorded_without_takeover() {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let engine = fixture.node().await;
+    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
-    world.clock.advance(Duration::from_secs(631));
-    world.store.sweep(oncekey_store::Clock::now(&*world.clock), 10).await.expect("swept");
-    assert_eq!(world.found("k").await.expect("a record").record.state, State::Unknown);
+    fixture.clock.advance(Duration::from_secs(631));
+    fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.expect("swept");
+    assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, State::Unknown);
     gate.open();
-    assert_eq!(said(vec![first]).await, ["first 1"]);
-    assert_eq!(say(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
 }

@@ -1,4 +1,4 @@
-//! What executes the calls of a test: counts its runs, and answers, refuses or hangs as told.
+//! A scripted upstream that counts its executions.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -6,42 +6,42 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use futures_util::FutureExt;
 use http::{HeaderMap, StatusCode};
-use oncekey_core::policy::{Policy, Verdict};
+use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, Recipe, RecordedResponse};
-use oncekey_engine::{Attempt, Call, Executed, NotExecuted, Passed, When, Work};
-use oncekey_store_test::{Buffer, Gate, ScriptedTransactions, samples};
+use oncekey_engine::{Attempt, Call, ExecutionMode, ExecutionResult, FailOpenResult, Handler, NotExecuted};
+use oncekey_store_test::{Gate, RowBuffer, ScriptedTransactions, samples};
 use parking_lot::Mutex;
 
-/// How one run goes.
+/// The behavior of one execution.
 #[derive(Clone)]
-pub(crate) enum Run {
-    /// Answers `run N`, which means this for the record.
-    Answer(Verdict),
-    /// Proves that nothing was executed.
+pub(crate) enum Behavior {
+    /// Responds with `run N` and this classification.
+    Respond(ResponseClass),
+    /// Refuses the connection, so nothing is executed.
     Refuse,
-    /// May have been executed.
-    Lose,
+    /// Loses the connection, so the outcome is unknown.
+    Disconnect,
     Panic,
     Hang,
-    /// Answers, and what is left to read waits at the gate.
+    /// Responds and holds the rest of the stream at the gate.
     Stream(Gate),
-    /// Answers, and goes on once the gate is open.
+    /// Responds early and finishes when the gate opens.
     Continue,
-    /// Leaves its row and its answer, which means this for the record, to be made at the end of its transaction.
-    Defer(Verdict),
-    /// Leaves a panic to the end of its transaction.
+    /// Writes its row and responds in a deferred callback.
+    Defer(ResponseClass),
+    /// Panics in a deferred callback.
     DeferPanic,
 }
 
-/// Completes every run at once unless told otherwise. The first answer is the number of the run.
+/// Completes immediately unless scripted otherwise. The original response is the run number.
 #[derive(Default)]
 pub(crate) struct Upstream {
     runs: AtomicU32,
-    ended: AtomicU32,
+    finished: AtomicU32,
     attempts: Mutex<Vec<u32>>,
-    next: Mutex<VecDeque<(Gate, Run)>>,
+    script: Mutex<VecDeque<(Gate, Behavior)>>,
     unchecked: AtomicBool,
 }
 
@@ -50,88 +50,89 @@ impl Upstream {
         Arc::default()
     }
 
-    /// Lets the next run that no earlier command claims go like this.
-    pub(crate) fn next(&self, run: Run) {
+    /// Appends a behavior to the script.
+    pub(crate) fn push(&self, run: Behavior) {
         let open = Gate::default();
         open.open();
-        self.next.lock().push_back((open, run));
+        self.script.lock().push_back((open, run));
     }
 
-    /// As [`Upstream::next`], held at the gate once it has begun.
-    pub(crate) fn held(&self, run: Run) -> Gate {
+    /// Like [`Upstream::push`], but the started execution waits at the returned gate.
+    pub(crate) fn push_gated(&self, run: Behavior) -> Gate {
         let gate = Gate::default();
-        self.next.lock().push_back((gate.clone(), run));
+        self.script.lock().push_back((gate.clone(), run));
         gate
     }
 
-    /// Breaks rule E10: sends without asking whether the claim still stands.
+    /// Skips the claim check before sending, for negative controls.
     pub(crate) fn send_unchecked(&self) {
         self.unchecked.store(true, Ordering::SeqCst);
     }
 
-    /// How often it was reached.
     pub(crate) fn runs(&self) -> u32 {
         self.runs.load(Ordering::SeqCst)
     }
 
-    /// How many runs got past their gate, or past the rest of their stream.
-    pub(crate) fn ended(&self) -> u32 {
-        self.ended.load(Ordering::SeqCst)
+    /// Returns the number of runs that passed their gate and finished any stream.
+    pub(crate) fn finished(&self) -> u32 {
+        self.finished.load(Ordering::SeqCst)
     }
 
-    /// The attempt numbers that reached it, in order.
+    /// Returns the attempt numbers received, in order.
     pub(crate) fn attempts(&self) -> Vec<u32> {
         self.attempts.lock().clone()
     }
 
-    pub(crate) fn work(self: &Arc<Self>) -> Work<u32> {
+    pub(crate) fn handler(self: &Arc<Self>) -> Handler<u32> {
         let upstream = Arc::clone(self);
         Arc::new(move |attempt| Box::pin(Arc::clone(&upstream).run(attempt)))
     }
 
     /// A call for `key` in the scope `acc-1`.
     pub(crate) fn call(self: &Arc<Self>, key: &str) -> Call<u32> {
-        self.call_under(key, Policy::default())
+        self.call_with_policy(key, Policy::default())
     }
 
-    pub(crate) fn call_under(self: &Arc<Self>, key: &str, policy: Policy) -> Call<u32> {
+    pub(crate) fn call_with_policy(self: &Arc<Self>, key: &str, policy: Policy) -> Call<u32> {
         Call {
             identity: samples::identity("acc-1", key),
             fingerprint: fingerprint(1),
             refingerprint: Arc::new(|recipe: &Recipe| Fingerprint::from_parts([1; 32], recipe.clone())),
             origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
             policy: Arc::new(policy),
-            work: self.work(),
+            handler: self.handler(),
             transactions: None,
-            unguarded: None,
+            fail_open: None,
             probe: None,
-            when: When::Now,
-            waited: Arc::default(),
+            mode: ExecutionMode::Immediate,
+            wait_timer: Arc::default(),
         }
     }
 
-    /// A call in transactional mode.
-    pub(crate) fn call_within(self: &Arc<Self>, key: &str, transactions: &Arc<ScriptedTransactions>) -> Call<u32> {
+    pub(crate) fn transactional_call(
+        self: &Arc<Self>,
+        key: &str,
+        transactions: &Arc<ScriptedTransactions>,
+    ) -> Call<u32> {
         Call { transactions: Some(transactions.clone()), ..self.call(key) }
     }
 
-    /// A call that is let through while the store can't be reached; `gate` holds its answer.
-    pub(crate) fn open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call<u32> {
+    /// Returns a call that fails open. `gate` holds its response.
+    pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call<u32> {
         let (upstream, gate) = (Arc::clone(self), gate.clone());
-        let pass = move || {
+        let handler = move || {
             let (upstream, gate) = (Arc::clone(&upstream), gate.clone());
             async move {
                 let number = upstream.runs.fetch_add(1, Ordering::SeqCst) + 1;
                 gate.pass().await;
-                Passed::Answered(number)
+                FailOpenResult::Responded(number)
             }
             .boxed()
         };
-        Call { unguarded: Some(Arc::new(pass)), ..self.call(key) }
+        Call { fail_open: Some(Arc::new(handler)), ..self.call(key) }
     }
 
-    /// The same key with another request.
-    pub(crate) fn other_call(self: &Arc<Self>, key: &str) -> Call<u32> {
+    pub(crate) fn mismatched_call(self: &Arc<Self>, key: &str) -> Call<u32> {
         Call {
             fingerprint: fingerprint(2),
             refingerprint: Arc::new(|recipe: &Recipe| Fingerprint::from_parts([2; 32], recipe.clone())),
@@ -139,64 +140,64 @@ impl Upstream {
         }
     }
 
-    async fn run(self: Arc<Self>, attempt: Attempt) -> Executed<u32> {
-        let (gate, run) = self.next.lock().pop_front().unwrap_or_else(|| {
+    async fn run(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<u32> {
+        let (gate, run) = self.script.lock().pop_front().unwrap_or_else(|| {
             let open = Gate::default();
             open.open();
-            (open, Run::Answer(Verdict::Completed))
+            (open, Behavior::Respond(ResponseClass::Completed))
         });
         if !self.unchecked.load(Ordering::SeqCst)
             && let Err(proof) = attempt.begin().await
         {
-            return Executed::NotExecuted(proof);
+            return ExecutionResult::NotExecuted(proof);
         }
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         self.attempts.lock().push(attempt.number);
         if let Some(transaction) = &attempt.transaction {
-            let buffer = transaction.0.downcast_ref::<Buffer>().expect("a scripted transaction");
-            if !matches!(run, Run::Defer(_) | Run::DeferPanic) {
+            let buffer = transaction.0.downcast_ref::<RowBuffer>().expect("a scripted transaction");
+            if !matches!(run, Behavior::Defer(_) | Behavior::DeferPanic) {
                 buffer.write(format!("row {number}"));
             }
         }
-        let response = answer(number);
-        if let Run::Continue = run {
+        let response = response_for(number);
+        if let Behavior::Continue = run {
             let rest = Box::pin(async move {
                 gate.pass().await;
-                Executed::Answered { first: number, response, verdict: Verdict::Completed }
+                ExecutionResult::Responded { first: number, response, class: ResponseClass::Completed }
             });
-            return Executed::Continuing { first: number, rest };
+            return ExecutionResult::Continuing { first: number, rest };
         }
         gate.pass().await;
-        let executed = match run {
-            Run::Answer(verdict) => Executed::Answered { first: number, response, verdict },
-            Run::Refuse => Executed::NotExecuted(NotExecuted::because("connection refused")),
-            Run::Lose => Executed::Ambiguous("the connection was lost".to_owned()),
-            Run::Panic => panic!("asked to panic"),
-            Run::Defer(verdict) => Executed::Deferred(Box::new(move |connection| {
-                connection.downcast_ref::<Buffer>().expect("a buffer").write(format!("row {number}"));
-                Executed::Answered { first: number, response, verdict }
+        let result = match run {
+            Behavior::Respond(class) => ExecutionResult::Responded { first: number, response, class },
+            Behavior::Refuse => ExecutionResult::NotExecuted(NotExecuted::because("connection refused")),
+            Behavior::Disconnect => ExecutionResult::Ambiguous("the connection was lost".to_owned()),
+            Behavior::Panic => panic!("test panic"),
+            Behavior::Defer(class) => ExecutionResult::Deferred(Box::new(move |connection| {
+                connection.downcast_ref::<RowBuffer>().expect("a buffer").write(format!("row {number}"));
+                ExecutionResult::Responded { first: number, response, class }
             })),
-            Run::DeferPanic => Executed::Deferred(Box::new(|_| panic!("asked to panic"))),
-            Run::Hang | Run::Continue => std::future::pending().await,
-            Run::Stream(rest) => {
+            Behavior::DeferPanic => ExecutionResult::Deferred(Box::new(|_| panic!("test panic"))),
+            Behavior::Hang | Behavior::Continue => std::future::pending().await,
+            Behavior::Stream(rest) => {
                 let response = response.without_body();
                 let rest = Box::pin(async move {
                     rest.pass().await;
-                    self.ended.fetch_add(1, Ordering::SeqCst);
+                    self.finished.fetch_add(1, Ordering::SeqCst);
                 });
-                return Executed::Streaming { first: number, response, verdict: Verdict::Completed, rest };
+                return ExecutionResult::Streaming { first: number, response, class: ResponseClass::Completed, rest };
             }
         };
-        self.ended.fetch_add(1, Ordering::SeqCst);
-        executed
+        self.finished.fetch_add(1, Ordering::SeqCst);
+        result
     }
 }
 
-pub(crate) fn fingerprint(of: u8) -> Fingerprint {
-    Fingerprint::from_parts([of; 32], Recipe::default())
+pub(crate) fn fingerprint(byte: u8) -> Fingerprint {
+    Fingerprint::from_parts([byte; 32], Recipe::default())
 }
 
-fn answer(run: u32) -> RecordedResponse {
+fn response_for(run: u32) -> RecordedResponse {
     let body = RecordedBody::Stored(format!("run {run}").into());
     RecordedResponse {
         status: StatusCode::CREATED,

@@ -1,30 +1,30 @@
--- Schema version 2: the trail of what operators did by hand.
+-- Schema version 2: the audit log.
 --
--- A line is written by the statement that makes its change, and says what the record was called then: the record itself may be
--- gone.
+-- Each entry is written by the statement that makes the change. It copies the record's identity
+-- because the record may be deleted.
 CREATE TABLE idempotency_audit (
-    -- Rises with each line; listings go by it.
+    -- The sequence number, which orders listings.
     no BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     at TIMESTAMPTZ NOT NULL,
     action TEXT COLLATE "C" NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
 
-    -- The record; a sweep is about none.
+    -- The affected record. NULL for sweeps.
     id BYTEA CHECK (octet_length(id) = 16),
     namespace TEXT COLLATE "C",
     scope_source TEXT COLLATE "C",
     account_id TEXT COLLATE "C",
     idempotency_key TEXT COLLATE "C",
     route TEXT,
-    -- The status it counted as, and the one it was given, if it is still there; the response's that retries get since.
+    -- The effective state before, the state after (NULL if purged), and the status to replay.
     before TEXT COLLATE "C",
     after TEXT COLLATE "C",
     response_status SMALLINT,
 
-    -- What a sweep did.
+    -- Sweep counts.
     deleted BIGINT,
     lapsed BIGINT,
 
-    -- Who, by which way, from where and why; what belongs to one call.
+    -- The operator, interface, source address and reason, and the ID of the call.
     who TEXT NOT NULL,
     via TEXT NOT NULL,
     origin TEXT,
@@ -33,5 +33,5 @@ CREATE TABLE idempotency_audit (
     CHECK ((action = 'sweep') = (id IS NULL))
 );
 
--- What was done to one record.
+-- The history of one record.
 CREATE INDEX idempotency_audit_record ON idempotency_audit (id) WHERE id IS NOT NULL;

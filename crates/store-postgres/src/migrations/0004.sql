@@ -1,24 +1,24 @@
 -- Schema version 4.
 
--- The requests of accepted operations that haven't ended, and when each is handed out. That is only a hint: what becomes of an
--- operation is decided by its record, which waits as `processing` under an owner who is nobody.
+-- The requests and schedule of unfinished queued operations. This table is only a hint: the record
+-- is authoritative. A queued record is `processing` with no owner assigned.
 CREATE TABLE idempotency_accepted (
-    -- The operation id, and the token of the claim that it was accepted by.
+    -- The operation ID and the token of the claim that enqueued it.
     id BYTEA NOT NULL PRIMARY KEY CHECK (octet_length(id) = 16),
     token BYTEA NOT NULL CHECK (octet_length(token) = 16),
-    -- With credentials, as they came or encrypted.
+    -- Includes credentials. Encrypted if encryption is configured.
     request BYTEA NOT NULL,
-    -- Never before the record's `created_at`: a record that is younger is another operation's, under a key that is used afresh.
+    -- Never before the record's `created_at`. A newer record means that the key was reused.
     since TIMESTAMPTZ NOT NULL,
-    -- A digest of namespace and scope. Two scopes that share one take turns as one.
+    -- A hash of namespace and scope. Colliding scopes share their turns.
     scope BIGINT NOT NULL,
-    -- An operation waits for its turn, or isn't looked at before `due_at`: it was handed out, or is to be tried again.
+    -- A new operation has a turn. A reserved or rescheduled one has a due time.
     turn BIGINT,
     due_at TIMESTAMPTZ,
     CHECK ((turn IS NULL) <> (due_at IS NULL))
 ) WITH (
-    -- Each row is written, handed out and deleted within a moment, or there are very many: what is dead is to be cleared away by what
-    -- came to be dead, not by how much waits.
+    -- Rows are short-lived but the backlog can be large, so vacuum should depend mostly on the
+    -- number of dead rows and little on the table size.
     autovacuum_vacuum_scale_factor = 0.01,
     autovacuum_vacuum_threshold = 1000,
     autovacuum_vacuum_insert_scale_factor = 0.05,
@@ -27,17 +27,17 @@ CREATE TABLE idempotency_accepted (
     toast.autovacuum_vacuum_threshold = 1000
 );
 
--- Requests often come compressed or encrypted, and are read once.
+-- Requests are often compressed or encrypted, and are read once.
 ALTER TABLE idempotency_accepted ALTER COLUMN request SET STORAGE EXTERNAL;
 
--- Whose turn is next; of several, who has waited longest. Equal entries aren't joined: such a list is passed over until all of it is
--- dead, and here they die one after the other, from the front.
+-- Queue order: by turn, then by age. Deduplication is off because scans reread a posting list until
+-- all its entries are dead, and here they die one at a time.
 CREATE INDEX idempotency_accepted_turn ON idempotency_accepted (turn, since) WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
 -- The last turn of a scope.
 CREATE INDEX idempotency_accepted_scope ON idempotency_accepted (scope, turn) WHERE turn IS NOT NULL;
--- What is looked at again.
+-- Reserved and rescheduled operations.
 CREATE INDEX idempotency_accepted_due ON idempotency_accepted (due_at) WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
 
--- The turn of an operation whose scope has nothing else waiting: one after the last that was handed out. A sequence, since it is
--- written all the time, and its being a little off costs fairness only.
+-- The turn for a scope with nothing queued: one after the last reserved turn. It is a sequence
+-- because it changes constantly and small errors affect only fairness.
 CREATE SEQUENCE idempotency_turns MINVALUE 0 OWNED BY idempotency_accepted.turn;

@@ -1,7 +1,7 @@
 -- Schema version 5: records without CHECK constraints.
 --
--- The server reads them from its catalogue and prepares them anew for each statement that writes, which costs as much as several
--- records. Whoever reads a record checks all of it, and refuses one that was damaged by hand.
+-- PostgreSQL loads and prepares the constraints for every write statement, which costs as much as
+-- writing several records. The store validates each record when reading it instead.
 ALTER TABLE idempotency_keys
     DROP CONSTRAINT idempotency_keys_id_check,
     DROP CONSTRAINT idempotency_keys_status_check,

@@ -1,4 +1,4 @@
-//! What a driver has to do for transactions: the seam between them and tokio-postgres or sqlx.
+//! The traits that abstract over tokio-postgres and sqlx.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -6,68 +6,70 @@ use std::sync::Arc;
 use oncekey_core::Timestamp;
 use tokio_postgres::types::{ToSql, Type};
 
+use super::error::TransactionError;
 use super::protocol::{Commit, Rows, Script, Value};
-use super::trouble::Trouble;
 use crate::session::Param;
 
 /// When a record expires, and when it was written.
 pub(super) type Times = (Timestamp, Timestamp);
 
-/// A pool of the user's driver.
+/// A driver's connection pool.
 pub(super) trait Pool: Send + Sync + 'static {
     type Connection: Connection;
 
-    /// A connection with a transaction begun on it.
-    fn begin(&self, script: &Script) -> impl Future<Output = Result<(Self::Connection, Rows), Trouble>> + Send;
+    /// Acquires a connection and begins a transaction.
+    fn begin(&self, script: &Script)
+    -> impl Future<Output = Result<(Self::Connection, Rows), TransactionError>> + Send;
 
-    /// The rows of a statement by itself.
-    fn ask(&self, sql: String) -> impl Future<Output = Result<Rows, Trouble>> + Send;
+    /// Runs a standalone statement and returns its rows as text.
+    fn query_text(&self, sql: String) -> impl Future<Output = Result<Rows, TransactionError>> + Send;
 }
 
-/// A connection with a transaction on it. Dropping it rolls back and lets no other have the connection as it is.
+/// A connection in a transaction. Dropping it rolls back before the connection can be reused.
 pub(super) trait Connection: Sized + Send + 'static {
-    /// What the transaction and its handler share.
-    type Lent: Lent<Connection = Self>;
+    /// The state shared with the handler.
+    type Borrowed: BorrowedConnection<Connection = Self>;
 
-    /// Makes it the handler's.
-    fn lend(self) -> Arc<Self::Lent>;
+    /// Lends the connection to the handler.
+    fn lend(self) -> Arc<Self::Borrowed>;
 
     /// Runs statements without parameters.
-    fn run(&mut self, sql: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+    fn run(&mut self, sql: &str) -> impl Future<Output = Result<(), TransactionError>> + Send;
 
-    /// Runs all of it, and COMMIT. None of its statements has an effect if one before it fails; the failure is the first one's.
-    fn commit(&mut self, commit: &Commit<'_>) -> impl Future<Output = Result<Times, Trouble>> + Send;
+    /// Writes the record and commits. If a statement fails, later ones have no effect and the first
+    /// error is returned.
+    fn commit(&mut self, commit: &Commit<'_>) -> impl Future<Output = Result<Times, TransactionError>> + Send;
 
-    /// Gives it back, with no transaction on it.
+    /// Returns the connection to the pool. The transaction must have finished.
     fn release(self) -> impl Future<Output = ()> + Send;
 }
 
-/// A connection as long as it is the handler's.
-pub(super) trait Lent: Send + Sync + 'static {
+/// A connection on loan to a handler.
+pub(super) trait BorrowedConnection: Send + Sync + 'static {
     type Connection: Connection;
 
-    /// What the handler's type is made from.
+    /// Returns the type-erased handle that the extractor downcasts.
     fn handle(self: Arc<Self>) -> Arc<dyn Any + Send + Sync>;
 
-    /// Takes the connection back once no statement of the handler's is running any more; from then on it gets errors.
+    /// Waits for the handler's running statements and takes the connection back. Later statements fail.
     fn take_back(&self) -> impl Future<Output = Option<Self::Connection>> + Send;
 
-    /// Whether a statement of the handler's failed since it met another transaction.
-    fn has_met_another(&self) -> bool;
+    /// Whether one of the handler's statements hit a serialization failure or deadlock.
+    fn has_conflicted(&self) -> bool;
 }
 
 impl Value<'_> {
-    /// As tokio-postgres takes it.
+    /// Converts to a tokio-postgres parameter.
     pub(super) fn param(&self) -> Param<'_> {
-        fn typed(value: &(dyn ToSql + Sync), of: Type) -> Param<'_> {
-            (value, of)
+        fn typed(value: &(dyn ToSql + Sync), sql_type: Type) -> Param<'_> {
+            (value, sql_type)
         }
         match self {
             Self::Bytes(bytes) => typed(bytes, Type::BYTEA),
             Self::Text(text) => typed(text, Type::TEXT),
             Self::Int(number) => typed(number, Type::INT8),
             Self::Small(number) => typed(number, Type::INT2),
-            Self::Bool(yes) => typed(yes, Type::BOOL),
+            Self::Bool(flag) => typed(flag, Type::BOOL),
         }
     }
 }

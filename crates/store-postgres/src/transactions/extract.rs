@@ -1,4 +1,4 @@
-//! How a handler comes by its transaction.
+//! Extracts the transaction from a request.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -10,50 +10,49 @@ use http::{Extensions, StatusCode, header};
 use oncekey_store::TransactionHandle;
 
 use super::PgTransaction;
-use super::handle::LentClient;
+use super::handle::BorrowedClient;
 
-/// Why there is no transaction for a handler: a mistake of the program, not of its client. The answer is 500.
+/// A handler could not extract its transaction. This is a programming error and produces a 500 response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoTransaction {
-    /// The request carries none.
-    #[error("this route has no transactional mode, or the request has no key: there is no transaction to work in")]
+pub enum NoTransactionError {
+    /// The request has no transaction.
+    #[error("no transaction: the route is not transactional or the request has no key")]
     Absent,
-    /// It is another driver's.
-    #[error("the transaction is another driver's: the layer was given other transactions than this handler works in")]
-    OtherDriver,
-    /// It can be had once, and it was.
+    /// The transaction belongs to a different driver.
+    #[error("the handler and the layer use different database drivers")]
+    WrongDriver,
+    /// The transaction has already been extracted and is still held.
     #[error("the transaction is in use elsewhere in the same request")]
-    Taken,
+    InUse,
 }
 
-/// What a client is told, which can do nothing about it. Who runs the program finds more in the log.
+/// The response body. Clients cannot fix the error, so the details go only to the log.
 const PROBLEM: &str = r#"{"title":"The handler has no transaction","status":500}"#;
 
-impl IntoResponse for NoTransaction {
+impl IntoResponse for NoTransactionError {
     fn into_response(self) -> Response {
-        tracing::error!("a handler asks for its transaction in vain: {self}");
-        let kind = [(header::CONTENT_TYPE, "application/problem+json")];
-        (StatusCode::INTERNAL_SERVER_ERROR, kind, PROBLEM).into_response()
+        tracing::error!("cannot extract the transaction: {self}");
+        let headers = [(header::CONTENT_TYPE, "application/problem+json")];
+        (StatusCode::INTERNAL_SERVER_ERROR, headers, PROBLEM).into_response()
     }
 }
 
-/// The transaction's own type among a request's extensions.
-pub(super) fn lent<T: Any + Send + Sync>(extensions: &Extensions) -> Result<Arc<T>, NoTransaction> {
-    let handle = extensions.get::<TransactionHandle>().ok_or(NoTransaction::Absent)?;
-    Arc::downcast(Arc::clone(&handle.0)).map_err(|_| NoTransaction::OtherDriver)
+pub(super) fn downcast_handle<T: Any + Send + Sync>(extensions: &Extensions) -> Result<Arc<T>, NoTransactionError> {
+    let handle = extensions.get::<TransactionHandle>().ok_or(NoTransactionError::Absent)?;
+    Arc::downcast(Arc::clone(&handle.0)).map_err(|_| NoTransactionError::WrongDriver)
 }
 
 impl PgTransaction {
-    /// The transaction of a request with these extensions: how hyper and tonic handlers come by it.
-    pub fn of(extensions: &Extensions) -> Result<Self, NoTransaction> {
-        lent::<LentClient>(extensions).map(Self)
+    /// Returns the transaction from a request's extensions, for hyper and tonic handlers.
+    pub fn from_extensions(extensions: &Extensions) -> Result<Self, NoTransactionError> {
+        downcast_handle::<BorrowedClient>(extensions).map(Self)
     }
 }
 
 impl<S: Sync> FromRequestParts<S> for PgTransaction {
-    type Rejection = NoTransaction;
+    type Rejection = NoTransactionError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransaction> {
-        Self::of(&parts.extensions)
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransactionError> {
+        Self::from_extensions(&parts.extensions)
     }
 }

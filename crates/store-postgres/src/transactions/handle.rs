@@ -1,4 +1,4 @@
-//! What a handler works with on tokio-postgres.
+//! The transaction handle for tokio-postgres handlers.
 
 use std::any::Any;
 use std::ops::Deref;
@@ -10,28 +10,27 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Row, SimpleQueryMessage, Statement, ToStatement};
 
-use super::driver::{Connection, Lent};
+use super::driver::{BorrowedConnection, Connection};
+use super::error::is_retryable_conflict;
 use super::pooled::PooledClient;
-use super::trouble::met_another;
 
-/// A parameter of a statement.
 type Parameter<'a> = &'a (dyn ToSql + Sync);
 
-/// The connection while it is the handler's.
-pub(super) struct LentClient {
+/// A connection on loan to a handler.
+pub(super) struct BorrowedClient {
     client: RwLock<Option<PooledClient>>,
-    met: AtomicBool,
-    /// What undoes the savepoints that were dropped. Run before the next statement.
+    conflicted: AtomicBool,
+    /// SQL that rolls back dropped savepoints. It runs before the next statement.
     undo: Mutex<String>,
 }
 
-impl LentClient {
+impl BorrowedClient {
     pub(super) fn new(client: PooledClient) -> Self {
-        Self { client: RwLock::new(Some(client)), met: AtomicBool::new(false), undo: Mutex::default() }
+        Self { client: RwLock::new(Some(client)), conflicted: AtomicBool::new(false), undo: Mutex::default() }
     }
 }
 
-impl Lent for LentClient {
+impl BorrowedConnection for BorrowedClient {
     type Connection = PooledClient;
 
     fn handle(self: Arc<Self>) -> Arc<dyn Any + Send + Sync> {
@@ -42,38 +41,39 @@ impl Lent for LentClient {
         let mut client = self.client.write().await.take()?;
         let undo = std::mem::take(&mut *self.undo.lock());
         if !undo.is_empty() {
-            // Where this fails, what comes next fails too.
+            // If this fails, the next statement also fails and reports the error.
             let _ = client.run(&undo).await;
         }
         Some(client)
     }
 
-    fn has_met_another(&self) -> bool {
-        self.met.load(Ordering::Acquire)
+    fn has_conflicted(&self) -> bool {
+        self.conflicted.load(Ordering::Acquire)
     }
 }
 
-/// Why a statement of a handler's was not executed.
+/// An error from a statement in a [`PgTransaction`].
 #[derive(Debug, thiserror::Error)]
 pub enum PgTransactionError {
-    /// What tokio-postgres says.
+    /// An error from tokio-postgres.
     #[error(transparent)]
     Postgres(#[from] tokio_postgres::Error),
-    /// The request that the transaction belonged to has been answered, and the transaction has ended.
-    #[error("the transaction has ended: it lasts as long as its handler runs")]
+    /// The handler has returned and the transaction has ended.
+    #[error("the transaction has ended; it cannot be used after the handler returns")]
     Ended,
 }
 
-/// The transaction that a handler works in: it commits with the record of the handler's answer, or not at all (G3).
+/// A handler's transaction, which commits atomically with the recorded response.
 ///
-/// An extractor of axum; elsewhere [`PgTransaction::of`] takes it from a request's extensions. Its methods are those of
-/// `tokio_postgres::Client`. It may be cloned and used by several tasks at once, whose statements the server takes one after
-/// another, but only as long as the handler runs: afterwards each method fails.
+/// Use it as an axum extractor or call [`PgTransaction::from_extensions`]. Its methods mirror
+/// `tokio_postgres::Client`. Clones can be used from several tasks, and their statements run one at
+/// a time. Every method fails after the handler returns.
 ///
-/// Don't send `COMMIT`, `ROLLBACK` or `SET TRANSACTION` by it. A handler that ends the transaction is found out, and its
-/// operation counts as `unknown`. Dropping a method's future doesn't undo a statement that was sent.
+/// Do not send `COMMIT`, `ROLLBACK` or `SET TRANSACTION`. If the handler ends the transaction, the
+/// operation is marked `unknown`. Dropping a method's future does not undo a statement that was
+/// already sent.
 #[derive(Clone)]
-pub struct PgTransaction(pub(super) Arc<LentClient>);
+pub struct PgTransaction(pub(super) Arc<BorrowedClient>);
 
 impl PgTransaction {
     async fn client(&self) -> Result<RwLockReadGuard<'_, PooledClient>, PgTransactionError> {
@@ -81,65 +81,64 @@ impl PgTransaction {
         let client = RwLockReadGuard::try_map(client, Option::as_ref).map_err(|_| PgTransactionError::Ended)?;
         let undo = std::mem::take(&mut *self.0.undo.lock());
         if !undo.is_empty() {
-            self.noting(client.get().map_err(|_| PgTransactionError::Ended)?.batch_execute(&undo).await)?;
+            self.track_conflict(client.get().map_err(|_| PgTransactionError::Ended)?.batch_execute(&undo).await)?;
         }
         Ok(client)
     }
 
-    /// Runs the body with the client, and notes how it failed.
-    fn noting<T>(&self, answer: Result<T, tokio_postgres::Error>) -> Result<T, PgTransactionError> {
-        answer.map_err(|error| {
-            if error.code().is_some_and(|code| met_another(code.code())) {
-                self.0.met.store(true, Ordering::Release);
+    /// Remembers whether `result` is a serialization failure or deadlock.
+    fn track_conflict<T>(&self, result: Result<T, tokio_postgres::Error>) -> Result<T, PgTransactionError> {
+        result.map_err(|error| {
+            if error.code().is_some_and(|code| is_retryable_conflict(code.code())) {
+                self.0.conflicted.store(true, Ordering::Release);
             }
             error.into()
         })
     }
 }
 
-/// Methods that are the client's own.
-macro_rules! as_the_client {
-    ($($(#[$doc:meta])* $name:ident $(<$generic:ident>)? ($($argument:ident: $type:ty),*) -> $answer:ty;)*) => {
+macro_rules! delegate_to_client {
+    ($($(#[$doc:meta])* $name:ident $(<$generic:ident>)? ($($argument:ident: $type:ty),*) -> $output:ty;)*) => {
         impl PgTransaction {
             $($(#[$doc])*
             pub async fn $name $(<$generic: ?Sized + ToStatement + Sync>)? (&self, $($argument: $type),*)
-                -> Result<$answer, PgTransactionError>
+                -> Result<$output, PgTransactionError>
             {
                 let client = self.client().await?;
                 let client = client.get().map_err(|_| PgTransactionError::Ended)?;
-                self.noting(client.$name($($argument),*).await)
+                self.track_conflict(client.$name($($argument),*).await)
             })*
         }
     };
 }
 
-as_the_client! {
-    /// Executes a statement and gives its rows.
+delegate_to_client! {
+    /// Executes a statement and returns its rows.
     query<T>(statement: &T, params: &[Parameter<'_>]) -> Vec<Row>;
-    /// The same for a statement that gives one row; anything else is an error.
+    /// Executes a statement that must return exactly one row.
     query_one<T>(statement: &T, params: &[Parameter<'_>]) -> Row;
-    /// The same for one that gives at most one row.
+    /// Executes a statement that must return at most one row.
     query_opt<T>(statement: &T, params: &[Parameter<'_>]) -> Option<Row>;
-    /// Executes a statement whose parameters' types are named, without preparing it: a round trip less.
+    /// Like `query`, but takes parameter types and saves the round trip to prepare.
     query_typed(statement: &str, params: &[(Parameter<'_>, Type)]) -> Vec<Row>;
-    /// Executes a statement and gives the number of rows that it changed.
+    /// Executes a statement and returns the number of affected rows.
     execute<T>(statement: &T, params: &[Parameter<'_>]) -> u64;
-    /// The same with the parameters' types named, without preparing it.
+    /// Like `execute`, but takes parameter types and saves the round trip to prepare.
     execute_typed(statement: &str, params: &[(Parameter<'_>, Type)]) -> u64;
     /// Executes statements without parameters, separated by semicolons.
     batch_execute(statements: &str) -> ();
-    /// The same, and gives their rows as text.
+    /// Like `batch_execute`, but returns the rows as text.
     simple_query(statements: &str) -> Vec<SimpleQueryMessage>;
-    /// Prepares a statement. It is good for this transaction only.
+    /// Prepares a statement that is valid only in this transaction.
     prepare(statement: &str) -> Statement;
-    /// The same with the types of parameters named.
+    /// Like `prepare`, with explicit parameter types.
     prepare_typed(statement: &str, types: &[Type]) -> Statement;
-    /// Prepares a statement once for each connection of the pool. Not with PgBouncer in transaction mode.
+    /// Prepares a statement once per pooled connection. Not for PgBouncer in transaction mode.
     prepare_cached(statement: &str) -> Statement;
 }
 
 impl PgTransaction {
-    /// Sets a savepoint. What is done from now on can be undone by itself.
+    /// Creates a savepoint, so that later statements can be rolled back separately.
     pub async fn savepoint(&self, name: &str) -> Result<PgSavepoint, PgTransactionError> {
         let name = format!("\"{}\"", name.replace('"', "\"\""));
         self.batch_execute(&format!("SAVEPOINT {name}")).await?;
@@ -153,7 +152,7 @@ impl std::fmt::Debug for PgTransaction {
     }
 }
 
-/// A part of a transaction that can be undone by itself. Dropping it undoes it, before the transaction's next statement.
+/// A savepoint in a [`PgTransaction`]. If dropped, it rolls back before the next statement.
 #[derive(Debug)]
 pub struct PgSavepoint {
     transaction: PgTransaction,
@@ -162,19 +161,19 @@ pub struct PgSavepoint {
 }
 
 impl PgSavepoint {
-    /// Keeps what was done since it was set.
+    /// Releases the savepoint and keeps its changes.
     pub async fn commit(mut self) -> Result<(), PgTransactionError> {
         self.is_open = false;
         self.transaction.batch_execute(&format!("RELEASE SAVEPOINT {}", self.name)).await
     }
 
-    /// Undoes what was done since it was set.
+    /// Rolls back all changes since the savepoint.
     pub async fn rollback(mut self) -> Result<(), PgTransactionError> {
         self.is_open = false;
-        self.transaction.batch_execute(&self.undo()).await
+        self.transaction.batch_execute(&self.rollback_sql()).await
     }
 
-    fn undo(&self) -> String {
+    fn rollback_sql(&self) -> String {
         format!("ROLLBACK TO SAVEPOINT {0}; RELEASE SAVEPOINT {0}; ", self.name)
     }
 }
@@ -190,7 +189,7 @@ impl Deref for PgSavepoint {
 impl Drop for PgSavepoint {
     fn drop(&mut self) {
         if self.is_open {
-            self.transaction.0.undo.lock().push_str(&self.undo());
+            self.transaction.0.undo.lock().push_str(&self.rollback_sql());
         }
     }
 }

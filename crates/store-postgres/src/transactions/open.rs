@@ -1,261 +1,287 @@
-//! An open transaction and its end, on any driver: what is sent when, and what each answer means. Its beginning is in `ground`.
+//! Commits or rolls back an open transaction, on any driver.
 
 use std::any::Any;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncekey_core::{Event, State, Timestamp};
-use oncekey_store::{Claim, Closed, Ending, Found, Outcome, Replaces, StoreError, Transaction, fault};
+use oncekey_store::{
+    Claim, ExpectedRecord, Outcome, RecordSnapshot, StoreError, Transaction, TransactionAction, TransactionResult,
+    fault,
+};
 use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
 use tokio_postgres::types::Type;
 
-use super::driver::{Connection, Lent};
-use super::ground::Ground;
+use super::context::TransactionContext;
+use super::driver::{BorrowedConnection, Connection};
+use super::error::TransactionError;
 use super::protocol::{Commit, Script, Value, millis};
-use super::trouble::Trouble;
-use super::written::Written;
-use crate::error::Failure;
+use super::record::PendingRecord;
+use crate::error::PgError;
 use crate::lookup;
 use crate::session::{Param, Session};
 
-/// An open transaction.
-pub(super) struct Open<L: Lent> {
-    pub(super) ground: Arc<Ground>,
+pub(super) struct OpenTransaction<L: BorrowedConnection> {
+    pub(super) context: Arc<TransactionContext>,
     pub(super) claim: Claim,
     pub(super) script: Script,
     pub(super) pid: i32,
     pub(super) started: Timestamp,
     pub(super) attempt: u32,
-    /// `None` once it is being ended.
-    pub(super) lent: Option<Arc<L>>,
+    /// `None` once `finish` has been called.
+    pub(super) borrowed: Option<Arc<L>>,
 }
 
 #[async_trait]
-impl<L: Lent> Transaction for Open<L> {
+impl<L: BorrowedConnection> Transaction for OpenTransaction<L> {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
-        match &self.lent {
-            Some(lent) => Arc::clone(lent).handle(),
+        match &self.borrowed {
+            Some(borrowed) => Arc::clone(borrowed).handle(),
             None => Arc::new(()),
         }
     }
 
-    async fn end(mut self: Box<Self>, ending: Ending) -> Result<Closed, StoreError> {
-        let Some(lent) = self.lent.take() else { return Ok(Closed::RolledBack) };
-        let tasks = self.ground.server.tasks().clone();
-        let ended = tasks.spawn(async move { self.finish(&lent, ending).await }).await;
-        ended.unwrap_or_else(|_| Err(StoreError::MayHaveBeenApplied(Failure::Closed.into())))
+    async fn finish(mut self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        let Some(borrowed) = self.borrowed.take() else { return Ok(TransactionResult::RolledBack) };
+        let tasks = self.context.server.tasks().clone();
+        let result = tasks.spawn(async move { self.run_action(&borrowed, action).await }).await;
+        result.unwrap_or_else(|_| Err(StoreError::MayHaveBeenApplied(PgError::Closed.into())))
     }
 }
 
-impl<L: Lent> Drop for Open<L> {
-    /// Rolls back: at once if no statement is running, else by ending the session.
+impl<L: BorrowedConnection> Drop for OpenTransaction<L> {
+    /// Rolls back by terminating the session, since a statement may still be running.
     fn drop(&mut self) {
-        let (Some(lent), Ok(runtime)) = (self.lent.take(), Handle::try_current()) else { return };
-        let (ground, pid, lock) = (Arc::clone(&self.ground), self.pid, self.script.lock);
-        self.ground.server.tasks().spawn_on(
+        let (Some(borrowed), Ok(runtime)) = (self.borrowed.take(), Handle::try_current()) else { return };
+        let (context, pid, lock) = (Arc::clone(&self.context), self.pid, self.script.lock);
+        self.context.server.tasks().spawn_on(
             async move {
-                if let Err(failure) = ground.terminate(pid, lock).await {
-                    tracing::debug!(%failure, "a transaction that was given up could not be ended from outside");
+                if let Err(failure) = context.terminate(pid, lock).await {
+                    tracing::debug!(%failure, "cannot terminate an abandoned transaction");
                 }
-                drop(lent.take_back().await);
+                drop(borrowed.take_back().await);
             },
             &runtime,
         );
     }
 }
 
-impl<L: Lent> Open<L> {
-    async fn finish(&self, lent: &Arc<L>, ending: Ending) -> Result<Closed, StoreError> {
-        // Its last statement may be running still, if it was given up or left to another task.
-        let taken = timeout(self.ground.server.options().lock_timeout, lent.take_back()).await.ok().flatten();
-        let met = lent.has_met_another();
-        let Some(mut connection) = taken else { return self.wrest(lent, matches!(ending, Ending::RollBack)).await };
-        match ending {
-            Ending::RollBack => self.roll_back(connection, met).await,
-            Ending::Last(_) => self.roll_back(connection, met).await.and_then(|_| Err(Trouble::NoLast.not_applied())),
-            Ending::Commit(outcome) => self.commit(connection, outcome, self.script.keep(), met).await,
-            Ending::CommitRecord(outcome) => {
-                // An answer that was made of a transaction which met another isn't the operation's.
-                if met && timeout(self.ground.patience(), connection.run("SELECT")).await.is_ok_and(|ran| ran.is_err())
+impl<L: BorrowedConnection> OpenTransaction<L> {
+    async fn run_action(&self, borrowed: &Arc<L>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        // A statement may still be running if the handler cancelled it or moved it to another task.
+        let taken = timeout(self.context.server.options().lock_timeout, borrowed.take_back()).await.ok().flatten();
+        let conflicted = borrowed.has_conflicted();
+        let Some(mut connection) = taken else {
+            return self.force_abort(borrowed, matches!(action, TransactionAction::RollBack)).await;
+        };
+        match action {
+            TransactionAction::RollBack => self.roll_back(connection, conflicted).await,
+            TransactionAction::BeforeCommit(_) => self
+                .roll_back(connection, conflicted)
+                .await
+                .and_then(|_| Err(TransactionError::BeforeCommitUnsupported.not_applied())),
+            TransactionAction::Commit(outcome) => {
+                self.commit(connection, outcome, self.script.release_savepoint(), conflicted).await
+            }
+            TransactionAction::CommitRecord(outcome) => {
+                // A response caused by a serialization failure or deadlock must not be recorded.
+                if conflicted
+                    && timeout(self.context.timeout(), connection.run("SELECT"))
+                        .await
+                        .is_ok_and(|result| result.is_err())
                 {
-                    return self.roll_back(connection, met).await;
+                    return self.roll_back(connection, conflicted).await;
                 }
-                self.commit(connection, outcome, self.script.discard(), met).await
+                self.commit(connection, outcome, self.script.roll_back_savepoint(), conflicted).await
             }
         }
     }
 
-    /// Ends a transaction whose handler doesn't let go of it.
-    async fn wrest(&self, lent: &Arc<L>, rolling_back: bool) -> Result<Closed, StoreError> {
-        let ended = self.ground.terminate(self.pid, self.script.lock).await;
-        // What it was running fails now, and nobody who keeps a handle keeps a place of the pool with it.
-        let (lent, patience) = (Arc::clone(lent), self.ground.patience());
-        self.ground.server.tasks().spawn(async move { drop(timeout(patience, lent.take_back()).await) });
-        match ended {
-            Ok(false) => self.foreign().await,
-            Ok(true) | Err(_) if rolling_back => Ok(Closed::RolledBack),
-            Ok(true) => Err(Trouble::Kept.not_applied()),
+    /// Aborts a transaction whose connection the handler still holds.
+    async fn force_abort(&self, borrowed: &Arc<L>, rolling_back: bool) -> Result<TransactionResult, StoreError> {
+        let terminated = self.context.terminate(self.pid, self.script.lock).await;
+        // The running statement now fails. Take the connection back so that a leaked handle does
+        // not occupy a pool slot.
+        let (borrowed, time_limit) = (Arc::clone(borrowed), self.context.timeout());
+        self.context.server.tasks().spawn(async move { drop(timeout(time_limit, borrowed.take_back()).await) });
+        match terminated {
+            Ok(false) => self.mark_unknown().await,
+            Ok(true) | Err(_) if rolling_back => Ok(TransactionResult::RolledBack),
+            Ok(true) => Err(TransactionError::StillInUse.not_applied()),
             Err(failure) => Err(failure.not_applied()),
         }
     }
 
-    async fn roll_back(&self, mut connection: L::Connection, met: bool) -> Result<Closed, StoreError> {
-        let rolled_back = timeout(self.ground.patience(), connection.run(&self.script.roll_back())).await;
-        match rolled_back.unwrap_or(Err(Trouble::TookTooLong)) {
+    async fn roll_back(
+        &self,
+        mut connection: L::Connection,
+        conflicted: bool,
+    ) -> Result<TransactionResult, StoreError> {
+        let rolled_back = timeout(self.context.timeout(), connection.run(&self.script.roll_back())).await;
+        match rolled_back.unwrap_or(Err(TransactionError::Timeout)) {
             Ok(()) => connection.release().await,
-            Err(trouble) if trouble.is_foreign() => return self.foreign().await,
-            // Without its connection it ends as well; nobody asks to commit it any more.
+            Err(error) if error.is_ended_by_handler() => return self.mark_unknown().await,
+            // Closing the connection also rolls back, since no COMMIT was sent.
             Err(_) => {
                 drop(connection);
-                let _ = self.ground.terminate(self.pid, self.script.lock).await;
+                let _ = self.context.terminate(self.pid, self.script.lock).await;
             }
         }
-        Ok(if met { Closed::Again } else { Closed::RolledBack })
+        Ok(if conflicted { TransactionResult::RetryableConflict } else { TransactionResult::RolledBack })
     }
 
     async fn commit(
         &self,
         mut connection: L::Connection,
         outcome: Outcome,
-        rows: String,
-        met: bool,
-    ) -> Result<Closed, StoreError> {
-        let Some(written) = Written::new(&self.claim, outcome, self.started, self.attempt) else {
-            self.roll_back(connection, met).await?;
-            return Err(Failure::Refused("only complete, fail and write-off end a claim").not_applied());
+        savepoint_sql: String,
+        conflicted: bool,
+    ) -> Result<TransactionResult, StoreError> {
+        let Some(pending) = PendingRecord::new(&self.claim, outcome, self.started, self.attempt) else {
+            self.roll_back(connection, conflicted).await?;
+            return Err(PgError::Other("an outcome must be completed, failed or unknown").not_applied());
         };
         if fault::broken("record_apart") {
-            let _ = connection.run(&self.script.apart()).await;
+            let _ = connection.run(&self.script.split_commit()).await;
         }
         let commit = Commit {
-            rows,
-            lock_timeout: millis(self.ground.server.options().lock_timeout).to_string(),
-            write: written.statement(),
-            values: written.values(self.ground.now(), Some(&self.script.guard)),
+            savepoint_sql,
+            lock_timeout: millis(self.context.server.options().lock_timeout).to_string(),
+            write: pending.statement(),
+            values: pending.values(self.context.now(), Some(&self.script.guard)),
         };
-        match timeout(self.ground.patience(), connection.commit(&commit)).await {
+        match timeout(self.context.timeout(), connection.commit(&commit)).await {
             Ok(Ok((expires, now))) => {
                 connection.release().await;
-                Ok(Closed::Recorded { expires, now })
+                Ok(TransactionResult::Recorded { expires, now })
             }
-            Ok(Err(trouble)) if trouble.is_foreign() => self.foreign().await,
-            Ok(Err(trouble)) if trouble.is_refused() => {
-                if let Ok(Ok(())) = timeout(self.ground.patience(), connection.run("ROLLBACK")).await {
+            Ok(Err(error)) if error.is_ended_by_handler() => self.mark_unknown().await,
+            Ok(Err(error)) if error.is_rejected() => {
+                if let Ok(Ok(())) = timeout(self.context.timeout(), connection.run("ROLLBACK")).await {
                     connection.release().await;
                 }
-                self.refused(trouble, met).await
+                self.handle_rejection(error, conflicted).await
             }
-            Ok(Err(trouble)) => {
+            Ok(Err(error)) => {
                 drop(connection);
-                self.settle(&written, trouble).await
+                self.resolve_commit(&pending, error).await
             }
             Err(_) => {
                 drop(connection);
-                self.settle(&written, Trouble::TookTooLong).await
+                self.resolve_commit(&pending, TransactionError::Timeout).await
             }
         }
     }
 
-    /// What a refusal means to who wanted to commit: all was rolled back.
-    async fn refused(&self, trouble: Trouble, met: bool) -> Result<Closed, StoreError> {
-        if trouble.lacks_statement() || trouble.met_another() || (trouble.is_aborted() && met) {
-            return Ok(Closed::Again);
+    /// Interprets a rejected commit. The transaction has been rolled back.
+    async fn handle_rejection(
+        &self,
+        error: TransactionError,
+        conflicted: bool,
+    ) -> Result<TransactionResult, StoreError> {
+        if error.is_missing_statement() || error.is_retryable_conflict() || (error.is_aborted() && conflicted) {
+            return Ok(TransactionResult::RetryableConflict);
         }
-        if trouble.is_aborted() {
-            return Err(Trouble::Aborted.not_applied());
+        if error.is_aborted() {
+            return Err(TransactionError::Aborted.not_applied());
         }
-        if trouble.is_in_the_way()
-            && let Some(found) = self.ground.found(&self.claim).await?
+        if error.is_record_conflict()
+            && let Some(found) = self.context.get_record(&self.claim).await?
             && !self.may_replace(&found)
         {
-            return Ok(Closed::Met(Box::new(found)));
+            return Ok(TransactionResult::RecordExists(Box::new(found)));
         }
-        Err(trouble.not_applied())
+        Err(error.not_applied())
     }
 
-    /// Whether a record is the one that the claim was to replace, and nobody executes it.
-    fn may_replace(&self, found: &Found) -> bool {
+    /// Whether `found` is the record that the claim expected to replace and is not executing.
+    fn may_replace(&self, found: &RecordSnapshot) -> bool {
         let record = &found.record;
-        let is_the_same = |seen: Replaces| seen.token == record.token && seen.state == record.state;
-        (record.state != State::Processing || record.is_waiting()) && self.claim.replaces.is_some_and(is_the_same)
+        let matches = |expected: ExpectedRecord| expected.token == record.token && expected.state == record.state;
+        (record.state != State::Processing || record.is_queued()) && self.claim.replaces.is_some_and(matches)
     }
 
-    /// Finds out whether a commit that nobody acknowledged took place. The lock is free once the old transaction has ended, one
-    /// way or the other, and what it committed can be read then.
-    async fn settle(&self, written: &Written, trouble: Trouble) -> Result<Closed, StoreError> {
-        let patience = self.ground.patience();
-        // A server that is starting again refuses for a while.
-        let asking = async {
+    /// Determines whether an unacknowledged commit succeeded. The advisory lock is released when
+    /// the transaction ends, and its result is visible from then on.
+    async fn resolve_commit(
+        &self,
+        pending: &PendingRecord,
+        error: TransactionError,
+    ) -> Result<TransactionResult, StoreError> {
+        let time_limit = self.context.timeout();
+        // A restarting server rejects connections for a while.
+        let poll = async {
             loop {
-                match self.ask_what_became().await {
+                match self.read_after_unlock().await {
                     Ok(found) => return found,
                     Err(failure) => {
-                        tracing::debug!(%failure, "whether a transaction was committed is asked again");
-                        sleep(patience / 50).await;
+                        tracing::debug!(%failure, "cannot check whether the transaction committed; retrying");
+                        sleep(time_limit / 50).await;
                     }
                 }
             }
         };
-        let Ok(found) = timeout(patience * 2, asking).await else {
-            return Err(StoreError::MayHaveBeenApplied(Trouble::Unsettled(Box::new(trouble)).into()));
+        let Ok(found) = timeout(time_limit * 2, poll).await else {
+            return Err(StoreError::MayHaveBeenApplied(TransactionError::CommitUnknown(Box::new(error)).into()));
         };
-        let Some(found) = found else { return Ok(Closed::Again) };
+        let Some(found) = found else { return Ok(TransactionResult::RetryableConflict) };
         let record = &found.record;
         if record.token == self.claim.token
-            && record.state == written.state()
+            && record.state == pending.state()
             && let (Some(expires), Some(now)) = (record.times.expires, record.times.ended)
         {
-            return Ok(Closed::Recorded { expires, now });
+            return Ok(TransactionResult::Recorded { expires, now });
         }
-        // What it meant to replace is there still.
-        if self.claim.replaces.is_some_and(|seen| seen.token == record.token && seen.state == record.state) {
-            return Ok(Closed::Again);
+        // The old record is unchanged, so the commit did not happen.
+        if self.claim.replaces.is_some_and(|expected| expected.token == record.token && expected.state == record.state)
+        {
+            return Ok(TransactionResult::RetryableConflict);
         }
-        Ok(Closed::Met(Box::new(found)))
+        Ok(TransactionResult::RecordExists(Box::new(found)))
     }
 
-    async fn ask_what_became(&self) -> Result<Option<Found>, Failure> {
-        let session = Session::new(&self.ground.server);
-        let patience = (self.ground.patience() / 4).as_millis().max(1).to_string();
-        let wait: [Param<'_>; 2] = [(&self.script.lock, Type::INT8), (&patience, Type::TEXT)];
+    async fn read_after_unlock(&self) -> Result<Option<RecordSnapshot>, PgError> {
+        let session = Session::new(&self.context.server);
+        let time_limit = (self.context.timeout() / 4).as_millis().max(1).to_string();
+        let wait: [Param<'_>; 2] = [(&self.script.lock, Type::INT8), (&time_limit, Type::TEXT)];
         if let Err(failure) = session.query(Script::WAIT, &wait).await {
-            // It has had its time: a session that hears nothing more would hold the lock for long.
-            if failure.is_held_up() {
-                self.ground.terminate(self.pid, self.script.lock).await?;
+            // A backend that lost its client could hold the lock for a long time, so terminate it.
+            if failure.is_lock_timeout() {
+                self.context.terminate(self.pid, self.script.lock).await?;
             }
             return Err(failure);
         }
-        lookup::read(&session, self.claim.identity.id()).await
+        lookup::get(&session, self.claim.identity.id()).await
     }
 
-    /// The handler committed or rolled back by itself, and what was done then is not known. Its record says so, for it must
-    /// not be executed again.
-    async fn foreign(&self) -> Result<Closed, StoreError> {
+    /// Records an unknown outcome after the handler committed or rolled back on its own. Its
+    /// effects are unknown, so the operation must not run again.
+    async fn mark_unknown(&self) -> Result<TransactionResult, StoreError> {
         let id = self.claim.identity.id();
         tracing::error!(
             operation = %id,
-            "a handler ended oncekey's transaction by itself (COMMIT or ROLLBACK): the outcome of its operation is unknown"
+            "the handler ended the transaction with COMMIT or ROLLBACK; the outcome is unknown"
         );
-        let outcome = Outcome { event: Event::WriteOff, response: None };
-        if let Some(written) = Written::new(&self.claim, outcome, self.started, self.attempt) {
-            let values = written.values(self.ground.now(), None);
+        let outcome = Outcome { event: Event::MarkUnknown, response: None };
+        if let Some(pending) = PendingRecord::new(&self.claim, outcome, self.started, self.attempt) {
+            let values = pending.values(self.context.now(), None);
             let params: Vec<_> = values.iter().map(Value::param).collect();
-            let patience = self.ground.patience();
-            let writing = async {
-                while let Err(failure) = self.ground.aside.query(written.statement(), &params).await {
-                    if failure.is_in_the_way() {
-                        tracing::error!(operation = %id, "the unknown outcome was not recorded: another's record is there");
+            let time_limit = self.context.timeout();
+            let write = async {
+                while let Err(failure) = self.context.control.query(pending.statement(), &params).await {
+                    if failure.is_record_conflict() {
+                        tracing::error!(operation = %id, "cannot record the unknown outcome: another record exists");
                         return;
                     }
-                    tracing::debug!(%failure, "an unknown outcome is recorded again");
-                    sleep(patience / 50).await;
+                    tracing::debug!(%failure, "cannot record the unknown outcome; retrying");
+                    sleep(time_limit / 50).await;
                 }
             };
-            if timeout(patience * 2, writing).await.is_err() {
-                tracing::error!(operation = %id, "the unknown outcome was not recorded: the database did not let it be");
+            if timeout(time_limit * 2, write).await.is_err() {
+                tracing::error!(operation = %id, "cannot record the unknown outcome: timed out");
             }
         }
-        Err(StoreError::MayHaveBeenApplied(Trouble::Foreign.into()))
+        Err(StoreError::MayHaveBeenApplied(TransactionError::EndedByHandler.into()))
     }
 }

@@ -1,4 +1,4 @@
-//! The driver tokio-postgres: its connections from a pool of deadpool.
+//! The tokio-postgres driver, using a deadpool pool.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,244 +6,245 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use async_trait::async_trait;
 use deadpool_postgres::{Manager, ManagerConfig, Object, RecyclingMethod};
 use oncekey_core::Timestamp;
-use oncekey_store::{Begun, Claim, StoreError, Transactions, fault};
+use oncekey_store::{BeginResult, Claim, StoreError, TransactionalStore, fault};
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::ToSql;
 use tokio_postgres::{Row, SimpleQueryMessage, Statement};
 
 use super::TransactionOptions;
+use super::context::TransactionContext;
 use super::driver::{Connection, Pool, Times};
-use super::ground::Ground;
-use super::handle::LentClient;
+use super::error::TransactionError;
+use super::handle::BorrowedClient;
 use super::protocol::{Commit, PREPARE, Rows, Script, Value};
-use super::trouble::Trouble;
-use super::written::{FIRST, FIRST_TYPES};
-use crate::error::Failure;
+use super::record::{INSERT, INSERT_TYPES};
+use crate::error::PgError;
 use crate::session::Param;
 use crate::store::PostgresStore;
 use crate::{direct, tls};
 
-/// Makes a connection what it was when it was new: a handler may have changed its settings for good. As deadpool's
-/// `RecyclingMethod::Clean`, but without a round trip of its own.
-const RENEW: &str = "\
+/// Resets session state that a handler may have changed. Equivalent to deadpool's
+/// `RecyclingMethod::Clean`, but pipelined to save a round trip.
+const RESET: &str = "\
     CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; UNLISTEN *; SELECT pg_advisory_unlock_all(); \
     DISCARD TEMP; DISCARD SEQUENCES";
 
 /// Transactions on tokio-postgres. Handlers get a [`PgTransaction`](crate::PgTransaction).
 pub struct PgTransactions {
-    ground: Arc<Ground>,
-    pool: Clients,
+    context: Arc<TransactionContext>,
+    pool: ClientPool,
 }
 
 impl PgTransactions {
-    /// With a pool of its own, of at most `size` connections to where the store is. A connection comes to each handler with the
-    /// settings of a new one.
+    /// Creates a pool of up to `size` connections to the store's database. Session state is reset
+    /// for each handler.
     ///
-    /// Fails as `NotApplied` if the server can't be reached.
+    /// Fails with `NotApplied` if the server is unreachable.
     pub async fn open(store: &PostgresStore, size: usize, options: TransactionOptions) -> Result<Self, StoreError> {
-        Self::over(store, Clients::own(store, size, options.clone())?, options).await
+        Self::new(store, ClientPool::owned(store, size, options.clone())?, options).await
     }
 
-    /// With the user's own pool. Its connections are used as they come: what a handler sets for its session stays, unless the
-    /// pool's recycling method undoes it.
+    /// Uses an existing pool. Session state set by a handler persists unless the pool's recycling
+    /// method resets it.
     ///
-    /// Fails as `Misconfigured` if the pool isn't on the store's database, doesn't see the same tables, or may not write them.
+    /// Fails with `Misconfigured` if the pool cannot see or write the store's tables.
     pub async fn with_pool(
         store: &PostgresStore,
         pool: deadpool_postgres::Pool,
         options: TransactionOptions,
     ) -> Result<Self, StoreError> {
-        Self::over(store, Clients::users(pool, options.clone()), options).await
+        Self::new(store, ClientPool::external(pool, options.clone()), options).await
     }
 
-    async fn over(store: &PostgresStore, pool: Clients, options: TransactionOptions) -> Result<Self, StoreError> {
-        let ground = Ground::new(store, options, &pool).await?;
-        let direct = timeout(ground.patience(), pool.is_direct()).await.unwrap_or(Err(Trouble::TookTooLong));
-        pool.prepares.store(direct.map_err(Trouble::not_applied)?, Ordering::Relaxed);
-        Ok(Self { ground, pool })
+    async fn new(store: &PostgresStore, pool: ClientPool, options: TransactionOptions) -> Result<Self, StoreError> {
+        let context = TransactionContext::new(store, options, &pool).await?;
+        let direct = timeout(context.timeout(), pool.is_direct()).await.unwrap_or(Err(TransactionError::Timeout));
+        pool.use_prepared.store(direct.map_err(TransactionError::not_applied)?, Ordering::Relaxed);
+        Ok(Self { context, pool })
     }
 }
 
 #[async_trait]
-impl Transactions for PgTransactions {
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError> {
-        self.ground.begin(&self.pool, claim).await
+impl TransactionalStore for PgTransactions {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
+        self.context.begin(&self.pool, claim).await
     }
 }
 
-/// The pool.
-pub(super) struct Clients {
+pub(super) struct ClientPool {
     pool: deadpool_postgres::Pool,
-    /// Whether nobody else uses it.
-    own: bool,
+    /// Whether oncekey created the pool and is its only user.
+    is_owned: bool,
     options: TransactionOptions,
-    /// Whether statements are prepared, once for each connection: parsing and planning them costs the server more than all else
-    /// that is done for a transaction. Behind a pooler they aren't (see `direct`), nor once one turned out not to be there.
-    prepares: Arc<AtomicBool>,
+    /// Whether to prepare statements once per connection, as parsing and planning dominate the
+    /// server's cost. False behind a pooler (see `direct`) and after a prepared statement goes
+    /// missing.
+    use_prepared: Arc<AtomicBool>,
 }
 
-impl Clients {
-    /// Whether its connections are the server's own.
-    async fn is_direct(&self) -> Result<bool, Trouble> {
+impl ClientPool {
+    /// Whether connections reach the server without a pooler.
+    async fn is_direct(&self) -> Result<bool, TransactionError> {
         let client = self.get().await?;
-        let said = direct::process(client.get()?).await;
-        let rows = client.ask("SELECT pg_backend_pid()::text").await?;
+        let startup_pid = direct::backend_pid(client.get()?).await;
+        let rows = client.query_text("SELECT pg_backend_pid()::text").await?;
         client.release().await;
         let pid = rows.first().and_then(|row| row.first()?.as_deref()?.parse().ok());
-        Ok(said.is_some() && said == pid)
+        Ok(startup_pid.is_some() && startup_pid == pid)
     }
 
-    /// A pool of at most `size` connections to where the store is.
-    pub(super) fn own(store: &PostgresStore, size: usize, options: TransactionOptions) -> Result<Self, StoreError> {
+    /// Creates a pool of up to `size` connections to the store's database.
+    pub(super) fn owned(store: &PostgresStore, size: usize, options: TransactionOptions) -> Result<Self, StoreError> {
         let server = store.server().options();
-        let tls = tls::connector(&server.verify).map_err(Failure::while_opening)?;
-        let fast = ManagerConfig { recycling_method: RecyclingMethod::Fast };
-        let pool = deadpool_postgres::Pool::builder(Manager::from_config(server.config.clone(), tls, fast))
+        let tls = tls::connector(&server.verify).map_err(PgError::into_open_error)?;
+        let config = ManagerConfig { recycling_method: RecyclingMethod::Fast };
+        let pool = deadpool_postgres::Pool::builder(Manager::from_config(server.config.clone(), tls, config))
             .max_size(size.max(1))
             .build()
             .map_err(|error| StoreError::Misconfigured(error.into()))?;
-        Ok(Self { pool, own: true, options, prepares: Arc::default() })
+        Ok(Self { pool, is_owned: true, options, use_prepared: Arc::default() })
     }
 
-    /// The user's.
-    pub(super) fn users(pool: deadpool_postgres::Pool, options: TransactionOptions) -> Self {
-        Self { pool, own: false, options, prepares: Arc::default() }
+    /// Wraps the application's pool.
+    pub(super) fn external(pool: deadpool_postgres::Pool, options: TransactionOptions) -> Self {
+        Self { pool, is_owned: false, options, use_prepared: Arc::default() }
     }
 
-    /// Gives a connection of a pool of ours the settings of a new one.
-    async fn renew(&self, client: &PooledClient) -> Result<(), Trouble> {
-        if self.own { Ok(client.get()?.batch_execute(RENEW).await?) } else { Ok(()) }
+    /// Resets the session state if oncekey owns the pool.
+    async fn reset(&self, client: &PooledClient) -> Result<(), TransactionError> {
+        if self.is_owned { Ok(client.get()?.batch_execute(RESET).await?) } else { Ok(()) }
     }
 
-    /// A connection with this sent on it first.
-    pub(super) async fn opened(&self, opening: &str) -> Result<(PooledClient, Rows), Trouble> {
+    /// Acquires a connection and runs `sql` on it.
+    pub(super) async fn acquire_with(&self, sql: &str) -> Result<(PooledClient, Rows), TransactionError> {
         let client = self.get().await?;
-        let (renewed, opened) = tokio::join!(self.renew(&client), client.ask(opening));
-        renewed?;
+        let (reset, opened) = tokio::join!(self.reset(&client), client.query_text(sql));
+        reset?;
         let rows = opened?;
         Ok((client, rows))
     }
 
-    /// The rows of a statement by itself.
-    pub(super) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Trouble> {
+    /// Runs a standalone statement.
+    pub(super) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, TransactionError> {
         let client = self.get().await?;
-        let (renewed, rows) = tokio::join!(self.renew(&client), async {
-            Ok::<_, Trouble>(client.get()?.query_typed(sql, params).await?)
+        let (reset, rows) = tokio::join!(self.reset(&client), async {
+            Ok::<_, TransactionError>(client.get()?.query_typed(sql, params).await?)
         });
-        renewed?;
-        if !matches!(rows, Err(Trouble::Broken(_))) {
+        reset?;
+        if !matches!(rows, Err(TransactionError::ConnectionLost(_))) {
             client.release().await;
         }
         rows
     }
 
-    async fn get(&self) -> Result<PooledClient, Trouble> {
+    async fn get(&self) -> Result<PooledClient, TransactionError> {
         match timeout(self.options.wait, self.pool.get()).await {
             Ok(Ok(object)) => {
-                Ok(PooledClient { object: Some(object), first: None, prepares: Arc::clone(&self.prepares) })
+                Ok(PooledClient { object: Some(object), insert: None, use_prepared: Arc::clone(&self.use_prepared) })
             }
-            Ok(Err(error)) => Err(Trouble::NoConnection(error.to_string())),
-            Err(_) => Err(Trouble::NoConnection("none of the pool was free in time".to_owned())),
+            Ok(Err(error)) => Err(TransactionError::NoConnection(error.to_string())),
+            Err(_) => Err(TransactionError::NoConnection("timed out waiting for the pool".to_owned())),
         }
     }
 }
 
-impl Pool for Clients {
+impl Pool for ClientPool {
     type Connection = PooledClient;
 
-    async fn begin(&self, script: &Script) -> Result<(PooledClient, Rows), Trouble> {
+    async fn begin(&self, script: &Script) -> Result<(PooledClient, Rows), TransactionError> {
         let mut client = self.get().await?;
-        client.first = client.prepare().await?;
-        // All are sent before any is answered.
-        let (renewed, opened) = tokio::join!(self.renew(&client), client.open(script));
-        renewed?;
+        client.insert = client.prepare().await?;
+        // Pipelined in one round trip.
+        let (reset, opened) = tokio::join!(self.reset(&client), client.open(script));
+        reset?;
         let rows = opened?;
         Ok((client, rows))
     }
 
-    async fn ask(&self, sql: String) -> Result<Rows, Trouble> {
+    async fn query_text(&self, sql: String) -> Result<Rows, TransactionError> {
         let client = self.get().await?;
-        let rows = client.ask(&sql).await?;
+        let rows = client.query_text(&sql).await?;
         client.release().await;
         Ok(rows)
     }
 }
 
-/// A connection of the pool. Dropping it closes it instead of giving it back.
+/// A pooled connection. Dropping it closes the connection instead of returning it to the pool.
 pub(super) struct PooledClient {
     object: Option<Object>,
-    /// [`FIRST`], where statements are prepared; then those of [`PREPARE`] are, too. None of them reads a table, so that
-    /// any plan is right for good.
-    first: Option<Statement>,
-    prepares: Arc<AtomicBool>,
+    /// The prepared [`INSERT`]. If set, [`PREPARE`] has also run. These statements read no table,
+    /// so their plans never become stale.
+    insert: Option<Statement>,
+    use_prepared: Arc<AtomicBool>,
 }
 
 impl PooledClient {
-    pub(super) fn get(&self) -> Result<&Object, Trouble> {
-        self.object.as_ref().ok_or(Trouble::Unexpected)
+    pub(super) fn get(&self) -> Result<&Object, TransactionError> {
+        self.object.as_ref().ok_or(TransactionError::Unexpected)
     }
 
-    /// What is there already is not prepared again. One that can't be prepared counts as broken: the next begins without.
-    async fn prepare(&self) -> Result<Option<Statement>, Trouble> {
-        if !self.prepares.load(Ordering::Relaxed) {
+    /// Prepares the statements unless they are cached. A rejection disables preparing and is
+    /// reported as a lost connection, so the caller retries without it.
+    async fn prepare(&self) -> Result<Option<Statement>, TransactionError> {
+        if !self.use_prepared.load(Ordering::Relaxed) {
             return Ok(None);
         }
         let client = self.get()?;
-        let known = client.statement_cache.size();
-        let mut first = client.prepare_typed_cached(FIRST, &FIRST_TYPES).await;
-        // One that is new to the connection comes with the others. They may be there without it: the owner of the pool may have
-        // cleared its cache, which knows this one only.
-        if client.statement_cache.size() > known
+        let cache_size = client.statement_cache.size();
+        let mut insert = client.prepare_typed_cached(INSERT, &INSERT_TYPES).await;
+        // On a cache miss, also prepare the named statements. They may already exist if the
+        // application cleared the driver's cache, which does not track them.
+        if client.statement_cache.size() > cache_size
             && let Err(error) = client.batch_execute(&PREPARE).await
             && error.code() != Some(&SqlState::DUPLICATE_PSTATEMENT)
         {
-            first = Err(error);
+            insert = Err(error);
         }
-        first.map(Some).map_err(|error| {
-            let trouble = Trouble::from(error);
-            // A connection that broke says nothing about the next one.
-            if trouble.is_refused() {
-                self.prepares.store(false, Ordering::Relaxed);
+        insert.map(Some).map_err(|error| {
+            let error = TransactionError::from(error);
+            // A network failure does not mean that preparing is unsupported.
+            if error.is_rejected() {
+                self.use_prepared.store(false, Ordering::Relaxed);
             }
-            Trouble::Broken(trouble.to_string())
+            TransactionError::ConnectionLost(error.to_string())
         })
     }
 
-    /// A prepared statement that isn't there any more is the last that is prepared.
-    fn noting_loss<T>(&self, answer: Result<T, Trouble>) -> Result<T, Trouble> {
-        if answer.as_ref().is_err_and(Trouble::lacks_statement) {
-            self.prepares.store(false, Ordering::Relaxed);
+    /// Disables prepared statements if one has gone missing.
+    fn track_deallocation<T>(&self, result: Result<T, TransactionError>) -> Result<T, TransactionError> {
+        if result.as_ref().is_err_and(TransactionError::is_missing_statement) {
+            self.use_prepared.store(false, Ordering::Relaxed);
         }
-        answer
+        result
     }
 
-    /// Begins a transaction, and gives the row of [`Script::open`].
-    async fn open(&self, script: &Script) -> Result<Rows, Trouble> {
-        let open = if self.first.is_some() { script.open_prepared() } else { script.open() };
-        let opened = self.ask(&format!("{}; {open}; {}", script.begin, script.set_savepoint())).await;
-        match self.noting_loss(opened) {
-            // Nothing was done on it.
-            Err(trouble) if trouble.lacks_statement() => Err(Trouble::Broken(trouble.to_string())),
+    /// Begins a transaction and returns the row of [`Script::open`].
+    async fn open(&self, script: &Script) -> Result<Rows, TransactionError> {
+        let open = if self.insert.is_some() { script.open_prepared() } else { script.open() };
+        let opened = self.query_text(&format!("{}; {open}; {}", script.begin, script.set_savepoint())).await;
+        match self.track_deallocation(opened) {
+            // Nothing has run yet, so the caller can retry on another connection.
+            Err(error) if error.is_missing_statement() => Err(TransactionError::ConnectionLost(error.to_string())),
             opened => opened,
         }
     }
 
-    async fn write(&self, commit: &Commit<'_>) -> Result<Vec<Row>, Trouble> {
+    async fn write(&self, commit: &Commit<'_>) -> Result<Vec<Row>, TransactionError> {
         let params: Vec<_> = commit.values.iter().map(Value::param).collect();
-        let Some(first) = self.first.as_ref().filter(|_| commit.is_first()) else {
+        let Some(insert) = self.insert.as_ref().filter(|_| commit.is_insert()) else {
             return Ok(self.get()?.query_typed(commit.write, &params).await?);
         };
         let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
-        self.noting_loss(self.get()?.query(first, &values).await.map_err(Trouble::from))
+        self.track_deallocation(self.get()?.query(insert, &values).await.map_err(TransactionError::from))
     }
 
     /// Runs statements without parameters.
-    async fn send(&self, sql: &str) -> Result<(), Trouble> {
+    async fn send(&self, sql: &str) -> Result<(), TransactionError> {
         Ok(self.get()?.batch_execute(sql).await?)
     }
 
-    async fn ask(&self, sql: &str) -> Result<Rows, Trouble> {
+    async fn query_text(&self, sql: &str) -> Result<Rows, TransactionError> {
         let messages = self.get()?.simple_query(sql).await?;
         let row = |message: &SimpleQueryMessage| match message {
             SimpleQueryMessage::Row(row) => {
@@ -264,26 +265,26 @@ impl Drop for PooledClient {
 }
 
 impl Connection for PooledClient {
-    type Lent = LentClient;
+    type Borrowed = BorrowedClient;
 
-    fn lend(self) -> Arc<LentClient> {
-        Arc::new(LentClient::new(self))
+    fn lend(self) -> Arc<BorrowedClient> {
+        Arc::new(BorrowedClient::new(self))
     }
 
-    async fn run(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn run(&mut self, sql: &str) -> Result<(), TransactionError> {
         self.send(sql).await
     }
 
-    async fn commit(&mut self, commit: &Commit<'_>) -> Result<Times, Trouble> {
-        // All are sent before any is answered: nobody holds the record's row while a message is on its way. Where one fails,
-        // those after it do nothing, and the COMMIT rolls back.
-        let before = commit.before(self.first.is_some());
-        let (before, written, committed, ()) =
-            tokio::join!(self.send(&before), self.write(commit), self.send("COMMIT"), fault::point("commit_sent"),);
-        self.noting_loss(before)?;
+    async fn commit(&mut self, commit: &Commit<'_>) -> Result<Times, TransactionError> {
+        // Pipelined, so the record's row is never locked during a round trip. If a statement fails,
+        // later ones have no effect and COMMIT rolls back.
+        let preamble = commit.preamble(self.insert.is_some());
+        let (preamble, written, committed, ()) =
+            tokio::join!(self.send(&preamble), self.write(commit), self.send("COMMIT"), fault::point("commit_sent"),);
+        self.track_deallocation(preamble)?;
         let rows = written?;
         committed?;
-        let row = rows.first().ok_or(Trouble::Unexpected)?;
+        let row = rows.first().ok_or(TransactionError::Unexpected)?;
         let time = |column| row.try_get(column).map(Timestamp::from_micros);
         Ok((time(0)?, time(1)?))
     }

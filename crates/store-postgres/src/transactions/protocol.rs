@@ -1,7 +1,7 @@
-//! The statements of a transaction that holds a claim, on whatever driver they are sent.
+//! Driver-independent SQL for a transaction that holds a claim.
 //!
-//! Those without parameters go as one message of the simple protocol, so that one round trip is enough; whatever a client
-//! chose or an upstream answered goes as a parameter, which no server log repeats.
+//! Statements without parameters share one simple-protocol message to save round trips. Request and
+//! response data is always passed as parameters, which keeps it out of the logged SQL text.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use oncekey_core::Timestamp;
 use oncekey_store::Claim;
 use uuid::Uuid;
 
-use super::trouble::Trouble;
-use super::written::FIRST;
+use super::error::TransactionError;
+use super::record::INSERT;
 use super::{Isolation, TransactionOptions};
 
-/// A parameter.
+/// A driver-independent statement parameter.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Value<'a> {
     Bytes(Option<&'a [u8]>),
@@ -24,48 +24,48 @@ pub(super) enum Value<'a> {
     Bool(bool),
 }
 
-/// Rows as text, as the simple protocol gives them.
+/// Text rows, as returned by the simple protocol.
 pub(super) type Rows = Vec<Vec<Option<String>>>;
 
-/// What a transaction's statements say, made from its claim.
+/// Generates the SQL for one claim's transaction.
 pub(super) struct Script {
-    /// What begins it. It takes no snapshot.
+    /// Begins the transaction without taking a snapshot.
     pub(super) begin: String,
-    /// The number of the advisory lock. Two operations that share it wait for each other in vain, and no worse.
+    /// The advisory lock key. A collision only makes two operations wait for each other.
     pub(super) lock: i64,
-    /// What `written::FIRST` and `written::REPLACE` compare with the transaction's own.
+    /// Identifies the transaction. `record::INSERT` and `record::REPLACE` check it.
     pub(super) guard: String,
-    /// The time to go by; the server's own if `None`.
+    /// The test clock override. `None` uses the server's clock.
     pub(super) now: Option<Timestamp>,
     savepoint: String,
 }
 
 impl Script {
     pub(super) fn new(claim: &Claim, options: &TransactionOptions, now: Option<Timestamp>) -> Self {
-        let mut front = [0; 8];
-        front.copy_from_slice(&claim.identity.id().as_bytes()[..8]);
+        let mut prefix = [0; 8];
+        prefix.copy_from_slice(&claim.identity.id().as_bytes()[..8]);
         let guard = Uuid::from_bytes(*claim.token.as_bytes()).simple().to_string();
         Self {
-            // A process that is paused holds its claim no longer than its handler may run.
+            // A paused process holds its claim no longer than the handler's time limit.
             begin: begin(options, claim.lifetimes.run),
-            lock: i64::from_be_bytes(front),
+            lock: i64::from_be_bytes(prefix),
             savepoint: format!("oncekey_{guard}"),
             guard,
             now,
         }
     }
 
-    /// What takes the lock. It answers with a row for [`Opened`].
+    /// Tries to take the lock and returns a row for [`LockResult`].
     pub(super) fn open(&self) -> String {
-        open(&self.lock.to_string(), &format!("'{}'", self.guard), &self.given_time())
+        open(&self.lock.to_string(), &format!("'{}'", self.guard), &self.clock_override())
     }
 
-    /// The same where [`PREPARE`] was run.
+    /// Like `open`, for connections that have run [`PREPARE`].
     pub(super) fn open_prepared(&self) -> String {
-        format!("EXECUTE oncekey_open({}, '{}', {})", self.lock, self.guard, self.given_time())
+        format!("EXECUTE oncekey_open({}, '{}', {})", self.lock, self.guard, self.clock_override())
     }
 
-    fn given_time(&self) -> String {
+    fn clock_override(&self) -> String {
         self.now.map_or("NULL".to_owned(), |now| now.as_micros().to_string())
     }
 
@@ -73,27 +73,27 @@ impl Script {
         format!("SAVEPOINT {}", self.savepoint)
     }
 
-    /// What keeps the handler's rows. Fails if the transaction isn't the one that was begun, or can't be committed.
-    pub(super) fn keep(&self) -> String {
+    /// Keeps the handler's changes. Fails if the original transaction has ended or is aborted.
+    pub(super) fn release_savepoint(&self) -> String {
         format!("RELEASE SAVEPOINT {}", self.savepoint)
     }
 
-    /// The same without the handler's rows.
-    pub(super) fn discard(&self) -> String {
+    /// Discards the handler's changes. Fails if the original transaction has ended.
+    pub(super) fn roll_back_savepoint(&self) -> String {
         format!("ROLLBACK TO SAVEPOINT {}", self.savepoint)
     }
 
-    /// Rolls back all. Fails if the transaction isn't the one that was begun.
+    /// Rolls back everything. Fails if the original transaction has ended.
     pub(super) fn roll_back(&self) -> String {
         format!("ROLLBACK TO SAVEPOINT {}; ROLLBACK", self.savepoint)
     }
 
-    /// What a test breaks (`fault`): commits the handler's rows, and begins once more for the record.
-    pub(super) fn apart(&self) -> String {
-        format!("{}; COMMIT; {}; {}; {}", self.keep(), self.begin, self.open(), self.set_savepoint())
+    /// Fault injection: commits the handler's changes and begins a second transaction for the record.
+    pub(super) fn split_commit(&self) -> String {
+        format!("{}; COMMIT; {}; {}; {}", self.release_savepoint(), self.begin, self.open(), self.set_savepoint())
     }
 
-    /// Ends the session `pid` if it holds this lock, and with it the transaction.
+    /// Terminates backend `$1`, and so its transaction, if it holds lock `$2`.
     pub(super) const TERMINATE: &str = "\
         SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND granted AND pid = $1 \
             AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
@@ -105,7 +105,7 @@ impl Script {
         SELECT pg_advisory_xact_lock($1) FROM patience";
 }
 
-/// Begins a transaction, which a process that is paused for longer than `idle` loses.
+/// Begins a transaction that the server aborts if it is idle for longer than `idle`.
 pub(super) fn begin(options: &TransactionOptions, idle: Duration) -> String {
     let isolation = match options.isolation {
         Isolation::Default => "",
@@ -121,8 +121,8 @@ pub(super) fn begin(options: &TransactionOptions, idle: Duration) -> String {
     )
 }
 
-/// A time in microseconds since the epoch. Seconds as a double are exact to the microsecond in this century, and a fraction
-/// of the work that `extract` is, whose numbers are decimal.
+/// Converts a time to microseconds since the Unix epoch. `date_part` returns a double, which is
+/// exact enough in this century and much cheaper than the decimal that `extract` returns.
 macro_rules! as_micros {
     ($time:literal) => {
         concat!("(date_part('epoch', ", $time, ") * 1000000)::bigint")
@@ -130,115 +130,114 @@ macro_rules! as_micros {
 }
 pub(super) use as_micros;
 
-/// Takes the lock if it is free, and notes whose transaction it is and what a handler may change of its surroundings. It reads no
-/// table: a plan of it is right for good. Every column is text.
+/// Tries to take the lock, tags the transaction and saves its settings. All columns are text. The
+/// statement reads no table, so its plan never becomes stale.
 fn open(lock: &str, guard: &str, now: &str) -> String {
     format!(
         concat!(
             "SELECT pg_try_advisory_xact_lock({lock})::text, pg_backend_pid()::text, coalesce({now}::bigint, ",
             as_micros!("clock_timestamp()"),
-            ")::text, set_config('oncekey.claim', {guard}, true), {NOTED}"
+            ")::text, set_config('oncekey.claim', {guard}, true), {save_settings}"
         ),
         lock = lock,
         guard = guard,
         now = now,
-        NOTED = NOTED
+        save_settings = SAVE_SETTINGS
     )
 }
 
-/// Columns that note what a handler may change of its surroundings.
-pub(super) const NOTED: &str = "\
+/// Saves the settings that a handler might change.
+pub(super) const SAVE_SETTINGS: &str = "\
     set_config('oncekey.role', current_setting('role'), true), \
     set_config('oncekey.search_path', current_setting('search_path'), true), \
     set_config('oncekey.synchronous_commit', current_setting('synchronous_commit'), true)";
 
-/// Gives the record's own statement the surroundings that it needs whatever the handler has set, and its lock timeout. A
-/// COMMIT must not be cut short: it would be there, and perhaps on no standby. Nor must it be less safe than others of its pool,
-/// for the record is promised whatever the handler's rows are worth to it.
+/// Restores the saved settings and sets the lock timeout before the record is written.
 ///
-/// What is as it was is not set again: the server would look up the role and the schemas anew, and once more at the end.
-pub(super) fn surroundings(lock_timeout: &str) -> String {
-    let back = |name: &str, to: &str| {
+/// The statement timeout is disabled because an interrupted COMMIT could succeed without reaching a
+/// standby. `synchronous_commit` is restored because the record must be durable even if the
+/// handler's rows need not be. Unchanged settings are skipped, which saves the server from
+/// resolving the role and schemas twice more.
+pub(super) fn restore_settings(lock_timeout: &str) -> String {
+    let set = |name: &str, to: &str| {
         format!("CASE WHEN current_setting('{name}') <> {to} THEN set_config('{name}', {to}, true) END")
     };
-    let noted = |name: &str| back(name, &format!("current_setting('oncekey.{name}')"));
+    let restore = |name: &str| set(name, &format!("current_setting('oncekey.{name}')"));
     format!(
         "SELECT {}, {}, {}, {}, set_config('lock_timeout', {lock_timeout}, true)",
-        noted("role"),
-        noted("search_path"),
-        noted("synchronous_commit"),
-        back("statement_timeout", "'0'"),
+        restore("role"),
+        restore("search_path"),
+        restore("synchronous_commit"),
+        set("statement_timeout", "'0'"),
     )
 }
 
-/// Prepares [`Script::open`] and [`surroundings`], which cost more to parse and to plan than to run. They have names that
-/// SQL knows, and not the driver's, so that one message can execute them and more.
+/// Prepares [`Script::open`] and [`restore_settings`], which cost more to plan than to run.
+/// SQL-level `PREPARE` lets them share a message with other statements.
 pub(super) static PREPARE: LazyLock<String> = LazyLock::new(|| {
     format!(
         "PREPARE oncekey_open (bigint, text, bigint) AS {}; PREPARE oncekey_surroundings (text) AS {}",
         open("$1", "$2", "$3"),
-        surroundings("$1"),
+        restore_settings("$1"),
     )
 });
 
-/// What a statement needs that looks for a record: a plan by the indexes, for the table may be one that nobody has analysed yet
-/// (see `prepared`).
-pub(super) const BY_INDEX: &str = "\
+/// Forces index plans, since the table may not have been analyzed yet (see `prepared`).
+pub(super) const FORCE_INDEXES: &str = "\
     SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; \
     SET LOCAL enable_material = off; SET LOCAL jit = off";
 
-/// What ends a transaction with its record.
+/// The statements that write the record at commit.
 pub(super) struct Commit<'a> {
-    /// What becomes of the handler's rows.
-    pub(super) rows: String,
-    /// For the record's statement, in milliseconds.
+    /// Keeps or discards the handler's changes.
+    pub(super) savepoint_sql: String,
+    /// The lock timeout for `write`, in milliseconds.
     pub(super) lock_timeout: String,
-    /// [`FIRST`] or what replaces a record.
+    /// [`INSERT`] or `record::REPLACE`.
     pub(super) write: &'static str,
     pub(super) values: Vec<Value<'a>>,
 }
 
 impl Commit<'_> {
-    /// All that comes before `write`; `is_prepared`: on a connection where [`PREPARE`] was run.
-    pub(super) fn before(&self, is_prepared: bool) -> String {
-        let (rows, lock_timeout) = (&self.rows, format!("'{}'", self.lock_timeout));
-        match (is_prepared, self.is_first()) {
-            (true, true) => format!("{rows}; EXECUTE oncekey_surroundings({lock_timeout})"),
-            (false, true) => format!("{rows}; {}", surroundings(&lock_timeout)),
-            (_, false) => format!("{rows}; {}; {BY_INDEX}", surroundings(&lock_timeout)),
+    /// Returns the SQL that precedes `write`. Set `is_prepared` if the connection has run [`PREPARE`].
+    pub(super) fn preamble(&self, is_prepared: bool) -> String {
+        let (savepoint_sql, lock_timeout) = (&self.savepoint_sql, format!("'{}'", self.lock_timeout));
+        match (is_prepared, self.is_insert()) {
+            (true, true) => format!("{savepoint_sql}; EXECUTE oncekey_surroundings({lock_timeout})"),
+            (false, true) => format!("{savepoint_sql}; {}", restore_settings(&lock_timeout)),
+            (_, false) => format!("{savepoint_sql}; {}; {FORCE_INDEXES}", restore_settings(&lock_timeout)),
         }
     }
 
-    /// Whether `write` is [`FIRST`].
-    pub(super) fn is_first(&self) -> bool {
-        self.write == FIRST
+    pub(super) fn is_insert(&self) -> bool {
+        self.write == INSERT
     }
 }
 
-/// What [`Script::open`] answered.
-pub(super) struct Opened {
-    /// Whether the lock is ours.
+/// The result of [`Script::open`].
+pub(super) struct LockResult {
+    /// Whether the lock was acquired.
     pub(super) locked: bool,
-    /// The server's process.
+    /// The backend process ID.
     pub(super) pid: i32,
     pub(super) now: Timestamp,
 }
 
-impl Opened {
-    pub(super) fn read(rows: &Rows) -> Result<Self, Trouble> {
+impl LockResult {
+    pub(super) fn parse(rows: &Rows) -> Result<Self, TransactionError> {
         let cell = |column: usize| rows.first()?.get(column)?.as_deref();
-        let read = || {
+        let parse = || {
             Some(Self {
                 locked: cell(0)? == "true",
                 pid: cell(1)?.parse().ok()?,
                 now: Timestamp::from_micros(cell(2)?.parse().ok()?),
             })
         };
-        read().ok_or(Trouble::Unexpected)
+        parse().ok_or(TransactionError::Unexpected)
     }
 }
 
-/// As the server's settings take it: whole, at least one, and not past their range.
+/// Converts to whole milliseconds, clamped to the range of a nonzero timeout setting.
 pub(super) fn millis(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX).max(1)
 }

@@ -1,115 +1,114 @@
-//! The driver sqlx: its connections from the user's pool.
+//! The sqlx driver, using the application's pool.
 
 use std::sync::Arc;
 
 use ::sqlx::{AssertSqlSafe, Executor, PgPool, Postgres, Row, Transaction};
 use async_trait::async_trait;
 use oncekey_core::Timestamp;
-use oncekey_store::{Begun, Claim, StoreError, Transactions, fault};
+use oncekey_store::{BeginResult, Claim, StoreError, TransactionalStore, fault};
 use tokio::time::timeout;
 
 use super::TransactionOptions;
+use super::context::TransactionContext;
 use super::driver::{Connection, Pool, Times};
-use super::ground::Ground;
+use super::error::TransactionError;
 use super::protocol::{Commit, Rows, Script, Value};
-use super::sqlx_handle::LentTransaction;
-use super::trouble::Trouble;
+use super::sqlx_handle::BorrowedTransaction;
 use crate::store::PostgresStore;
 
 /// Transactions on sqlx. Handlers get a [`SqlxTransaction`](crate::SqlxTransaction).
 pub struct SqlxTransactions {
-    ground: Arc<Ground>,
-    pool: Connections,
+    context: Arc<TransactionContext>,
+    pool: SqlxPool,
 }
 
 impl SqlxTransactions {
-    /// With the user's own pool.
+    /// Uses an existing pool.
     ///
-    /// Fails as `Misconfigured` if the pool isn't on the store's database, doesn't see the same tables, or may not write them.
+    /// Fails with `Misconfigured` if the pool cannot see or write the store's tables.
     pub async fn with_pool(
         store: &PostgresStore,
         pool: PgPool,
         options: TransactionOptions,
     ) -> Result<Self, StoreError> {
-        let pool = Connections { pool, options: options.clone() };
-        Ok(Self { ground: Ground::new(store, options, &pool).await?, pool })
+        let pool = SqlxPool { pool, options: options.clone() };
+        Ok(Self { context: TransactionContext::new(store, options, &pool).await?, pool })
     }
 }
 
 #[async_trait]
-impl Transactions for SqlxTransactions {
-    async fn begin(&self, claim: Claim) -> Result<Begun, StoreError> {
-        self.ground.begin(&self.pool, claim).await
+impl TransactionalStore for SqlxTransactions {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
+        self.context.begin(&self.pool, claim).await
     }
 }
 
-/// The pool.
-struct Connections {
+struct SqlxPool {
     pool: PgPool,
     options: TransactionOptions,
 }
 
-impl Pool for Connections {
+impl Pool for SqlxPool {
     type Connection = PooledTransaction;
 
-    async fn begin(&self, script: &Script) -> Result<(PooledTransaction, Rows), Trouble> {
-        let beginning = self.pool.begin_with(AssertSqlSafe(script.begin.clone()));
-        let mut transaction = match timeout(self.options.wait, beginning).await {
+    async fn begin(&self, script: &Script) -> Result<(PooledTransaction, Rows), TransactionError> {
+        let begin = self.pool.begin_with(AssertSqlSafe(script.begin.clone()));
+        let mut transaction = match timeout(self.options.wait, begin).await {
             Ok(Ok(transaction)) => transaction,
             Ok(Err(::sqlx::Error::PoolTimedOut)) | Err(_) => {
-                return Err(Trouble::NoConnection("none of the pool was free in time".to_owned()));
+                return Err(TransactionError::NoConnection("timed out waiting for the pool".to_owned()));
             }
             Ok(Err(error)) => return Err(error.into()),
         };
-        let rows = ask(&mut transaction, format!("{}; {}", script.open(), script.set_savepoint())).await?;
-        Ok((PooledTransaction { transaction: Some(transaction), is_lost: false }, rows))
+        let rows = query_text(&mut transaction, format!("{}; {}", script.open(), script.set_savepoint())).await?;
+        Ok((PooledTransaction { transaction: Some(transaction), is_rolled_back: false }, rows))
     }
 
-    async fn ask(&self, sql: String) -> Result<Rows, Trouble> {
+    async fn query_text(&self, sql: String) -> Result<Rows, TransactionError> {
         let mut connection = self.pool.acquire().await?;
-        ask(&mut connection, sql).await
+        query_text(&mut connection, sql).await
     }
 }
 
 /// All columns must be text.
-async fn ask(connection: &mut ::sqlx::PgConnection, sql: String) -> Result<Rows, Trouble> {
+async fn query_text(connection: &mut ::sqlx::PgConnection, sql: String) -> Result<Rows, TransactionError> {
     let rows = connection.fetch_all(::sqlx::raw_sql(AssertSqlSafe(sql))).await?;
     rows.iter()
         .map(|row| (0..row.len()).map(|column| row.try_get(column)).collect())
         .collect::<Result<_, _>>()
-        .map_err(Trouble::from)
+        .map_err(TransactionError::from)
 }
 
-/// A transaction of the pool. Dropping it has sqlx roll back before anybody else gets the connection.
+/// A pooled transaction. If dropped, sqlx rolls it back before reusing the connection.
 pub(super) struct PooledTransaction {
     pub(super) transaction: Option<Transaction<'static, Postgres>>,
-    /// Whether sqlx has rolled it back before its time: see `SqlxConnection::is_lost`.
-    pub(super) is_lost: bool,
+    /// See `SqlxConnection::is_rolled_back`.
+    pub(super) is_rolled_back: bool,
 }
 
 impl PooledTransaction {
-    fn get(&mut self) -> Result<&mut Transaction<'static, Postgres>, Trouble> {
-        if self.is_lost {
-            return Err(Trouble::lost());
+    fn get(&mut self) -> Result<&mut Transaction<'static, Postgres>, TransactionError> {
+        if self.is_rolled_back {
+            return Err(TransactionError::savepoint_failed());
         }
-        self.transaction.as_mut().ok_or(Trouble::Unexpected)
+        self.transaction.as_mut().ok_or(TransactionError::Unexpected)
     }
 }
 
 impl Connection for PooledTransaction {
-    type Lent = LentTransaction;
+    type Borrowed = BorrowedTransaction;
 
-    fn lend(self) -> Arc<LentTransaction> {
-        Arc::new(LentTransaction::new(self))
+    fn lend(self) -> Arc<BorrowedTransaction> {
+        Arc::new(BorrowedTransaction::new(self))
     }
 
-    async fn run(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn run(&mut self, sql: &str) -> Result<(), TransactionError> {
         self.get()?.execute(::sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))).await?;
         Ok(())
     }
 
-    async fn commit(&mut self, commit: &Commit<'_>) -> Result<Times, Trouble> {
-        self.run(&commit.before(false)).await?;
+    async fn commit(&mut self, commit: &Commit<'_>) -> Result<Times, TransactionError> {
+        self.run(&commit.preamble(false)).await?;
         let mut write = ::sqlx::query(commit.write).persistent(false);
         for value in &commit.values {
             write = match *value {
@@ -117,21 +116,21 @@ impl Connection for PooledTransaction {
                 Value::Text(text) => write.bind(text.map(str::to_owned)),
                 Value::Int(number) => write.bind(number),
                 Value::Small(number) => write.bind(number),
-                Value::Bool(yes) => write.bind(yes),
+                Value::Bool(flag) => write.bind(flag),
             };
         }
         let row = write.fetch_one(&mut **self.get()?).await?;
         let time = |column: usize| row.try_get(column).map(Timestamp::from_micros);
         let times = (time(0)?, time(1)?);
-        // In a transaction that has failed, COMMIT would answer as if it had committed: then the statement above has failed.
-        let ending = self.transaction.take().ok_or(Trouble::Unexpected)?.commit();
-        let (committed, ()) = tokio::join!(ending, fault::point("commit_sent"));
+        // COMMIT reports success in an aborted transaction, but then the write above would have failed.
+        let commit_future = self.transaction.take().ok_or(TransactionError::Unexpected)?.commit();
+        let (committed, ()) = tokio::join!(commit_future, fault::point("commit_sent"));
         committed?;
         Ok(times)
     }
 
     async fn release(mut self) {
-        // Its ROLLBACK, where one is due by sqlx's reckoning, is sent before the pool gives the connection to anybody else.
+        // sqlx sends any pending ROLLBACK before it reuses the connection.
         drop(self.transaction.take());
     }
 }

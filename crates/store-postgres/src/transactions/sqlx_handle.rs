@@ -1,4 +1,4 @@
-//! What a handler works with on sqlx.
+//! The transaction handle for sqlx handlers.
 
 use std::any::Any;
 use std::ops::{Deref, DerefMut};
@@ -16,27 +16,27 @@ use http::Extensions;
 use http::request::Parts;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-use super::driver::Lent;
-use super::extract::{NoTransaction, lent};
+use super::driver::BorrowedConnection;
+use super::error::is_retryable_conflict;
+use super::extract::{NoTransactionError, downcast_handle};
 use super::sqlx::PooledTransaction;
-use super::trouble::met_another;
 
-/// The connection while it is the handler's.
-pub(super) struct LentTransaction {
+/// A connection on loan to a handler.
+pub(super) struct BorrowedTransaction {
     connection: Arc<Mutex<SqlxConnection>>,
-    met: Arc<AtomicBool>,
+    conflicted: Arc<AtomicBool>,
 }
 
-impl LentTransaction {
+impl BorrowedTransaction {
     pub(super) fn new(transaction: PooledTransaction) -> Self {
-        let met = Arc::<AtomicBool>::default();
-        let PooledTransaction { transaction, is_lost } = transaction;
-        let connection = SqlxConnection { transaction, is_lost, met: Arc::clone(&met) };
-        Self { connection: Arc::new(Mutex::new(connection)), met }
+        let conflicted = Arc::<AtomicBool>::default();
+        let PooledTransaction { transaction, is_rolled_back } = transaction;
+        let connection = SqlxConnection { transaction, is_rolled_back, conflicted: Arc::clone(&conflicted) };
+        Self { connection: Arc::new(Mutex::new(connection)), conflicted }
     }
 }
 
-impl Lent for LentTransaction {
+impl BorrowedConnection for BorrowedTransaction {
     type Connection = PooledTransaction;
 
     fn handle(self: Arc<Self>) -> Arc<dyn Any + Send + Sync> {
@@ -45,34 +45,33 @@ impl Lent for LentTransaction {
 
     async fn take_back(&self) -> Option<PooledTransaction> {
         let mut connection = self.connection.lock().await;
-        let (mut transaction, is_lost) = (connection.transaction.take()?, connection.is_lost);
-        // Savepoints that were never dropped: sqlx would take what ends the transaction for their end.
+        let (mut transaction, is_rolled_back) = (connection.transaction.take()?, connection.is_rolled_back);
+        // Roll back leaked savepoints, or sqlx would apply the final commit to a savepoint instead.
         while PgTransactionManager::get_transaction_depth(&transaction) > 1 {
             PgTransactionManager::start_rollback(&mut transaction);
         }
-        Some(PooledTransaction { transaction: Some(transaction), is_lost })
+        Some(PooledTransaction { transaction: Some(transaction), is_rolled_back })
     }
 
-    fn has_met_another(&self) -> bool {
-        self.met.load(Ordering::Acquire)
+    fn has_conflicted(&self) -> bool {
+        self.conflicted.load(Ordering::Acquire)
     }
 }
 
-/// The transaction that a handler works in: it commits with the record of the handler's answer, or not at all (G3).
+/// A handler's transaction, which commits atomically with the recorded response.
 ///
-/// An extractor of axum; elsewhere [`SqlxTransaction::of`] takes it from a request's extensions. As with sqlx's own
-/// transaction, statements run on what it dereferences to: `sqlx::query("…").execute(&mut *tx)`.
+/// Use it as an axum extractor or call [`SqlxTransaction::from_extensions`]. As with a sqlx
+/// transaction, dereference it to run statements: `sqlx::query("…").execute(&mut *tx)`.
 ///
-/// A request has one, and whoever extracts it has it until it is dropped. It must not be kept longer than the handler runs:
-/// else everything is rolled back.
+/// Only one handle per request can exist at a time. If it outlives the handler, the transaction rolls back.
 #[derive(Debug)]
 pub struct SqlxTransaction(OwnedMutexGuard<SqlxConnection>);
 
 impl SqlxTransaction {
-    /// The transaction of a request with these extensions: how hyper and tonic handlers come by it.
-    pub fn of(extensions: &Extensions) -> Result<Self, NoTransaction> {
-        let lent = lent::<LentTransaction>(extensions)?;
-        Arc::clone(&lent.connection).try_lock_owned().map(Self).map_err(|_| NoTransaction::Taken)
+    /// Returns the transaction from a request's extensions, for hyper and tonic handlers.
+    pub fn from_extensions(extensions: &Extensions) -> Result<Self, NoTransactionError> {
+        let borrowed = downcast_handle::<BorrowedTransaction>(extensions)?;
+        Arc::clone(&borrowed.connection).try_lock_owned().map(Self).map_err(|_| NoTransactionError::InUse)
     }
 }
 
@@ -91,53 +90,57 @@ impl DerefMut for SqlxTransaction {
 }
 
 impl<S: Sync> FromRequestParts<S> for SqlxTransaction {
-    type Rejection = NoTransaction;
+    type Rejection = NoTransactionError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransaction> {
-        Self::of(&parts.extensions)
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, NoTransactionError> {
+        Self::from_extensions(&parts.extensions)
     }
 }
 
-/// The connection of a [`SqlxTransaction`]: `&mut` of it is an `Executor` and can be `Acquire`d, which `begin`s a savepoint.
+/// The connection of a [`SqlxTransaction`]. `&mut SqlxConnection` implements `Executor` and
+/// `Acquire`, whose `begin` creates a savepoint.
 ///
-/// It notes failures to serialize and deadlocks, after which the handler is run again whatever it made of them. Don't send
-/// `COMMIT` or `ROLLBACK` by it: a handler that ends the transaction is found out, and its operation counts as `unknown`.
+/// After a serialization failure or deadlock, the handler runs again regardless of its response. Do
+/// not send `COMMIT` or `ROLLBACK`: if the handler ends the transaction, the operation is marked
+/// `unknown`.
 #[derive(Debug)]
 pub struct SqlxConnection {
     transaction: Option<Transaction<'static, Postgres>>,
-    /// Whether a savepoint could not be set, or setting it was given up. sqlx rolls back the whole transaction then, and
-    /// each statement after it would commit by itself.
-    is_lost: bool,
-    met: Arc<AtomicBool>,
+    /// Set if creating a savepoint failed or was cancelled. sqlx then rolls back the whole
+    /// transaction, and later statements would autocommit.
+    is_rolled_back: bool,
+    conflicted: Arc<AtomicBool>,
 }
 
 impl SqlxConnection {
-    /// The connection itself, for what asks for just that. Set savepoints by the handle's own `begin`: where one can't be
-    /// set, sqlx rolls back the whole transaction, and only there it is noticed at once. Of failures that are met on it
-    /// nothing is noted: they end as the handler answers them, and its client's retry runs anew.
+    /// Returns the underlying connection, for APIs that require a `PgConnection`.
+    ///
+    /// Create savepoints through this type's `begin` instead. If that fails, sqlx rolls back the
+    /// whole transaction, and only this type detects it immediately. Conflicts on the underlying
+    /// connection are not tracked either: the handler's response stands and the client must retry.
     pub fn connection(&mut self) -> Result<&mut PgConnection, Error> {
-        if self.is_lost {
+        if self.is_rolled_back {
             return Err(Error::Protocol(
-                "the transaction was rolled back, for a savepoint could not be set".to_owned(),
+                "the transaction was rolled back because a savepoint could not be created".to_owned(),
             ));
         }
-        self.transaction.as_deref_mut().ok_or_else(ended)
+        self.transaction.as_deref_mut().ok_or_else(ended_error)
     }
 
-    /// What notes a failure.
-    fn noting(&self) -> impl Fn(&Error) + Send + Sync + use<> {
-        let met = Arc::clone(&self.met);
+    /// Returns a callback that remembers serialization failures and deadlocks.
+    fn conflict_tracker(&self) -> impl Fn(&Error) + Send + Sync + use<> {
+        let conflicted = Arc::clone(&self.conflicted);
         move |error| {
             let code = error.as_database_error().and_then(::sqlx::error::DatabaseError::code);
-            if code.is_some_and(|code| met_another(&code)) {
-                met.store(true, Ordering::Release);
+            if code.is_some_and(|code| is_retryable_conflict(&code)) {
+                conflicted.store(true, Ordering::Release);
             }
         }
     }
 }
 
-fn ended() -> Error {
-    Error::Protocol("the transaction has ended: it lasts as long as its handler runs".to_owned())
+fn ended_error() -> Error {
+    Error::Protocol("the transaction has ended; it cannot be used after the handler returns".to_owned())
 }
 
 impl<'c> Executor<'c> for &'c mut SqlxConnection {
@@ -148,9 +151,9 @@ impl<'c> Executor<'c> for &'c mut SqlxConnection {
         'c: 'e,
         E: 'q + Execute<'q, Postgres>,
     {
-        let note = self.noting();
+        let track = self.conflict_tracker();
         match self.connection() {
-            Ok(connection) => connection.fetch_many(query).inspect_err(note).boxed(),
+            Ok(connection) => connection.fetch_many(query).inspect_err(track).boxed(),
             Err(error) => stream::iter([Err(error)]).boxed(),
         }
     }
@@ -160,9 +163,9 @@ impl<'c> Executor<'c> for &'c mut SqlxConnection {
         'c: 'e,
         E: 'q + Execute<'q, Postgres>,
     {
-        let note = self.noting();
+        let track = self.conflict_tracker();
         match self.connection() {
-            Ok(connection) => connection.fetch_optional(query).inspect_err(note).boxed(),
+            Ok(connection) => connection.fetch_optional(query).inspect_err(track).boxed(),
             Err(error) => futures_util::future::ready(Err(error)).boxed(),
         }
     }
@@ -171,9 +174,9 @@ impl<'c> Executor<'c> for &'c mut SqlxConnection {
     where
         'c: 'e,
     {
-        let note = self.noting();
+        let track = self.conflict_tracker();
         match self.connection() {
-            Ok(connection) => connection.prepare_with(sql, parameters).inspect_err(note).boxed(),
+            Ok(connection) => connection.prepare_with(sql, parameters).inspect_err(track).boxed(),
             Err(error) => futures_util::future::ready(Err(error)).boxed(),
         }
     }
@@ -199,13 +202,13 @@ impl<'c> Acquire<'c> for &'c mut SqlxConnection {
 
     fn begin(self) -> BoxFuture<'c, Result<Transaction<'c, Postgres>, Error>> {
         async move {
-            let note = self.noting();
+            let track = self.conflict_tracker();
             self.connection()?;
-            let SqlxConnection { transaction, is_lost, .. } = self;
-            let transaction = transaction.as_mut().ok_or_else(ended)?;
-            *is_lost = true;
-            let savepoint = ::sqlx::Connection::begin(&mut **transaction).await.inspect_err(note)?;
-            *is_lost = false;
+            let SqlxConnection { transaction, is_rolled_back, .. } = self;
+            let transaction = transaction.as_mut().ok_or_else(ended_error)?;
+            *is_rolled_back = true;
+            let savepoint = ::sqlx::Connection::begin(&mut **transaction).await.inspect_err(track)?;
+            *is_rolled_back = false;
             Ok(savepoint)
         }
         .boxed()

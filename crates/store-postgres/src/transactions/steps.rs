@@ -1,11 +1,11 @@
-//! Recovery points: named steps that a handler saves, and from which its next execution goes on (E7).
+//! Recovery points: named steps that a handler saves so that its next attempt can resume.
 //!
-//! A step is a row beside the record, under the record's beginning of life. Every write of one compares the execution's token
-//! with the record and holds the record until the commit, so an execution that was taken over writes nothing more (E4), and
-//! the one that took over has seen all that was saved before (decision 0057).
+//! A step is a row keyed by the record's ID and creation time. Each write checks the claim token
+//! and locks the record until commit. A superseded attempt therefore cannot write, and its
+//! successor sees every earlier step.
 
 mod error;
-mod saving;
+mod statements;
 
 use std::sync::Arc;
 
@@ -17,71 +17,72 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
-use super::driver::{Connection, Lent, Pool};
-use super::ground::Ground;
+use super::context::TransactionContext;
+use super::driver::{BorrowedConnection, Connection, Pool};
+use super::error::TransactionError;
 use super::handle::PgTransaction;
-use super::pooled::Clients;
-use super::trouble::Trouble;
+use super::pooled::ClientPool;
 use super::{TransactionOptions, protocol};
 use crate::store::PostgresStore;
-use saving::{OPENING, Reading, Saving};
+use statements::{PendingStep, SETUP, StepId};
 
 pub use error::PgStepsError;
 
-/// Where handlers save their steps: the store's own database, by a pool of connections of tokio-postgres. A clone shares them.
+/// Stores handler steps in the store's database through a tokio-postgres pool. Clones share the pool.
 ///
-/// For routes with `OnUnknown::Retry`, whose handlers are executed again after a crash. A handler gets its [`PgSteps`] by
-/// axum's extractor, if this is (part of) the state, or by [`PgRecoveryPoints::of`].
+/// Intended for routes with `OnUnknown::Retry`, whose handlers run again after a crash. Put it in
+/// the axum state to use the [`PgSteps`] extractor, or call [`PgRecoveryPoints::steps_for`].
 #[derive(Clone)]
-pub struct PgRecoveryPoints(Arc<Points>);
+pub struct PgRecoveryPoints(Arc<Shared>);
 
-struct Points {
-    ground: Arc<Ground>,
-    pool: Clients,
+struct Shared {
+    context: Arc<TransactionContext>,
+    pool: ClientPool,
     options: TransactionOptions,
 }
 
 impl PgRecoveryPoints {
-    /// With a pool of its own, of at most `size` connections to where the store is.
+    /// Creates a pool of up to `size` connections to the store's database.
     ///
-    /// Fails as `NotApplied` if the server can't be reached.
+    /// Fails with `NotApplied` if the server is unreachable.
     pub async fn open(store: &PostgresStore, size: usize, options: TransactionOptions) -> Result<Self, StoreError> {
-        Self::over(store, Clients::own(store, size, options.clone())?, options).await
+        Self::new(store, ClientPool::owned(store, size, options.clone())?, options).await
     }
 
-    /// With the user's own pool, whose connections are used as they come.
+    /// Uses an existing pool, without resetting session state.
     ///
-    /// Fails as `Misconfigured` if the pool isn't on the store's database, doesn't see the same tables, or may not write them.
+    /// Fails with `Misconfigured` if the pool cannot see or write the store's tables.
     pub async fn with_pool(
         store: &PostgresStore,
         pool: deadpool_postgres::Pool,
         options: TransactionOptions,
     ) -> Result<Self, StoreError> {
-        Self::over(store, Clients::users(pool, options.clone()), options).await
+        Self::new(store, ClientPool::external(pool, options.clone()), options).await
     }
 
-    async fn over(store: &PostgresStore, pool: Clients, options: TransactionOptions) -> Result<Self, StoreError> {
-        let ground = Ground::new(store, options.clone(), &pool).await?;
-        let allowed = "SELECT (has_table_privilege('idempotency_steps', 'SELECT') \
+    async fn new(store: &PostgresStore, pool: ClientPool, options: TransactionOptions) -> Result<Self, StoreError> {
+        let context = TransactionContext::new(store, options.clone(), &pool).await?;
+        let sql = "SELECT (has_table_privilege('idempotency_steps', 'SELECT') \
                            AND has_table_privilege('idempotency_steps', 'INSERT'))::text";
-        let asked = timeout(options.wait + ground.patience(), pool.ask(allowed.to_owned())).await;
-        let rows = asked.unwrap_or(Err(Trouble::TookTooLong)).map_err(Trouble::not_applied)?;
+        let result = timeout(options.wait + context.timeout(), pool.query_text(sql.to_owned())).await;
+        let rows = result.unwrap_or(Err(TransactionError::Timeout)).map_err(TransactionError::not_applied)?;
         if rows != [[Some("true".to_owned())]] {
-            let trouble = Trouble::Misplaced("the pool's role needs SELECT and INSERT on idempotency_steps");
-            return Err(StoreError::Misconfigured(trouble.into()));
+            let error = TransactionError::Misconfigured("the pool's role needs SELECT and INSERT on idempotency_steps");
+            return Err(StoreError::Misconfigured(error.into()));
         }
-        Ok(Self(Arc::new(Points { ground, pool, options })))
+        Ok(Self(Arc::new(Shared { context, pool, options })))
     }
 
-    /// The steps of the operation that a request with these extensions executes: for hyper and tonic, or without an extractor.
-    /// Fails with [`PgStepsError::Unclaimed`] for a request that oncekey doesn't guard, or in transactional mode.
-    pub fn of(&self, extensions: &Extensions) -> Result<PgSteps, PgStepsError> {
+    /// Returns the steps of a request's operation, for hyper, tonic or handlers without the extractor.
+    ///
+    /// Fails with [`PgStepsError::Unclaimed`] if the request is unprotected or transactional.
+    pub fn steps_for(&self, extensions: &Extensions) -> Result<PgSteps, PgStepsError> {
         extensions.get::<Fence>().map(|fence| self.steps(*fence)).ok_or(PgStepsError::Unclaimed)
     }
 
-    /// The steps of an execution: for jobs, which find theirs in their `Attempt`.
+    /// Returns the steps of an attempt. Jobs get the fence from their `Attempt`.
     pub fn steps(&self, fence: Fence) -> PgSteps {
-        PgSteps { points: Arc::clone(&self.0), fence }
+        PgSteps { shared: Arc::clone(&self.0), fence }
     }
 }
 
@@ -91,57 +92,63 @@ impl std::fmt::Debug for PgRecoveryPoints {
     }
 }
 
-/// What an execution of an operation saves for the next one, if it doesn't come to its end.
+/// The saved progress of an operation, from which a later attempt can resume.
 ///
-/// A step has a name of 1 to 64 bytes and a value, which is kept as JSON of at most 64 KiB, and can be saved once. Steps are
-/// there as long as the operation's record is; when a key is used afresh after its record has expired, there are none.
+/// A step has a name of 1 to 64 bytes and a JSON value of at most 64 KiB, and can be saved once.
+/// Steps last as long as the record, so a key reused after expiry starts with none.
 ///
-/// With an error a handler should answer that nobody knows the outcome, so that a retry goes on: [`PgStepsError`] as an
-/// answer of axum's says so. It must not answer that all went well.
+/// After an error, the handler must not report success. Return the [`PgStepsError`] as the axum
+/// response: it leaves the outcome unknown, so a retry resumes the operation.
 #[derive(Clone)]
 pub struct PgSteps {
-    points: Arc<Points>,
+    shared: Arc<Shared>,
     fence: Fence,
 }
 
 impl PgSteps {
-    /// What was saved under this name, by this execution or one before. Fails with [`PgStepsError::TakenOver`] if this
-    /// execution isn't the operation's any more.
+    /// Returns the value saved under `name` by this or an earlier attempt.
+    ///
+    /// Fails with [`PgStepsError::TakenOver`] if this attempt no longer owns the operation.
     pub async fn saved<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, PgStepsError> {
         let value = self.value(name).await?;
         Ok(value.map(|value| serde_json::from_str(&value)).transpose()?)
     }
 
-    /// Saves a value under a name: it is there for the next execution once this returns. To save the same value again
-    /// changes nothing; another one is [`PgStepsError::SavedBefore`].
+    /// Durably saves `value` under `name`. Saving the same value again has no effect.
     ///
-    /// Fails with [`PgStepsError::TakenOver`], and saves nothing, if this execution isn't the operation's any more (E4). After
-    /// any other error, or when the future is dropped, it may have been saved or not.
+    /// # Errors
+    ///
+    /// Returns [`PgStepsError::AlreadySaved`] if the step has a different value. Returns
+    /// [`PgStepsError::TakenOver`], without saving, if this attempt no longer owns the operation.
+    /// After any other error, or if the future is dropped, the step may have been saved.
     pub async fn save<T: Serialize + ?Sized>(&self, name: &str, value: &T) -> Result<(), PgStepsError> {
-        let saving = Saving::new(Reading::new(&self.fence, name), value, self.points.ground.now())?;
-        match self.points.query(saving::SAVE, &saving.params()).await {
+        let step = PendingStep::new(StepId::new(&self.fence, name), value, self.shared.context.now())?;
+        match self.shared.query(statements::SAVE, &step.params()).await {
             Ok(_) => Ok(()),
-            // Perhaps by this very call, whose first connection broke.
-            Err(trouble) if trouble.is_saved_before() => match self.value(name).await? {
-                Some(saved) if saved == saving.value() => Ok(()),
-                _ => Err(PgStepsError::SavedBefore),
+            // This call may have saved it before losing its first connection.
+            Err(error) if error.is_already_saved() => match self.value(name).await? {
+                Some(saved) if saved == step.value() => Ok(()),
+                _ => Err(PgStepsError::AlreadySaved),
             },
-            Err(trouble) => Err(error::of_saving(trouble)),
+            Err(error) => Err(error::from_save_error(error)),
         }
     }
 
-    /// Runs work in a transaction that saves its value as a step: both are committed together or not at all, and so at most
-    /// once, whatever crashes. Where there is such a step, gives its value and runs nothing. The value is given back as it
-    /// was; later executions get what JSON makes of it.
+    /// Runs `body` in a transaction and saves its value as a step. Both commit atomically, and so
+    /// at most once even across crashes. If the step exists, returns its value, deserialized from
+    /// JSON, without running `body`.
     ///
-    /// The transaction is begun with the [`TransactionOptions`]. An error of the work rolls back; one of its own is made by
-    /// [`PgStepsError::rolled_back`]. The work is not run again by itself, also not after a deadlock: a retry does that.
-    /// It should wait for nothing but the database, and loses its transaction if it is silent for a minute.
+    /// The transaction uses the configured [`TransactionOptions`] and rolls back if `body` fails.
+    /// Wrap application errors with [`PgStepsError::rolled_back`]. `body` is not retried
+    /// automatically, even after a deadlock. It should wait only for the database, because the
+    /// transaction is aborted after one idle minute.
     ///
-    /// Fails with [`PgStepsError::TakenOver`], and commits nothing, if this execution isn't the operation's any more (E4).
-    /// After [`StoreError::MayHaveBeenApplied`], and when the future is dropped, it may have been committed or not: the next
-    /// execution finds out.
-    pub async fn transaction<T, W, F>(&self, name: &str, work: W) -> Result<T, PgStepsError>
+    /// # Errors
+    ///
+    /// Returns [`PgStepsError::TakenOver`], without committing, if this attempt no longer owns the
+    /// operation. After [`StoreError::MayHaveBeenApplied`], or if the future is dropped, the
+    /// transaction may have committed. The next attempt finds out.
+    pub async fn transaction<T, W, F>(&self, name: &str, body: W) -> Result<T, PgStepsError>
     where
         T: Serialize + DeserializeOwned,
         W: FnOnce(PgTransaction) -> F,
@@ -150,28 +157,29 @@ impl PgSteps {
         if let Some(saved) = self.saved(name).await? {
             return Ok(saved);
         }
-        let points = &self.points;
-        let lent = points.begin().await?.lend();
-        let worked = work(PgTransaction(Arc::clone(&lent))).await;
-        // A statement may be running still, if it was left to another task.
-        let taken = timeout(points.options.lock_timeout, lent.take_back()).await.ok().flatten();
-        let mut connection = taken.ok_or_else(|| Trouble::Kept.not_applied())?;
-        let saving = worked
-            .and_then(|value| Ok((Saving::new(Reading::new(&self.fence, name), &value, points.ground.now())?, value)));
-        let (saving, value) = match saving {
-            Ok(saving) => saving,
+        let shared = &self.shared;
+        let borrowed = shared.begin().await?.lend();
+        let result = body(PgTransaction(Arc::clone(&borrowed))).await;
+        // A statement may still be running in another task.
+        let taken = timeout(shared.options.lock_timeout, borrowed.take_back()).await.ok().flatten();
+        let mut connection = taken.ok_or_else(|| TransactionError::StillInUse.not_applied())?;
+        let step = result.and_then(|value| {
+            Ok((PendingStep::new(StepId::new(&self.fence, name), &value, shared.context.now())?, value))
+        });
+        let (step, value) = match step {
+            Ok(step) => step,
             Err(error) => {
-                // Without its connection it is rolled back as well.
-                if let Ok(Ok(())) = timeout(points.ground.patience(), connection.run("ROLLBACK")).await {
+                // If this fails, closing the connection rolls back.
+                if let Ok(Ok(())) = timeout(shared.context.timeout(), connection.run("ROLLBACK")).await {
                     connection.release().await;
                 }
                 return Err(error);
             }
         };
         let committed =
-            timeout(points.ground.patience(), saving.commit(&connection, points.ground.server.options().lock_timeout))
+            timeout(shared.context.timeout(), step.commit(&connection, shared.context.server.options().lock_timeout))
                 .await;
-        match committed.unwrap_or(Err(Trouble::TookTooLong.of_write().into())) {
+        match committed.unwrap_or(Err(TransactionError::Timeout.into_write_error().into())) {
             Ok(()) => {
                 connection.release().await;
                 Ok(value)
@@ -180,17 +188,17 @@ impl PgSteps {
         }
     }
 
-    /// The key for a call of another service in this step: the same for every execution of the operation, and another one for
-    /// each step. Whoever honours it has one effect for all calls. See `RecordId::step_key`.
+    /// Returns an idempotency key for calling another service in `step`. The key is the same for
+    /// every attempt and differs between steps. See `RecordId::step_key`.
     pub fn key(&self, step: &str) -> String {
         self.fence.id.step_key(step)
     }
 
     async fn value(&self, name: &str) -> Result<Option<String>, PgStepsError> {
-        let rows = self.points.query(saving::READ, &Reading::new(&self.fence, name).params()).await;
-        let rows = rows.map_err(Trouble::not_applied)?;
+        let rows = self.shared.query(statements::READ, &StepId::new(&self.fence, name).params()).await;
+        let rows = rows.map_err(TransactionError::not_applied)?;
         let row = rows.first().ok_or(PgStepsError::TakenOver)?;
-        row.try_get(0).map_err(|error| Trouble::from(error).not_applied().into())
+        row.try_get(0).map_err(|error| TransactionError::from(error).not_applied().into())
     }
 }
 
@@ -208,42 +216,42 @@ where
     type Rejection = PgStepsError;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, PgStepsError> {
-        PgRecoveryPoints::from_ref(state).of(&parts.extensions)
+        PgRecoveryPoints::from_ref(state).steps_for(&parts.extensions)
     }
 }
 
-/// How often a connection that was broken for long may come from the pool.
-const TRIES: u32 = 5;
+/// Attempts to get a working connection, since idle ones may be broken.
+const MAX_ATTEMPTS: u32 = 5;
 
-impl Points {
-    /// A statement that may be repeated, by itself.
+impl Shared {
+    /// Runs a standalone statement that is safe to retry.
     async fn query(
         &self,
         sql: &str,
         params: &[crate::session::Param<'_>],
-    ) -> Result<Vec<tokio_postgres::Row>, Trouble> {
-        let mut last = Trouble::Unexpected;
-        for _ in 0..TRIES {
-            let asked = timeout(self.options.wait + self.ground.patience(), self.pool.query(sql, params)).await;
-            match asked.unwrap_or(Err(Trouble::TookTooLong)) {
-                Err(trouble @ Trouble::Broken(_)) => last = trouble,
-                answer => return answer,
+    ) -> Result<Vec<tokio_postgres::Row>, TransactionError> {
+        let mut last_error = TransactionError::Unexpected;
+        for _ in 0..MAX_ATTEMPTS {
+            let result = timeout(self.options.wait + self.context.timeout(), self.pool.query(sql, params)).await;
+            match result.unwrap_or(Err(TransactionError::Timeout)) {
+                Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,
+                result => return result,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
     async fn begin(&self) -> Result<super::pooled::PooledClient, StoreError> {
-        let opening = format!("{}; {}", protocol::begin(&self.options, saving::IDLE), *OPENING);
-        let mut last = Trouble::Unexpected;
-        for _ in 0..TRIES {
-            let begun = timeout(self.options.wait + self.ground.patience(), self.pool.opened(&opening)).await;
-            match begun.unwrap_or(Err(Trouble::TookTooLong)) {
+        let sql = format!("{}; {}", protocol::begin(&self.options, statements::IDLE_TIMEOUT), *SETUP);
+        let mut last_error = TransactionError::Unexpected;
+        for _ in 0..MAX_ATTEMPTS {
+            let result = timeout(self.options.wait + self.context.timeout(), self.pool.acquire_with(&sql)).await;
+            match result.unwrap_or(Err(TransactionError::Timeout)) {
                 Ok((connection, _)) => return Ok(connection),
-                Err(trouble @ Trouble::Broken(_)) => last = trouble,
-                Err(trouble) => return Err(trouble.not_applied()),
+                Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,
+                Err(error) => return Err(error.not_applied()),
             }
         }
-        Err(last.not_applied())
+        Err(last_error.not_applied())
     }
 }

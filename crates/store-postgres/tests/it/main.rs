@@ -1,17 +1,17 @@
-//! The store against real servers: the shared suite on the oldest and the newest release, directly and through PgBouncer, and
-//! what only this store can show.
+//! Tests against real servers: the conformance suite on the oldest and newest supported releases
+//! and through PgBouncer, plus PostgreSQL-specific tests.
 
-mod accepting;
 mod batching;
-mod cuts;
+mod disconnects;
+mod encryption;
 mod faults;
-mod place;
+mod fixture;
+mod legacy;
 mod plans;
 mod prepared;
+mod queue;
 mod schema;
 mod scopes;
-mod sealing;
-mod seed;
 mod standbys;
 #[cfg(feature = "tower")]
 mod steps;
@@ -21,21 +21,21 @@ mod transactions;
 mod transitions;
 
 mod postgres_15 {
-    use crate::place::direct_15;
+    use crate::fixture::direct_15;
     oncekey_store_test::suite!(direct_15);
 }
 
 mod postgres_18 {
-    use crate::place::direct_18;
+    use crate::fixture::direct_18;
     oncekey_store_test::suite!(direct_18);
 }
 
-mod sealed {
-    use crate::place::sealed;
-    oncekey_store_test::suite!(sealed);
+mod encrypted {
+    use crate::fixture::encrypted;
+    oncekey_store_test::suite!(encrypted);
 }
 
 mod pgbouncer {
-    use crate::place::pooled;
+    use crate::fixture::pooled;
     oncekey_store_test::suite!(pooled);
 }

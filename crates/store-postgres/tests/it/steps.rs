@@ -1,5 +1,4 @@
-//! Recovery points: what one execution saves and the next one goes on from, on the oldest and the newest release, and through
-//! PgBouncer.
+//! Recovery points, on the oldest and newest supported releases and through PgBouncer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +6,7 @@ use std::time::Duration;
 use axum_core::response::IntoResponse;
 use http::Extensions;
 use oncekey_core::State;
-use oncekey_store::{Claim, Clock, Fence, ManualClock, Replaces, Store, StoreError};
+use oncekey_store::{Claim, Clock, ExpectedRecord, Fence, ManualClock, Store, StoreError};
 use oncekey_store_postgres::{
     PgRecoveryPoints, PgSteps, PgStepsError, PgTransaction, PostgresStore, TransactionOptions,
 };
@@ -15,46 +14,46 @@ use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::Postgres;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
 
-use crate::place::{Raw, clock, migrated, open, options};
+use crate::fixture::{SqlClient, clock, migrated, open, options};
 
-/// A database with a table of business rows, a store in it, and recovery points beside it.
-struct Stage {
+/// A database with an application table, a store and recovery points.
+struct Harness {
     store: Arc<PostgresStore>,
     points: PgRecoveryPoints,
     clock: Arc<ManualClock>,
-    raw: Raw,
+    db: SqlClient,
 }
 
 const ROWS: &str = "SELECT count(*) FROM ledger";
 const STEPS: &str = "SELECT count(*) FROM idempotency_steps";
 
-impl Stage {
+impl Harness {
     async fn new(server: &Postgres, url: impl Fn(&str) -> String) -> Self {
         let database = migrated(server).await;
         let (url, clock) = (url(&database), clock());
-        let raw = Raw::connect_to(&server.url(&database)).await;
-        raw.client.batch_execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await.expect("a table");
+        let db = SqlClient::connect_to(&server.url(&database)).await;
+        db.client.batch_execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await.expect("a table");
         let store = Arc::new(open(&url, clock.clone()).await);
         let points = PgRecoveryPoints::open(&store, 3, TransactionOptions::default()).await.expect("points");
-        Self { store, points, clock, raw }
+        Self { store, points, clock, db }
     }
 
-    /// The steps of an execution under this claim.
+    /// Claims the operation and returns its steps.
     async fn execute(&self, claim: &Claim) -> PgSteps {
         granted(&self.store.claim(claim.clone()).await);
         self.points.steps(Fence { id: claim.identity.id(), token: claim.token })
     }
 
-    /// The next execution, of a record that this claim left in that state.
-    async fn again(&self, before: &Claim, state: State, expired: bool) -> (Claim, PgSteps) {
-        let replaces = Replaces { token: before.token, state, expired };
-        let claim = samples::retry(&before.identity, samples::owner(), replaces);
+    /// Starts the next attempt on a record that `previous` left in `state`.
+    async fn retry(&self, previous: &Claim, state: State, expired: bool) -> (Claim, PgSteps) {
+        let replaces = ExpectedRecord { token: previous.token, state, expired };
+        let claim = samples::retry(&previous.identity, samples::owner(), replaces);
         let steps = self.execute(&claim).await;
         (claim, steps)
     }
 
     async fn counts(&self) -> (i64, i64) {
-        (self.raw.count(ROWS).await, self.raw.count(STEPS).await)
+        (self.db.count(ROWS).await, self.db.count(STEPS).await)
     }
 }
 
@@ -62,288 +61,292 @@ fn claim(key: &str) -> Claim {
     samples::claim(&samples::identity("acc-1", key), samples::owner())
 }
 
-/// Makes an entry, and gives its number.
-async fn enter(tx: PgTransaction) -> Result<i64, PgStepsError> {
+/// Inserts a ledger row and returns the row count.
+async fn insert_entry(tx: PgTransaction) -> Result<i64, PgStepsError> {
     tx.execute("INSERT INTO ledger VALUES ('entry')", &[]).await?;
     Ok(tx.query_one("SELECT count(*) FROM ledger", &[]).await?.try_get(0)?)
 }
 
-/// Runs each case in each place.
-macro_rules! everywhere {
+/// Runs each case against each server configuration.
+macro_rules! test_matrix {
     ($($case:ident)+) => {
         $(mod $case {
-            use super::{PGBOUNCER, POSTGRES_15, POSTGRES_18, Stage};
+            use super::{PGBOUNCER, POSTGRES_15, POSTGRES_18, Harness};
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_15() {
-                super::$case(Stage::new(&POSTGRES_15, |database| POSTGRES_15.url(database)).await).await;
+                super::$case(Harness::new(&POSTGRES_15, |database| POSTGRES_15.url(database)).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_18() {
-                super::$case(Stage::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await).await;
+                super::$case(Harness::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn pgbouncer() {
-                super::$case(Stage::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await).await;
+                super::$case(Harness::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await).await;
             }
         })+
     };
 }
 
-everywhere! {
-    what_is_saved_is_there_for_the_next_execution
-    a_step_is_saved_once
-    rows_and_step_are_committed_together_and_once
-    a_step_that_fails_leaves_nothing
-    who_was_taken_over_writes_nothing
-    who_was_taken_over_in_the_midst_of_a_transaction_commits_nothing
-    who_takes_over_waits_for_what_is_being_saved
-    who_lapsed_and_was_not_taken_over_still_saves
-    a_key_used_afresh_begins_at_the_beginning
-    steps_go_with_their_record
-    a_transaction_that_its_work_ends_is_found_out
+test_matrix! {
+    saved_step_is_visible_to_next_attempt
+    step_is_saved_once
+    rows_and_step_commit_once
+    failed_step_rolls_back
+    superseded_attempt_cannot_write
+    takeover_during_transaction_prevents_commit
+    takeover_waits_for_save
+    expired_attempt_can_save_until_takeover
+    reused_key_has_no_steps
+    steps_are_deleted_with_record
+    manual_commit_or_rollback_is_detected
 }
 
-async fn what_is_saved_is_there_for_the_next_execution(stage: Stage) {
+async fn saved_step_is_visible_to_next_attempt(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
+    let steps = harness.execute(&first).await;
     assert_eq!(steps.saved::<String>("charged").await.expect("read"), None);
     steps.save("charged", "ch_1").await.expect("saved");
-    let other = stage.execute(&claim("other")).await;
-    assert_eq!(other.saved::<String>("charged").await.expect("read"), None, "each operation has its own");
-    for (outcome, state) in [(samples::written_off(), State::Unknown), (samples::failed(), State::Failed)] {
-        let before = claim(state.name());
-        stage.execute(&before).await.save("charged", &(7, "ä\0")).await.expect("saved");
-        written(&stage.store.record(before.identity.id(), before.token, outcome).await);
-        let (_, again) = stage.again(&before, state, false).await;
-        assert_eq!(again.saved("charged").await.expect("read"), Some((7, "ä\0".to_owned())), "{state:?}");
+    let other = harness.execute(&claim("other")).await;
+    assert_eq!(other.saved::<String>("charged").await.expect("read"), None, "steps are per operation");
+    for (outcome, state) in [(samples::unknown(), State::Unknown), (samples::failed(), State::Failed)] {
+        let previous = claim(state.name());
+        harness.execute(&previous).await.save("charged", &(7, "ä\0")).await.expect("saved");
+        written(&harness.store.record_outcome(previous.identity.id(), previous.token, outcome).await);
+        let (_, retry) = harness.retry(&previous, state, false).await;
+        assert_eq!(retry.saved("charged").await.expect("read"), Some((7, "ä\0".to_owned())), "{state:?}");
     }
     assert!(matches!(steps.saved::<u32>("charged").await, Err(PgStepsError::Value(_))));
 }
 
-async fn a_step_is_saved_once(stage: Stage) {
-    let steps = stage.execute(&claim("order")).await;
+async fn step_is_saved_once(harness: Harness) {
+    let steps = harness.execute(&claim("order")).await;
     steps.save("charged", &1).await.expect("saved");
-    steps.save("charged", &1).await.expect("the same");
-    assert!(matches!(steps.save("charged", &2).await, Err(PgStepsError::SavedBefore)));
+    steps.save("charged", &1).await.expect("saving the same value succeeds");
+    assert!(matches!(steps.save("charged", &2).await, Err(PgStepsError::AlreadySaved)));
     assert_eq!(steps.saved("charged").await.expect("read"), Some(1));
     let longest = "n".repeat(64);
     steps.save(&longest, &"x".repeat(64 * 1024 - 2)).await.expect("just fits");
     assert!(matches!(steps.save("long", &"x".repeat(64 * 1024)).await, Err(PgStepsError::TooLarge)));
     for name in ["", &"n".repeat(65), "nul\0"] {
-        assert!(matches!(steps.save(name, &1).await, Err(PgStepsError::Name)), "{name:?}");
+        assert!(matches!(steps.save(name, &1).await, Err(PgStepsError::InvalidName)), "{name:?}");
     }
-    assert_eq!(stage.raw.count(STEPS).await, 2);
+    assert_eq!(harness.db.count(STEPS).await, 2);
 }
 
-async fn rows_and_step_are_committed_together_and_once(stage: Stage) {
+async fn rows_and_step_commit_once(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
-    assert_eq!(steps.transaction("entered", enter).await.expect("committed"), 1);
-    assert_eq!(steps.transaction("entered", enter).await.expect("as it was"), 1);
-    written(&stage.store.record(first.identity.id(), first.token, samples::written_off()).await);
-    let (_, again) = stage.again(&first, State::Unknown, false).await;
-    let told: Result<i64, _> = again.transaction("entered", async |_| panic!("run again")).await;
-    assert_eq!(told.expect("as it was"), 1);
-    assert_eq!(again.transaction("entered twice", enter).await.expect("another step"), 2);
-    assert_eq!(stage.counts().await, (2, 2));
-    // One at a time: of two at once, one commits, and the other's rows are rolled back.
-    let (one, two) = tokio::join!(again.transaction("race", enter), again.transaction("race", enter));
+    let steps = harness.execute(&first).await;
+    assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
+    assert_eq!(steps.transaction("entered", insert_entry).await.expect("saved value"), 1);
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
+    let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+    let result: Result<i64, _> = retry.transaction("entered", async |_| panic!("the step ran twice")).await;
+    assert_eq!(result.expect("saved value"), 1);
+    assert_eq!(retry.transaction("entered twice", insert_entry).await.expect("another step"), 2);
+    assert_eq!(harness.counts().await, (2, 2));
+    // Only one of two concurrent transactions commits.
+    let (one, two) = tokio::join!(retry.transaction("race", insert_entry), retry.transaction("race", insert_entry));
     assert!(one.is_ok() || two.is_ok(), "{one:?}, {two:?}");
-    assert_eq!(stage.counts().await, (3, 3));
+    assert_eq!(harness.counts().await, (3, 3));
 }
 
-async fn a_step_that_fails_leaves_nothing(stage: Stage) {
-    let steps = stage.execute(&claim("order")).await;
-    let refused = steps.transaction("entered", async |tx| {
-        enter(tx).await?;
+async fn failed_step_rolls_back(harness: Harness) {
+    let steps = harness.execute(&claim("order")).await;
+    let rejected = steps.transaction("entered", async |tx| {
+        insert_entry(tx).await?;
         Err::<i64, _>(PgStepsError::rolled_back("sold out"))
     });
-    assert!(matches!(refused.await, Err(PgStepsError::RolledBack(_))));
+    assert!(matches!(rejected.await, Err(PgStepsError::RolledBack(_))));
     let failed = steps.transaction("entered", async |tx| {
-        enter(tx.clone()).await?;
+        insert_entry(tx.clone()).await?;
         tx.batch_execute("SELECT 1 / 0").await?;
         Ok(1)
     });
     assert!(matches!(failed.await, Err(PgStepsError::Transaction(_))));
-    let passed_over = steps.transaction("entered", async |tx| {
-        enter(tx.clone()).await?;
+    let ignored_error = steps.transaction("entered", async |tx| {
+        insert_entry(tx.clone()).await?;
         let _ = tx.batch_execute("SELECT 1 / 0").await;
         Ok(1)
     });
-    assert!(matches!(passed_over.await, Err(PgStepsError::Store(StoreError::NotApplied(_)))));
+    assert!(matches!(ignored_error.await, Err(PgStepsError::Store(StoreError::NotApplied(_)))));
     let deferred = "CREATE TABLE once (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)";
-    stage.raw.client.batch_execute(deferred).await.expect("a table");
-    let at_the_end = steps.transaction("entered", async |tx| {
-        enter(tx.clone()).await?;
+    harness.db.client.batch_execute(deferred).await.expect("a table");
+    let failed_commit = steps.transaction("entered", async |tx| {
+        insert_entry(tx.clone()).await?;
         tx.batch_execute("INSERT INTO once VALUES (1), (1)").await?;
         Ok(1)
     });
-    assert!(matches!(at_the_end.await, Err(PgStepsError::Store(StoreError::NotApplied(_)))));
-    assert!(matches!(steps.transaction("", enter).await, Err(PgStepsError::Name)));
-    // Given up on its way.
+    assert!(matches!(failed_commit.await, Err(PgStepsError::Store(StoreError::NotApplied(_)))));
+    assert!(matches!(steps.transaction("", insert_entry).await, Err(PgStepsError::InvalidName)));
+    // Cancel the step in the middle of its transaction.
     let mut dropped = Box::pin(steps.transaction("entered", async |tx| {
-        enter(tx).await?;
+        insert_entry(tx).await?;
         std::future::pending::<Result<i64, PgStepsError>>().await
     }));
-    let waits = stage.raw.until(
+    let idle = harness.db.wait_for_count(
         "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'",
         1,
     );
-    tokio::select! { ended = &mut dropped => panic!("{ended:?}"), () = waits => {} }
+    tokio::select! { result = &mut dropped => panic!("{result:?}"), () = idle => {} }
     drop(dropped);
-    assert_eq!(stage.counts().await, (0, 0));
-    assert_eq!(steps.transaction("entered", enter).await.expect("committed"), 1);
-    assert_eq!(stage.counts().await, (1, 1));
+    assert_eq!(harness.counts().await, (0, 0));
+    assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
+    assert_eq!(harness.counts().await, (1, 1));
 }
 
-async fn who_was_taken_over_writes_nothing(stage: Stage) {
+async fn superseded_attempt_cannot_write(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
+    let steps = harness.execute(&first).await;
     steps.save("charged", "ch_1").await.expect("saved");
-    written(&stage.store.record(first.identity.id(), first.token, samples::written_off()).await);
-    let (second, again) = stage.again(&first, State::Unknown, false).await;
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
+    let (second, retry) = harness.retry(&first, State::Unknown, false).await;
     assert!(matches!(steps.saved::<String>("charged").await, Err(PgStepsError::TakenOver)));
     assert!(matches!(steps.save("settled", &1).await, Err(PgStepsError::TakenOver)));
-    assert!(matches!(steps.transaction("entered", enter).await, Err(PgStepsError::TakenOver)));
-    assert_eq!(stage.counts().await, (0, 1));
-    assert_eq!(again.saved::<String>("charged").await.expect("read").as_deref(), Some("ch_1"));
-    // And nobody writes once there is an outcome.
-    written(&stage.store.record(second.identity.id(), second.token, samples::completed("done")).await);
-    assert!(matches!(again.save("settled", &1).await, Err(PgStepsError::TakenOver)));
-    // Nothing but the comparison stands in the way.
+    assert!(matches!(steps.transaction("entered", insert_entry).await, Err(PgStepsError::TakenOver)));
+    assert_eq!(harness.counts().await, (0, 1));
+    assert_eq!(retry.saved::<String>("charged").await.expect("read").as_deref(), Some("ch_1"));
+    // No attempt can write after the operation completes.
+    written(&harness.store.record_outcome(second.identity.id(), second.token, samples::completed("done")).await);
+    assert!(matches!(retry.save("settled", &1).await, Err(PgStepsError::TakenOver)));
+    // Control: the insert succeeds without the fencing check.
     let unfenced =
         "INSERT INTO idempotency_steps SELECT id, created_at, 'settled', 1, '1', now() FROM idempotency_keys";
-    assert_eq!(stage.raw.client.execute(unfenced, &[]).await.expect("inserted"), 1);
+    assert_eq!(harness.db.client.execute(unfenced, &[]).await.expect("inserted"), 1);
 }
 
-async fn who_was_taken_over_in_the_midst_of_a_transaction_commits_nothing(stage: Stage) {
+async fn takeover_during_transaction_prevents_commit(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
-    let told = steps.transaction("entered", async |tx| {
-        let entered = enter(tx).await?;
-        written(&stage.store.record(first.identity.id(), first.token, samples::written_off()).await);
-        let (_, again) = stage.again(&first, State::Unknown, false).await;
-        assert_eq!(again.saved::<i64>("entered").await.expect("read"), None);
-        Ok(entered)
+    let steps = harness.execute(&first).await;
+    let result = steps.transaction("entered", async |tx| {
+        let count = insert_entry(tx).await?;
+        written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
+        let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+        assert_eq!(retry.saved::<i64>("entered").await.expect("read"), None);
+        Ok(count)
     });
-    assert!(matches!(told.await, Err(PgStepsError::TakenOver)));
-    assert_eq!(stage.counts().await, (0, 0));
+    assert!(matches!(result.await, Err(PgStepsError::TakenOver)));
+    assert_eq!(harness.counts().await, (0, 0));
 }
 
-/// The record is held while a step is written, so a takeover comes before it or after it.
-async fn who_takes_over_waits_for_what_is_being_saved(stage: Stage) {
+/// Saving a step locks the record.
+async fn takeover_waits_for_save(harness: Harness) {
     let slow = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS \
                     'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN NEW; END'; \
                 CREATE TRIGGER slowly BEFORE INSERT ON idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
-    stage.raw.client.batch_execute(slow).await.expect("a trigger");
+    harness.db.client.batch_execute(slow).await.expect("a trigger");
     let first = claim("order");
-    let steps = stage.execute(&first).await;
-    written(&stage.store.record(first.identity.id(), first.token, samples::written_off()).await);
-    stage.raw.client.batch_execute("SELECT pg_advisory_lock(7)").await.expect("locked");
-    let waiting = |on: &str| {
-        format!("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = '{on}'")
+    let steps = harness.execute(&first).await;
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
+    harness.db.client.batch_execute("SELECT pg_advisory_lock(7)").await.expect("locked");
+    let waiting = |event: &str| {
+        format!("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = '{event}'")
     };
-    let taking_over = async {
-        stage.raw.until(&waiting("advisory"), 1).await;
-        // Its own wait is bounded, so it may be refused, and is made again.
+    let takeover = async {
+        harness.db.wait_for_count(&waiting("advisory"), 1).await;
+        // The claim may hit its lock timeout, so retry it.
         let claim = samples::retry(
             &first.identity,
             samples::owner(),
-            Replaces { token: first.token, state: State::Unknown, expired: false },
+            ExpectedRecord { token: first.token, state: State::Unknown, expired: false },
         );
         let claiming = async {
-            while let Err(error) = stage.store.claim(claim.clone()).await {
+            while let Err(error) = harness.store.claim(claim.clone()).await {
                 assert!(matches!(error, StoreError::NotApplied(_)), "{error:?}");
             }
         };
         let releasing = async {
-            stage.raw.until(&waiting("transactionid"), 1).await;
-            stage.raw.client.batch_execute("SELECT pg_advisory_unlock(7)").await.expect("unlocked");
+            harness.db.wait_for_count(&waiting("transactionid"), 1).await;
+            harness.db.client.batch_execute("SELECT pg_advisory_unlock(7)").await.expect("unlocked");
         };
         tokio::join!(claiming, releasing);
-        stage.points.steps(Fence { id: claim.identity.id(), token: claim.token })
+        harness.points.steps(Fence { id: claim.identity.id(), token: claim.token })
     };
-    let (saved, again) = tokio::join!(steps.save("charged", &1), taking_over);
-    saved.expect("it came before");
-    assert_eq!(again.saved("charged").await.expect("read"), Some(1));
+    let (saved, retry) = tokio::join!(steps.save("charged", &1), takeover);
+    saved.expect("the save precedes the takeover");
+    assert_eq!(retry.saved("charged").await.expect("read"), Some(1));
 }
 
-/// As its outcome would count (E4), also after an operator's `failed`.
-async fn who_lapsed_and_was_not_taken_over_still_saves(stage: Stage) {
+/// Steps are accepted whenever a late outcome would be.
+async fn expired_attempt_can_save_until_takeover(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
-    written(&stage.store.record(first.identity.id(), first.token, samples::written_off()).await);
+    let steps = harness.execute(&first).await;
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
     steps.save("charged", &1).await.expect("saved");
-    let (_, again) = stage.again(&first, State::Unknown, false).await;
-    assert_eq!(again.saved("charged").await.expect("read"), Some(1));
+    let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+    assert_eq!(retry.saved("charged").await.expect("read"), Some(1));
 }
 
-async fn a_key_used_afresh_begins_at_the_beginning(stage: Stage) {
+async fn reused_key_has_no_steps(harness: Harness) {
     let first = claim("order");
-    let steps = stage.execute(&first).await;
+    let steps = harness.execute(&first).await;
     steps.save("charged", &1).await.expect("saved");
     let key = steps.key("charge");
-    written(&stage.store.record(first.identity.id(), first.token, samples::completed("done")).await);
-    stage.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
-    let (_, afresh) = stage.again(&first, State::Completed, true).await;
-    assert_eq!(afresh.saved::<i64>("charged").await.expect("read"), None);
-    afresh.save("charged", &2).await.expect("its own");
-    assert_eq!(afresh.saved("charged").await.expect("read"), Some(2));
-    assert_eq!((afresh.key("charge"), steps.key("refund") == key), (key, false));
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::completed("done")).await);
+    harness.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
+    let (_, reused) = harness.retry(&first, State::Completed, true).await;
+    assert_eq!(reused.saved::<i64>("charged").await.expect("read"), None);
+    reused.save("charged", &2).await.expect("saved");
+    assert_eq!(reused.saved("charged").await.expect("read"), Some(2));
+    assert_eq!((reused.key("charge"), steps.key("refund") == key), (key, false));
 }
 
-async fn steps_go_with_their_record(stage: Stage) {
-    let (swept, purged, kept) = (claim("swept"), claim("purged"), claim("kept"));
-    for claim in [&swept, &purged] {
-        let steps = stage.execute(claim).await;
+async fn steps_are_deleted_with_record(harness: Harness) {
+    let (expired, purged, retained) = (claim("swept"), claim("purged"), claim("kept"));
+    for claim in [&expired, &purged] {
+        let steps = harness.execute(claim).await;
         for name in ["one", "two"] {
             steps.save(name, &1).await.expect("saved");
         }
     }
-    written(&stage.store.record(swept.identity.id(), swept.token, samples::completed("done")).await);
-    written(&stage.store.record(purged.identity.id(), purged.token, samples::written_off()).await);
-    stage.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
-    stage.execute(&kept).await.save("one", &1).await.expect("saved");
-    let told = stage.store.sweep(stage.clock.now(), 100).await.expect("swept");
-    assert_eq!((told.deleted, stage.raw.count(STEPS).await), (1, 3));
-    stage.store.purge(purged.identity.id()).await.expect("purged");
-    assert_eq!(stage.raw.count(STEPS).await, 1);
+    written(&harness.store.record_outcome(expired.identity.id(), expired.token, samples::completed("done")).await);
+    written(&harness.store.record_outcome(purged.identity.id(), purged.token, samples::unknown()).await);
+    harness.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
+    harness.execute(&retained).await.save("one", &1).await.expect("saved");
+    let result = harness.store.sweep(harness.clock.now(), 100).await.expect("swept");
+    assert_eq!((result.deleted, harness.db.count(STEPS).await), (1, 3));
+    harness.store.purge(purged.identity.id()).await.expect("purged");
+    assert_eq!(harness.db.count(STEPS).await, 1);
 }
 
-async fn a_transaction_that_its_work_ends_is_found_out(stage: Stage) {
-    let steps = stage.execute(&claim("order")).await;
-    for end in ["ROLLBACK", "ROLLBACK; BEGIN", "COMMIT"] {
-        let ended = steps.transaction("entered", async |tx| {
-            let entered = enter(tx.clone()).await?;
-            tx.batch_execute(end).await?;
-            Ok(entered)
+async fn manual_commit_or_rollback_is_detected(harness: Harness) {
+    let steps = harness.execute(&claim("order")).await;
+    for sql in ["ROLLBACK", "ROLLBACK; BEGIN", "COMMIT"] {
+        let result = steps.transaction("entered", async |tx| {
+            let count = insert_entry(tx.clone()).await?;
+            tx.batch_execute(sql).await?;
+            Ok(count)
         });
-        let ended = ended.await;
-        assert!(matches!(ended, Err(PgStepsError::Store(StoreError::MayHaveBeenApplied(_)))), "{end}: {ended:?}");
-        assert_eq!(steps.saved::<i64>("entered").await.expect("read"), None, "{end}");
+        let result = result.await;
+        assert!(matches!(result, Err(PgStepsError::Store(StoreError::MayHaveBeenApplied(_)))), "{sql}: {result:?}");
+        assert_eq!(steps.saved::<i64>("entered").await.expect("read"), None, "{sql}");
     }
 }
 
 #[tokio::test]
-async fn without_a_claim_there_are_no_steps() {
-    let stage = Stage::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await;
-    let error = stage.points.of(&Extensions::new()).expect_err("no claim");
+async fn steps_require_claim() {
+    let harness = Harness::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await;
+    let error = harness.points.steps_for(&Extensions::new()).expect_err("no claim");
     assert!(matches!(error, PgStepsError::Unclaimed));
     assert_eq!(error.into_response().status(), 500);
-    let stopped = PgStepsError::TakenOver.into_response();
-    assert_eq!((stopped.status().as_u16(), stopped.headers().get("retry-after")), (503, None), "unknown, by E7");
+    let response = PgStepsError::TakenOver.into_response();
+    assert_eq!(
+        (response.status().as_u16(), response.headers().get("retry-after")),
+        (503, None),
+        "503 without Retry-After means unknown"
+    );
     let mut extensions = Extensions::new();
     let claim = claim("order");
-    granted(&stage.store.claim(claim.clone()).await);
+    granted(&harness.store.claim(claim.clone()).await);
     extensions.insert(Fence { id: claim.identity.id(), token: claim.token });
-    stage.points.of(&extensions).expect("steps").save("charged", &1).await.expect("saved");
+    harness.points.steps_for(&extensions).expect("steps").save("charged", &1).await.expect("saved");
 }
 
 #[tokio::test]
-async fn a_role_that_may_not_write_steps_is_refused() {
+async fn role_without_step_privileges_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; \
@@ -354,20 +357,19 @@ async fn a_role_that_may_not_write_steps_is_refused() {
     POSTGRES_15.execute(&database, &role).await.expect("a role");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     let store = PostgresStore::open(options).await.expect("opens");
-    let refused = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect_err("refused");
-    assert!(matches!(refused, StoreError::Misconfigured(_)), "{refused:?}");
+    let rejected = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect_err("rejected");
+    assert!(matches!(rejected, StoreError::Misconfigured(_)), "{rejected:?}");
 }
 
-/// Broken connections of the pool are no trouble of a handler's.
 #[tokio::test]
-async fn connections_that_broke_meanwhile_are_replaced() {
-    let stage = Stage::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await;
-    let steps = stage.execute(&claim("order")).await;
-    let end = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() \
+async fn broken_connections_are_replaced() {
+    let harness = Harness::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await;
+    let steps = harness.execute(&claim("order")).await;
+    let sql = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() \
                AND pid <> pg_backend_pid()";
     steps.save("one", &1).await.expect("saved");
-    stage.raw.client.batch_execute(end).await.expect("ended");
+    harness.db.client.batch_execute(sql).await.expect("ended");
     steps.save("two", &2).await.expect("saved");
-    stage.raw.client.batch_execute(end).await.expect("ended");
-    assert_eq!(steps.transaction("entered", enter).await.expect("committed"), 1);
+    harness.db.client.batch_execute(sql).await.expect("ended");
+    assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
 }

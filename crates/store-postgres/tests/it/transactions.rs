@@ -1,153 +1,155 @@
-//! Transactions in which a handler's rows and its record commit together, on both drivers, on the oldest and the newest release,
-//! and through PgBouncer.
+//! Transactional mode with both drivers, on the oldest and newest supported releases and through PgBouncer.
 
 use std::sync::Arc;
 
 use deadpool_postgres::{Manager, Pool};
 use http::Extensions;
 use oncekey_core::State;
-use oncekey_store::{Begun, Claim, Closed, Ending, Store, StoreError, Transaction, TransactionHandle, Transactions};
+use oncekey_store::{
+    BeginResult, Claim, Store, StoreError, Transaction, TransactionAction, TransactionHandle, TransactionResult,
+    TransactionalStore,
+};
 use oncekey_store_postgres::{
     PgTransaction, PgTransactionError, PgTransactions, PostgresStore, SqlxTransaction, SqlxTransactions,
     TransactionOptions,
 };
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::{Postgres, until};
+use oncekey_testkit::{Postgres, wait_until};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Executor};
 use tokio_postgres::NoTls;
 
-use crate::place::{Raw, clock, migrated, open};
+use crate::fixture::{SqlClient, clock, migrated, open};
 
-mod cuts;
+mod conflicts;
+mod disconnects;
 mod drivers;
-mod endings;
-mod meetings;
+mod lifecycle;
 mod misuse;
 mod pools;
 mod suite;
 
-/// Who speaks to the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Driver {
     TokioPostgres,
     Sqlx,
 }
 
-/// Where the server is.
+/// The server to connect to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Where {
-    Old,
-    New,
+enum Target {
+    Postgres15,
+    Postgres18,
     Pooled,
 }
 
-impl Where {
+impl Target {
     fn server(self) -> &'static Postgres {
         match self {
-            Self::Old | Self::Pooled => &POSTGRES_15,
-            Self::New => &POSTGRES_18,
+            Self::Postgres15 | Self::Pooled => &POSTGRES_15,
+            Self::Postgres18 => &POSTGRES_18,
         }
     }
 
     fn url(self, database: &str) -> String {
         match self {
-            Self::Old => POSTGRES_15.url(database),
-            Self::New => POSTGRES_18.url(database),
+            Self::Postgres15 => POSTGRES_15.url(database),
+            Self::Postgres18 => POSTGRES_18.url(database),
             Self::Pooled => PGBOUNCER.url(database),
         }
     }
 }
 
-/// Runs each case with each driver in each place.
-macro_rules! everywhere {
+/// Runs each case with each driver and target.
+macro_rules! test_matrix {
     ($($case:ident)+) => {
         $(mod $case {
-            use crate::transactions::{Driver, Where, everywhere};
+            use crate::transactions::{Driver, Target, test_matrix};
 
-            everywhere!(@ $case, tokio_postgres_15, Driver::TokioPostgres, Where::Old);
-            everywhere!(@ $case, tokio_postgres_18, Driver::TokioPostgres, Where::New);
-            everywhere!(@ $case, tokio_postgres_pooled, Driver::TokioPostgres, Where::Pooled);
-            everywhere!(@ $case, sqlx_15, Driver::Sqlx, Where::Old);
-            everywhere!(@ $case, sqlx_18, Driver::Sqlx, Where::New);
-            everywhere!(@ $case, sqlx_pooled, Driver::Sqlx, Where::Pooled);
+            test_matrix!(@ $case, tokio_postgres_15, Driver::TokioPostgres, Target::Postgres15);
+            test_matrix!(@ $case, tokio_postgres_18, Driver::TokioPostgres, Target::Postgres18);
+            test_matrix!(@ $case, tokio_postgres_pooled, Driver::TokioPostgres, Target::Pooled);
+            test_matrix!(@ $case, sqlx_15, Driver::Sqlx, Target::Postgres15);
+            test_matrix!(@ $case, sqlx_18, Driver::Sqlx, Target::Postgres18);
+            test_matrix!(@ $case, sqlx_pooled, Driver::Sqlx, Target::Pooled);
         })+
     };
-    (@ $case:ident, $name:ident, $driver:expr, $place:expr) => {
+    (@ $case:ident, $name:ident, $driver:expr, $target:expr) => {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         async fn $name() {
-            super::$case($driver, $place).await;
+            super::$case($driver, $target).await;
         }
     };
 }
-use everywhere;
+use test_matrix;
 
-/// A database with a table of business rows, a store in it, and transactions beside it.
-struct Stage {
+/// A database with an application table, a store and a transaction pool.
+struct Harness {
     driver: Driver,
     url: String,
     store: Arc<PostgresStore>,
-    transactions: Arc<dyn Transactions>,
-    raw: Raw,
+    transactions: Arc<dyn TransactionalStore>,
+    db: SqlClient,
 }
 
-impl Stage {
-    async fn new(driver: Driver, place: Where) -> Self {
-        Self::with(driver, place, 5, TransactionOptions::default()).await
+impl Harness {
+    async fn new(driver: Driver, target: Target) -> Self {
+        Self::with_options(driver, target, 5, TransactionOptions::default()).await
     }
 
-    async fn with(driver: Driver, place: Where, size: u32, options: TransactionOptions) -> Self {
-        let database = migrated(place.server()).await;
-        Self::at(driver, &place.url(&database), &place.server().url(&database), size, options).await
+    async fn with_options(driver: Driver, target: Target, size: u32, options: TransactionOptions) -> Self {
+        let database = migrated(target.server()).await;
+        Self::with_urls(driver, &target.url(&database), &target.server().url(&database), size, options).await
     }
 
-    /// The transactions go by the first URL, the test's own connection by the second.
-    async fn at(driver: Driver, url: &str, direct: &str, size: u32, options: TransactionOptions) -> Self {
-        let raw = Raw::connect_to(direct).await;
-        raw.client
+    /// The pool connects to `url`. The store and the test connect to `direct`.
+    async fn with_urls(driver: Driver, url: &str, direct: &str, size: u32, options: TransactionOptions) -> Self {
+        let db = SqlClient::connect_to(direct).await;
+        db.client
             .batch_execute("CREATE TABLE ledger (key TEXT NOT NULL, amount INT NOT NULL DEFAULT 1)")
             .await
             .expect("a table");
         let store = Arc::new(open(direct, clock()).await);
         let transactions = transactions(driver, &store, url, size, options).await.expect("transactions");
-        Self { driver, url: url.to_owned(), store, transactions, raw }
+        Self { driver, url: url.to_owned(), store, transactions, db }
     }
 
-    async fn open(&self, claim: &Claim) -> (u32, Running) {
+    async fn open(&self, claim: &Claim) -> (u32, TestTransaction) {
         match self.transactions.begin(claim.clone()).await {
-            Ok(Begun::Open { attempt, transaction }) => (attempt, Running::new(self.driver, transaction)),
-            other => panic!("it opens, not {}", told(&other)),
+            Ok(BeginResult::Open { attempt, transaction }) => (attempt, TestTransaction::new(self.driver, transaction)),
+            other => panic!("expected an open transaction, got {}", describe(&other)),
         }
     }
 
-    /// Begins as soon as nobody else's transaction is in the way.
-    async fn open_soon(&self, claim: &Claim) -> Running {
-        until("the other transaction to be over", async || match self.transactions.begin(claim.clone()).await {
-            Ok(Begun::Open { transaction, .. }) => Some(Running::new(self.driver, transaction)),
-            Ok(Begun::Busy) => None,
-            other => panic!("it opens, not {}", told(&other)),
+    /// Begins once no other transaction holds the claim.
+    async fn open_when_free(&self, claim: &Claim) -> TestTransaction {
+        wait_until("the other transaction to end", async || match self.transactions.begin(claim.clone()).await {
+            Ok(BeginResult::Open { transaction, .. }) => Some(TestTransaction::new(self.driver, transaction)),
+            Ok(BeginResult::Busy) => None,
+            other => panic!("expected an open transaction, got {}", describe(&other)),
         })
         .await
     }
 
-    /// Begins where a wait may be over before a busy machine has made the connection.
-    async fn open_in_time(&self, claim: &Claim) -> Running {
-        let begun = in_time(async || self.transactions.begin(claim.clone()).await).await;
-        match begun {
-            Begun::Open { transaction, .. } => Running::new(self.driver, transaction),
-            other => panic!("it opens, not {}", told(&Ok(other))),
+    /// Retries on timeouts, which a busy machine can hit while connecting.
+    async fn open_with_retry(&self, claim: &Claim) -> TestTransaction {
+        let result = retry_not_applied(async || self.transactions.begin(claim.clone()).await).await;
+        match result {
+            BeginResult::Open { transaction, .. } => TestTransaction::new(self.driver, transaction),
+            other => panic!("expected an open transaction, got {}", describe(&Ok(other))),
         }
     }
 
     async fn state(&self, claim: &Claim) -> Option<State> {
-        let found = self.store.read(claim.identity.id()).await.expect("a reading")?;
+        let found = self.store.get(claim.identity.id()).await.expect("read succeeds")?;
         Some(found.record.state)
     }
 
-    /// The invariant: a record that is completed by a 201 has its row, and no other has one.
-    async fn torn(&self) -> i64 {
-        self.raw
+    /// Counts keys that break the invariant: completed records have exactly one ledger row and
+    /// others have none.
+    async fn inconsistencies(&self) -> i64 {
+        self.db
             .count(
                 "SELECT count(*) FROM (SELECT key, count(*) FROM ledger GROUP BY key) AS l (key, rows) \
                  FULL JOIN (SELECT idempotency_key AS key FROM idempotency_keys WHERE status = 'completed') AS k USING (key) \
@@ -157,15 +159,14 @@ impl Stage {
     }
 
     async fn rows(&self) -> i64 {
-        self.raw.count("SELECT count(*) FROM ledger").await
+        self.db.count("SELECT count(*) FROM ledger").await
     }
 }
 
-/// Asks again for what took too long.
-async fn in_time<T>(ask: impl AsyncFn() -> Result<T, StoreError>) -> T {
-    until("an answer in time", async || match ask().await {
+async fn retry_not_applied<T>(call: impl AsyncFn() -> Result<T, StoreError>) -> T {
+    wait_until("the call to succeed", async || match call().await {
         Err(StoreError::NotApplied(_)) => None,
-        answer => Some(answer.expect("an answer")),
+        result => Some(result.expect("call succeeds")),
     })
     .await
 }
@@ -176,7 +177,7 @@ async fn transactions(
     url: &str,
     size: u32,
     options: TransactionOptions,
-) -> Result<Arc<dyn Transactions>, StoreError> {
+) -> Result<Arc<dyn TransactionalStore>, StoreError> {
     Ok(match driver {
         Driver::TokioPostgres => {
             let manager = Manager::new(url.parse().expect("a URL"), NoTls);
@@ -184,7 +185,7 @@ async fn transactions(
             Arc::new(PgTransactions::with_pool(store, pool, options).await?)
         }
         Driver::Sqlx => {
-            // What PgBouncer in transaction mode needs.
+            // Required by PgBouncer in transaction mode.
             let connect: PgConnectOptions = url.parse().expect("a URL");
             let connect = connect.statement_cache_capacity(0).extra_float_digits(None);
             let pool = PgPoolOptions::new().max_connections(size).acquire_timeout(options.wait);
@@ -194,8 +195,8 @@ async fn transactions(
     })
 }
 
-/// A transaction, and its handler's view of it.
-struct Running {
+/// A transaction and the handle that a handler would use.
+struct TestTransaction {
     transaction: Box<dyn Transaction>,
     handle: Handle,
 }
@@ -205,12 +206,14 @@ enum Handle {
     Sqlx(SqlxTransaction),
 }
 
-impl Running {
+impl TestTransaction {
     fn new(driver: Driver, transaction: Box<dyn Transaction>) -> Self {
         let extensions = extensions(&*transaction);
         let handle = match driver {
-            Driver::TokioPostgres => Handle::TokioPostgres(PgTransaction::of(&extensions).expect("a transaction")),
-            Driver::Sqlx => Handle::Sqlx(SqlxTransaction::of(&extensions).expect("a transaction")),
+            Driver::TokioPostgres => {
+                Handle::TokioPostgres(PgTransaction::from_extensions(&extensions).expect("a transaction"))
+            }
+            Driver::Sqlx => Handle::Sqlx(SqlxTransaction::from_extensions(&extensions).expect("a transaction")),
         };
         Self { transaction, handle }
     }
@@ -219,19 +222,19 @@ impl Running {
         self.handle.run(&format!("INSERT INTO ledger (key) VALUES ('{key}')")).await.expect("a row");
     }
 
-    /// As after a handler that answered: it has let go.
-    async fn end(self, ending: Ending) -> Result<Closed, StoreError> {
+    /// Drops the handle first, as a returning handler does.
+    async fn finish(self, action: TransactionAction) -> Result<TransactionResult, StoreError> {
         drop(self.handle);
-        self.transaction.end(ending).await
+        self.transaction.finish(action).await
     }
 
-    async fn commit(self) -> Result<Closed, StoreError> {
-        self.end(Ending::Commit(samples::completed("done"))).await
+    async fn commit(self) -> Result<TransactionResult, StoreError> {
+        self.finish(TransactionAction::Commit(samples::completed("done"))).await
     }
 }
 
 impl Handle {
-    /// The error is the SQLSTATE, or what it says.
+    /// On failure, returns the SQLSTATE, or the message if there is none.
     async fn run(&mut self, sql: &str) -> Result<(), String> {
         match self {
             Self::TokioPostgres(transaction) => transaction.batch_execute(sql).await.map_err(|error| match &error {
@@ -241,8 +244,8 @@ impl Handle {
                 ended @ PgTransactionError::Ended => ended.to_string(),
             }),
             Self::Sqlx(transaction) => {
-                let ran = transaction.execute(sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))).await;
-                ran.map(drop).map_err(|error| {
+                let result = transaction.execute(sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))).await;
+                result.map(drop).map_err(|error| {
                     let code = error.as_database_error().and_then(sqlx::error::DatabaseError::code);
                     code.map_or_else(|| error.to_string(), std::borrow::Cow::into_owned)
                 })
@@ -261,11 +264,11 @@ fn claim(key: &str) -> Claim {
     samples::claim(&samples::identity("acc-1", key), samples::owner())
 }
 
-fn told(begun: &Result<Begun, StoreError>) -> String {
-    match begun {
-        Ok(Begun::Open { attempt, .. }) => format!("open, attempt {attempt}"),
-        Ok(Begun::Held(found)) => format!("held by {found:?}"),
-        Ok(Begun::Busy) => "busy".to_owned(),
+fn describe(result: &Result<BeginResult, StoreError>) -> String {
+    match result {
+        Ok(BeginResult::Open { attempt, .. }) => format!("open, attempt {attempt}"),
+        Ok(BeginResult::Exists(found)) => format!("existing record {found:?}"),
+        Ok(BeginResult::Busy) => "busy".to_owned(),
         Err(error) => format!("{error:?}"),
     }
 }

@@ -1,51 +1,54 @@
--- Inserts a record in state `processing`, replaces the one that its claimant saw, or reports the one that is there (E1, D2).
+-- Inserts a `processing` record, replaces the expected record, or returns the existing one
+-- (protocol rules E1, D2).
 --
--- ARGV: 1 time or '', 2 member, 3 token, 4 owner, 5 '' or 'afresh' or 'again' (what may be replaced, and as what), 6 the token and
--- 7 the state seen of it, 8 how long the key is kept while it runs (ms), 9 about, 10 lives, 11 fingerprint. Of an operation that is
--- accepted to be executed later (L2) also 12 how far away its deadline is, and 13 its request.
--- Answers 'TIME ATTEMPTS' if it is granted, in one text since an array costs both sides more, or else what `look.lua` does.
+-- ARGV: 1 time or '', 2 member, 3 token, 4 owner, 5 replace mode ('' for none, 'afresh' for a new
+-- operation, 'again' for another attempt), 6 expected token, 7 expected state, 8 key TTL while
+-- running (ms), 9 about, 10 lives, 11 fingerprint. To enqueue, also 12 time until the deadline
+-- (µs), 13 request.
+-- Returns 'TIME ATTEMPTS' if granted (a string is cheaper than an array), otherwise the same as
+-- `get.lua`.
 
 local member, token, owner, request = ARGV[2], ARGV[3], ARGV[4], ARGV[13]
-local seen = redis.call('HMGET', record, 'token', 'state', 'owner', 'started', 'deadline', 'attempts', 'queued')
-local is_there = seen[1] or redis.call('EXISTS', record) == 1
+local current = redis.call('HMGET', record, 'token', 'state', 'owner', 'started', 'deadline', 'attempts', 'queued')
+local exists = current[1] or redis.call('EXISTS', record) == 1
 
-if seen[1] == token and seen[2] == 'processing' then
-  -- An earlier try got through. Written again, so that the replicas are waited for again.
+if current[1] == token and current[2] == 'processing' then
+  -- This call was already applied. Write again so that the following WAIT covers the claim.
   redis.call('HSET', record, 'token', token)
-  return now .. ' ' .. seen[6]
+  return now .. ' ' .. current[6]
 end
 
-if is_there then
-  -- A claim that is valid is never taken over: a heartbeat may have come since it was judged (E1).
-  local alive = seen[3] and is_alive(seen[3])
-  local is_live = seen[2] == 'processing' and seen[5] and before(now, seen[5]) and alive
-  local is_as_seen = ARGV[5] ~= '' and seen[1] == ARGV[6] and seen[2] == ARGV[7]
-  if is_live or not is_as_seen then return { now, alive and '1' or '0', reported(seen[7]) } end
+if exists then
+  -- Never take over a live claim. Its lease may have been renewed since the caller read it.
+  local alive = current[3] and is_alive(current[3])
+  local is_live = current[2] == 'processing' and current[5] and before(now, current[5]) and alive
+  local is_expected = ARGV[5] ~= '' and current[1] == ARGV[6] and current[2] == ARGV[7]
+  if is_live or not is_expected then return { now, alive and '1' or '0', read_fields(current[7]) } end
 end
 
 local deadline = after(now, ARGV[12] or string.match(ARGV[10], '^%d+'))
--- What was accepted is started on a full server too: its end makes room.
-if seen[7] and ARGV[5] == 'again' and not request then redis.call('HDEL', record, 'ended') end
--- The first thing to be written is one that a full server refuses, which it does before the script has written anything only.
+-- Queued operations must start even on a full server, since finishing them frees memory.
+if current[7] and ARGV[5] == 'again' and not request then redis.call('HDEL', record, 'ended') end
+-- Otherwise this must be the first write, so that a full server rejects the claim.
 redis.call('HSET', record, 'v', '2', 'state', 'processing', 'token', token, 'owner', owner, 'member', member, 'about', ARGV[9],
   'lives', ARGV[10], 'started', now, 'deadline', deadline)
-if is_there then
+if exists then
   clear_response()
   redis.call('HDEL', record, 'ended', 'expires')
-  leave(seen[2], member, seen[3], seen[4])
+  unindex_state(current[2], member, current[3], current[4])
 end
 local attempts = request and 0 or 1
-if is_there and ARGV[5] == 'again' then
-  -- Another attempt at the same operation keeps `created`, `replays` and the fingerprint (F9).
+if exists and ARGV[5] == 'again' then
+  -- Another attempt at the same operation keeps `created`, `replays` and the fingerprint.
   attempts = redis.call('HINCRBY', record, 'attempts', attempts)
 else
   redis.call('HSET', record, 'created', now, 'attempts', attempts, 'replays', '0', 'fingerprint', ARGV[11])
 end
--- Another attempt executes what was accepted; anything else takes its place.
-if request or ARGV[5] == 'afresh' then let_go(member, seen[7]) end
+-- Another attempt still needs the queued request. A new operation or request replaces it.
+if request or ARGV[5] == 'afresh' then discard(member, current[7]) end
 if request then
   redis.call('HSET', record, 'accepted', token, 'queued', now, 'request', request)
-  redis.call('ZADD', waiting, '0', place(member, now))
+  redis.call('ZADD', waiting, '0', queue_member(member, now))
   redis.call('PERSIST', record)
 else
   redis.call('PEXPIRE', record, ARGV[8])

@@ -1,8 +1,9 @@
--- Keeps the claims of an owner valid in this bucket (E4).
+-- Renews an owner's lease in this bucket.
 --
--- ARGV: 1 time or '', 2 owner, 3 lease. Answers the time.
+-- ARGV: 1 time or '', 2 owner, 3 lease (µs).
+-- Returns the time.
 
--- Begins with what a full server doesn't refuse: that it is full is no reason for what runs to lapse.
+-- Delete first, so that leases can also be renewed on a full server.
 redis.call('HDEL', owners, ARGV[2])
 redis.call('HSET', owners, ARGV[2], now)
 redis.call('HINCRBY', owners, ARGV[2], ARGV[3])

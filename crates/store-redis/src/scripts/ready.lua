@@ -1,4 +1,4 @@
--- How many accepted operations of a bucket can be handed out now. Changes nothing.
+-- Counts a bucket's queued operations that can be reserved now.
 --
 -- ARGV: 1 time or ''.
 

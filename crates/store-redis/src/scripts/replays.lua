@@ -1,10 +1,10 @@
--- Adds to the replays of records of a bucket. Those that aren't there are passed over.
+-- Increments replay counters in a bucket, skipping missing records.
 --
--- KEYS: 1 what precedes a record's id in its key.
--- ARGV: 1 '', 2 and on ids, each with how many.
+-- KEYS: 1 record key prefix.
+-- ARGV: 1 '', 2... pairs of record ID and count.
 
 for n = 2, #ARGV, 2 do
-  local counted = record .. ARGV[n]
-  if redis.call('EXISTS', counted) == 1 then redis.call('HINCRBY', counted, 'replays', ARGV[n + 1]) end
+  local key = record .. ARGV[n]
+  if redis.call('EXISTS', key) == 1 then redis.call('HINCRBY', key, 'replays', ARGV[n + 1]) end
 end
 return 'done'

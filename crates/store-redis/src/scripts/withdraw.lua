@@ -1,12 +1,12 @@
--- Takes a claim back as if it had never been made. One that another has taken over stays.
+-- Deletes a claim and its index entries, unless it has been taken over.
 --
--- ARGV: 1 '', 2 the claim's token, 3 channel and 4 the name under which its end is told.
+-- ARGV: 1 '', 2 token, 3 channel, 4 message.
 
-local seen = redis.call('HMGET', record, 'token', 'state', 'member', 'owner', 'started')
-if seen[1] == ARGV[2] then
-  leave(seen[2], seen[3], seen[4], seen[5])
+local current = redis.call('HMGET', record, 'token', 'state', 'member', 'owner', 'started')
+if current[1] == ARGV[2] then
+  unindex_state(current[2], current[3], current[4], current[5])
   redis.call('DEL', record)
-  forget(seen[3])
-  tell(ARGV[3], ARGV[4])
+  unindex_record(current[3])
+  notify(ARGV[3], ARGV[4])
 end
 return 'done'

@@ -1,21 +1,21 @@
-//! The sealed store: the suites of all stores, with keys that are being rotated, and what only it can show.
+//! The conformance suites during a key rotation, plus encryption-specific tests.
 
-mod forging;
-mod hiding;
-mod place;
-mod rekeying;
+mod confidentiality;
+mod fixture;
+mod rekey;
+mod tampering;
 
 mod memory {
-    use crate::place::memory;
+    use crate::fixture::memory;
     oncekey_store_test::suite!(memory);
 }
 
 mod sqlite {
-    use crate::place::sqlite;
+    use crate::fixture::sqlite;
     oncekey_store_test::suite!(sqlite);
 }
 
 mod transactions {
-    use crate::place::transactions;
+    use crate::fixture::transactions;
     oncekey_store_test::transaction_suite!(transactions);
 }

@@ -1,14 +1,14 @@
 -- Schema version 1.
 --
--- All times and durations are microseconds, times since 1970-01-01T00:00:00Z by the store's clock.
+-- Times and durations are in microseconds. Times count from the Unix epoch, by the store's clock.
 
--- One row for each operation: namespace, scope and key, and what became of it.
+-- One row per operation.
 CREATE TABLE records (
-    -- The order of the governing claims: a claim always inserts, also when it replaces, so the newest has the highest.
-    -- A rowid rather than the id as the primary key: inserting random ids into the tree that holds whole rows would
-    -- dirty a page for each of them, where this dirties one for many (the index on id alone is small).
+    -- Claim order. A claim always inserts a new row, so the newest claim has the highest number. A
+    -- sequential key lets many inserts share a page. Random IDs would dirty one page each, so they
+    -- have a separate, much smaller index.
     seq INTEGER PRIMARY KEY,
-    -- The operation id, derived from the four fields below; they are compared with it whenever a row is read.
+    -- The operation ID, derived from the next four columns and verified on every read.
     id BLOB NOT NULL UNIQUE CHECK (length(id) = 16),
     namespace TEXT NOT NULL,
     scope_source TEXT NOT NULL,
@@ -16,22 +16,22 @@ CREATE TABLE records (
     key TEXT NOT NULL,
 
     state TEXT NOT NULL CHECK (state IN ('processing', 'completed', 'failed', 'unknown')),
-    -- The claim that governs the record, and the process that made it; every later write compares the token.
+    -- The current claim and its owner. Every later write must match the token.
     token BLOB NOT NULL CHECK (length(token) = 16),
     owner BLOB NOT NULL CHECK (length(owner) = 16),
-    -- SHA-256, and the settings it was made by.
+    -- A SHA-256 digest and the settings used to compute it.
     fingerprint BLOB NOT NULL CHECK (length(fingerprint) = 32),
     recipe TEXT NOT NULL,
-    -- The request, as operators see it.
+    -- Request details for operators.
     route TEXT NOT NULL,
     method TEXT NOT NULL,
     path TEXT NOT NULL,
 
-    -- Durations that the claim fixed, so that any process can age the record without knowing its route.
+    -- Fixed at claim time, so that any process can expire the record without knowing its route.
     run INTEGER NOT NULL,
     ttl INTEGER NOT NULL,
     unknown_ttl INTEGER NOT NULL,
-    -- First claim; governing claim; end of `processing`; when the claim lapses; when the record counts as absent.
+    -- First claim, current claim, end of `processing`, claim expiry and record expiry.
     created INTEGER NOT NULL,
     started INTEGER NOT NULL,
     ended INTEGER,
@@ -42,26 +42,26 @@ CREATE TABLE records (
     response_status INTEGER,
     attempts INTEGER NOT NULL,
     replays INTEGER NOT NULL,
-    -- Only a running record has no end, and none has an end without an expiry.
+    -- `ended` and `expires` are NULL exactly while the record is processing.
     CHECK ((state = 'processing') = (ended IS NULL) AND (state = 'processing') = (expires IS NULL))
 ) STRICT;
 
--- What an operator or a sweep looks for among the many that are completed. Ordered by seq within a state.
+-- Lets sweeps and listings skip finished records. Ordered by seq within a state.
 CREATE INDEX records_open ON records (state) WHERE state IN ('processing', 'unknown');
 
--- What a sweep deletes, oldest first. The state is there so that counting needs no row.
+-- Orders records for sweeping. Includes the state so that counts need only the index.
 CREATE INDEX records_expiry ON records (expires, state) WHERE expires IS NOT NULL;
 
--- Recorded responses, apart from the records, so that what reads only records never passes over bodies.
+-- A separate table, so that scans of `records` do not read bodies.
 CREATE TABLE responses (
     seq INTEGER PRIMARY KEY REFERENCES records (seq) ON DELETE CASCADE,
     -- Status and header lines, in the encoding of oncekey-core.
     head BLOB NOT NULL,
-    -- NULL: streamed to the first client and not kept. That isn't an empty body.
+    -- NULL if the body was streamed and not stored, which differs from an empty body.
     body BLOB
 ) STRICT;
 
--- The processes that claim, and until when each one's heartbeat is valid. No row is the same as a lapsed one.
+-- Owner leases. A missing row counts as an expired lease.
 CREATE TABLE nodes (
     owner BLOB NOT NULL PRIMARY KEY CHECK (length(owner) = 16),
     alive_until INTEGER NOT NULL

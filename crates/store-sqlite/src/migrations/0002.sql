@@ -1,29 +1,30 @@
--- Schema version 2: the trail of what operators did by hand.
+-- Schema version 2: the audit log.
 --
--- A line is written in the transaction of its change, and says what the record was called then: the record itself may be gone.
+-- Each entry is written in the transaction of its change. It copies the record's identity because
+-- the record may be deleted.
 CREATE TABLE audit (
-    -- Rises with each line; listings go by it.
+    -- Entry number, which orders listings.
     no INTEGER PRIMARY KEY,
     at INTEGER NOT NULL,
     action TEXT NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
 
-    -- The record; a sweep is about none.
+    -- The affected record. NULL for a sweep.
     id BLOB CHECK (length(id) = 16),
     namespace TEXT,
     scope_source TEXT,
     scope TEXT,
     key TEXT,
     route TEXT,
-    -- The state it counted as, and the one it was given, if it is still there; the status that retries get since.
+    -- The previous effective state, the new state (NULL if purged) and the status to replay.
     before TEXT,
     after TEXT,
     response_status INTEGER,
 
-    -- What a sweep did.
+    -- Records that a sweep deleted or marked unknown.
     deleted INTEGER,
     lapsed INTEGER,
 
-    -- Who, by which way, from where and why; what belongs to one call.
+    -- The operator, interface, source address, reason and an ID shared by the entries of one call.
     who TEXT NOT NULL,
     via TEXT NOT NULL,
     origin TEXT,
@@ -32,5 +33,5 @@ CREATE TABLE audit (
     CHECK ((action = 'sweep') = (id IS NULL))
 ) STRICT;
 
--- What was done to one record.
+-- The history of one record.
 CREATE INDEX audit_record ON audit (id) WHERE id IS NOT NULL;

@@ -1,4 +1,4 @@
-//! A batch: one transaction, one COMMIT, and the truth for each caller when something fails.
+//! Runs a batch in one transaction, and gives each caller an accurate result on failure.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -8,200 +8,200 @@ use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 
 use crate::SqliteOptions;
-use crate::connection::{self, Place, Purpose};
-use crate::error::Failure;
-use crate::guard::Guard;
+use crate::connection::{self, AccessMode, DatabaseFile};
+use crate::error::Error;
+use crate::sandbox::Sandbox;
 
-use super::operation::{Job, Ran, Transaction};
+use super::operation::{Job, JobStatus, Transaction};
 
-/// The writer's connection, and what it runs batches with.
-pub(super) struct Batches {
-    place: Place,
+pub(super) struct BatchRunner {
+    database: DatabaseFile,
     options: SqliteOptions,
     clock: Arc<dyn Clock>,
-    guard: Guard,
+    sandbox: Sandbox,
     commits: Arc<AtomicU64>,
-    /// How much of handlers' work is still run in a batch of its own, since one batch with more than one was lost.
-    wary: usize,
-    /// `None` after a failure that left the last one in doubt; opened again by the next batch.
+    /// The number of upcoming handler callbacks to run in separate batches, after a batch failed.
+    isolate_callbacks: usize,
+    /// `None` after a failure left the connection in an unknown state. The next batch reopens it.
     connection: Option<Connection>,
 }
 
-/// What became of a batch's transaction.
-enum End {
+enum BatchResult {
     /// Committed, or there was nothing to commit.
     Committed,
-    /// SQLite rolled it back, or an operation panicked: nothing of it is there.
+    /// SQLite rolled back the transaction, or an operation panicked.
     RolledBack,
-    /// The same, by what isn't run again.
-    TookDown,
-    /// The COMMIT failed.
-    CommitFailed(Failure),
+    /// A handler callback caused the rollback. It will not run again.
+    AbortedByCallback,
+    CommitFailed(Error),
 }
 
-impl Batches {
+impl BatchRunner {
     pub(super) fn new(
-        place: Place,
+        database: DatabaseFile,
         options: SqliteOptions,
         clock: Arc<dyn Clock>,
         commits: Arc<AtomicU64>,
-    ) -> Result<Self, Failure> {
-        let guard = Guard::new(clock.clone());
-        let mut batches = Self { place, options, clock, guard, commits, wary: 0, connection: None };
-        batches.connect()?;
-        Ok(batches)
+    ) -> Result<Self, Error> {
+        let sandbox = Sandbox::new(clock.clone());
+        let mut runner = Self { database, options, clock, sandbox, commits, isolate_callbacks: 0, connection: None };
+        runner.connect()?;
+        Ok(runner)
     }
 
-    fn connect(&mut self) -> Result<(), Failure> {
-        let mut connection = connection::open(&self.place, &self.options, Purpose::Write)?;
-        self.guard.watch(&mut connection)?;
+    fn connect(&mut self) -> Result<(), Error> {
+        let mut connection = connection::open(&self.database, &self.options, AccessMode::Write)?;
+        self.sandbox.install(&mut connection)?;
         self.connection = Some(connection);
         Ok(())
     }
 
-    /// Gives up the connection; the next batch opens a new one.
+    /// Drops the connection. The next batch opens a new one.
     pub(super) fn reconnect(&mut self) {
         self.connection = None;
     }
 
-    /// Makes room in a database that a test has filled.
     #[cfg(test)]
-    pub(super) fn lift_limit(&mut self) {
+    pub(super) fn remove_page_limit(&mut self) {
         self.options.max_pages = None;
         self.reconnect();
     }
 
-    /// Runs a batch and answers every caller, but those whose work there was no time for: with them the next batch begins.
+    /// Runs a batch and replies to its callers. Returns the jobs deferred to the next batch.
     pub(super) fn run(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
-        // What can't be run again comes last: by then, what can has succeeded.
-        jobs.sort_by_key(|job| job.is_last());
-        let left = self.run_together(jobs);
+        // Callbacks cannot be rerun, so they go last, after all other operations have succeeded.
+        jobs.sort_by_key(|job| job.has_callback());
+        let remaining = self.run_batch(jobs);
         self.checkpoint();
-        left
+        remaining
     }
 
-    fn run_together(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
-        if let Err(failure) = self.begin() {
-            fail_all(jobs, failure.not_applied());
+    fn run_batch(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+        if let Err(error) = self.begin() {
+            fail_all(jobs, error.not_applied());
             return Vec::new();
         }
-        let work = jobs.iter().filter(|job| job.is_last()).count();
-        let (end, ran) = self.transact(&mut jobs);
-        let left = jobs.split_off(ran);
-        self.rest();
-        if !matches!(end, End::Committed) {
-            // What was lost with the batch is handed over again. Whose fault it was may be unknown, so each is run apart then.
-            self.wary = self.wary.max(2 * work);
+        let callbacks = jobs.iter().filter(|job| job.has_callback()).count();
+        let (result, executed) = self.transact(&mut jobs);
+        let remaining = jobs.split_off(executed);
+        self.reset();
+        if !matches!(result, BatchResult::Committed) {
+            // The handlers will resubmit their callbacks. Isolate them, since any could be the cause.
+            self.isolate_callbacks = self.isolate_callbacks.max(2 * callbacks);
         }
-        match end {
-            End::Committed => jobs.into_iter().for_each(Job::committed),
-            // It has been told; each time there is one less that can.
-            End::TookDown => return self.run_together(jobs),
-            End::RolledBack if jobs.len() == 1 => {
+        match result {
+            BatchResult::Committed => jobs.into_iter().for_each(Job::complete),
+            // The recursion ends because each abort consumes one callback.
+            BatchResult::AbortedByCallback => return self.run_batch(jobs),
+            BatchResult::RolledBack if jobs.len() == 1 => {
                 for job in jobs {
-                    job.failed(Failure::Panicked.not_applied());
+                    job.fail(Error::Panicked.not_applied());
                 }
             }
-            End::CommitFailed(failure) => match failure.of_commit() {
-                // Too much for the disk together may be little enough one by one.
-                StoreError::NotApplied(_) if jobs.len() > 1 => self.run_alone(jobs),
+            BatchResult::CommitFailed(error) => match error.into_commit_error() {
+                // The operations may succeed individually, for example on a nearly full disk.
+                StoreError::NotApplied(_) if jobs.len() > 1 => self.run_separately(jobs),
                 error => fail_all(jobs, error),
             },
-            End::RolledBack => self.run_alone(jobs),
+            BatchResult::RolledBack => self.run_separately(jobs),
         }
-        left
+        remaining
     }
 
-    /// Runs each operation in a transaction of its own, so that none fails for another's fault.
-    fn run_alone(&mut self, jobs: Vec<Box<dyn Job>>) {
+    /// Runs each job in its own transaction, so that one failure does not affect the others.
+    fn run_separately(&mut self, jobs: Vec<Box<dyn Job>>) {
         for job in jobs {
-            self.run_together(vec![job]);
+            self.run_batch(vec![job]);
         }
     }
 
-    fn begin(&mut self) -> Result<(), Failure> {
-        self.place.verify()?;
+    fn begin(&mut self) -> Result<(), Error> {
+        self.database.verify()?;
         if self.connection.is_none() {
             self.connect()?;
         }
-        let Some(connection) = &self.connection else { return Err(Failure::Closed) };
-        // Neither this nor COMMIT is kept compiled: a handler that asks for the same text would get it, past the guard.
+        let Some(connection) = &self.connection else { return Err(Error::Closed) };
+        // BEGIN and COMMIT must not be cached. A handler could fetch them from the statement cache
+        // and bypass the authorizer.
         connection.execute_batch("BEGIN IMMEDIATE")?;
         Ok(())
     }
 
-    /// Runs operations and commits them; how many of them, from the first on.
-    fn transact(&mut self, jobs: &mut [Box<dyn Job>]) -> (End, usize) {
-        let Some(connection) = &self.connection else { return (End::RolledBack, jobs.len()) };
-        let mut transaction = Transaction::new(connection, &*self.clock, &self.guard);
-        let until = self.clock.elapsed().saturating_add(self.options.work_timeout);
-        let (mut ran, mut ran_last) = (0, false);
+    /// Runs and commits a prefix of `jobs`. Returns the result and the length of that prefix.
+    fn transact(&mut self, jobs: &mut [Box<dyn Job>]) -> (BatchResult, usize) {
+        let Some(connection) = &self.connection else { return (BatchResult::RolledBack, jobs.len()) };
+        let mut transaction = Transaction::new(connection, &*self.clock, &self.sandbox);
+        let deadline = self.clock.elapsed().saturating_add(self.options.work_timeout);
+        let (mut executed, mut ran_callback) = (0, false);
         for job in &mut *jobs {
-            let is_last = job.is_last();
-            if is_last && ran > 0 && (self.clock.elapsed() >= until || (ran_last && self.wary > 0)) {
+            let has_callback = job.has_callback();
+            if has_callback
+                && executed > 0
+                && (self.clock.elapsed() >= deadline || (ran_callback && self.isolate_callbacks > 0))
+            {
                 break;
             }
-            if is_last {
-                (ran_last, self.wary) = (true, self.wary.saturating_sub(1));
+            if has_callback {
+                (ran_callback, self.isolate_callbacks) = (true, self.isolate_callbacks.saturating_sub(1));
             }
-            ran += 1;
+            executed += 1;
             match catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))) {
-                Ok(Ran::Answered | Ran::Waits) => {}
-                Ok(Ran::RolledBack) | Err(_) => return (End::RolledBack, jobs.len()),
-                Ok(Ran::TookDown) => return (End::TookDown, jobs.len()),
+                Ok(JobStatus::Replied | JobStatus::AwaitingCommit) => {}
+                Ok(JobStatus::RolledBack) | Err(_) => return (BatchResult::RolledBack, jobs.len()),
+                Ok(JobStatus::AbortedByCallback) => return (BatchResult::AbortedByCallback, jobs.len()),
             }
         }
         if !transaction.changed() {
-            // What was found stands without a commit, and so without waiting for the disk.
-            return (End::Committed, ran);
+            // A read-only batch needs no commit and no fsync.
+            return (BatchResult::Committed, executed);
         }
-        let end = match connection.execute_batch("COMMIT") {
+        let result = match connection.execute_batch("COMMIT") {
             Ok(()) => {
                 self.commits.fetch_add(1, Ordering::Relaxed);
-                End::Committed
+                BatchResult::Committed
             }
-            Err(error) => End::CommitFailed(error.into()),
+            Err(error) => BatchResult::CommitFailed(error.into()),
         };
-        (end, ran)
+        (result, executed)
     }
 
-    /// Leaves no transaction open; a connection that can't do that is given up.
-    fn rest(&mut self) {
-        let is_resting = self.connection.as_ref().is_some_and(|connection| {
+    /// Rolls back any open transaction, or drops the connection if that fails.
+    fn reset(&mut self) {
+        let is_idle = self.connection.as_ref().is_some_and(|connection| {
             connection.is_autocommit() || (connection.execute_batch("ROLLBACK").is_ok() && connection.is_autocommit())
         });
-        if !is_resting {
+        if !is_idle {
             self.reconnect();
         }
     }
 
-    /// Copies the write-ahead log into the database once it is long enough, after the callers were answered. Here and
-    /// not on another thread: only between two batches can all of it be copied, so that it begins anew.
+    /// Checkpoints the write-ahead log if it is large enough. This runs on the writer thread
+    /// because the log can only be copied completely, and so restarted, between batches.
     fn checkpoint(&self) {
         let Some(connection) = &self.connection else { return };
         let pages = |mode| {
             let read = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? - row.get::<_, i64>(2)?);
             connection.prepare_cached(mode).and_then(|mut pragma| pragma.query_row([], read))
         };
-        let is_due =
-            pages("PRAGMA wal_checkpoint(NOOP)").is_ok_and(|left| left >= i64::from(self.options.checkpoint_pages));
+        let is_due = pages("PRAGMA wal_checkpoint(NOOP)")
+            .is_ok_and(|remaining| remaining >= i64::from(self.options.checkpoint_pages));
         if is_due && let Err(error) = pages("PRAGMA wal_checkpoint(PASSIVE)") {
-            tracing::warn!(%error, "the write-ahead log can't be copied into the database; it grows until it can");
+            tracing::warn!(%error, "checkpoint failed; the write-ahead log grows until one succeeds");
         }
     }
 }
 
-/// Fails the operations for a common reason. Errors can't be copied, so the first caller gets the error itself, and the
-/// others what it says.
+/// Fails all jobs. Errors cannot be cloned, so the first caller gets the original and the others
+/// get its message.
 fn fail_all(jobs: Vec<Box<dyn Job>>, error: StoreError) {
     let kind = match &error {
         StoreError::MayHaveBeenApplied(_) => StoreError::MayHaveBeenApplied,
         StoreError::Corrupt(_) => StoreError::Corrupt,
         StoreError::NotApplied(_) | StoreError::Misconfigured(_) => StoreError::NotApplied,
     };
-    let text = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
+    let message = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
     let mut error = Some(error);
     for job in jobs {
-        job.failed(error.take().unwrap_or_else(|| kind(text.clone().into())));
+        job.fail(error.take().unwrap_or_else(|| kind(message.clone().into())));
     }
 }

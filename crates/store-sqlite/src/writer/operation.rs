@@ -1,4 +1,4 @@
-//! One operation of a batch: what it may do, and when its caller may be told.
+//! The operations in a batch, and the rules for when to reply to their callers.
 
 use std::collections::HashSet;
 
@@ -7,66 +7,63 @@ use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 
-use crate::error::Failure;
-use crate::guard::Guard;
-use crate::row::{self, Stored, columns};
+use crate::error::Error;
+use crate::row::{self, StoredRecord, columns};
+use crate::sandbox::Sandbox;
 
-/// A write, or a read that decides about one. It may run more than once: what it did before was rolled back then.
+/// A unit of work for the writer. It may run again after its batch is rolled back.
 pub(crate) trait Operation: Send + 'static {
-    /// What its caller gets.
-    type Answer: Send + 'static;
+    type Output: Send + 'static;
 
-    /// The record it is about, if it is about one only.
-    fn about(&self) -> Option<RecordId>;
+    /// Returns the affected record, if there is exactly one.
+    fn record_id(&self) -> Option<RecordId>;
 
-    /// The bytes of bodies that it writes.
+    /// Returns the number of body bytes that the operation writes.
     fn size(&self) -> usize {
         0
     }
 
-    /// Whether it can't be run twice, and so comes last in a batch.
-    fn is_last(&self) -> bool {
+    /// Returns `true` if the operation runs a handler callback, which cannot be repeated.
+    fn has_callback(&self) -> bool {
         false
     }
 
-    /// Does it, in the batch's transaction. On an error the caller is told so, and nothing of it remains.
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Self::Answer, Failure>;
+    /// Runs the operation in the batch's transaction. An error must leave no changes behind.
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Self::Output, Error>;
 }
 
-/// The transaction of a batch, as an operation sees it.
+/// The transaction shared by the operations of a batch.
 pub(crate) struct Transaction<'a> {
     connection: &'a Connection,
     clock: &'a dyn Clock,
-    guard: &'a Guard,
+    sandbox: &'a Sandbox,
     /// The records that the batch has written.
     written: HashSet<RecordId>,
-    /// Whether it has written anything, and whether something that isn't in `written`.
+    /// Whether the batch has written anything, including rows that `written` does not track.
     changed: bool,
-    changed_others: bool,
+    has_untracked_changes: bool,
 }
 
 impl<'a> Transaction<'a> {
-    pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock, guard: &'a Guard) -> Self {
-        Self { connection, clock, guard, written: HashSet::new(), changed: false, changed_others: false }
+    pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock, sandbox: &'a Sandbox) -> Self {
+        Self { connection, clock, sandbox, written: HashSet::new(), changed: false, has_untracked_changes: false }
     }
 
-    /// The store's time.
     pub(crate) fn now(&self) -> Timestamp {
         self.clock.now()
     }
 
-    /// What SQL that isn't ours has to be run under.
-    pub(crate) fn guard(&self) -> &'a Guard {
-        self.guard
+    pub(crate) fn sandbox(&self) -> &'a Sandbox {
+        self.sandbox
     }
 
-    /// For reading.
+    /// For reads only. Writes must use [`write`](Self::write) so that they are tracked.
     pub(crate) fn connection(&self) -> &'a Connection {
         self.connection
     }
 
-    /// The record under `id`, without its response.
-    pub(crate) fn find(&self, id: RecordId) -> Result<Option<Stored>, Failure> {
+    /// Reads a record without its response.
+    pub(crate) fn find(&self, id: RecordId) -> Result<Option<StoredRecord>, Error> {
         const FIND: &str =
             concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE records.id = ?1");
         let mut statement = self.connection.prepare_cached(FIND)?;
@@ -74,13 +71,13 @@ impl<'a> Transaction<'a> {
         rows.next()?.map(row::decode).transpose()
     }
 
-    /// The response of a record, unless there is none or its body is large.
-    pub(crate) fn small_response(&self, stored: &Stored) -> Result<Option<RecordedResponse>, Failure> {
+    /// Reads a record's response if its body is at most 16 KiB.
+    pub(crate) fn small_response(&self, stored: &StoredRecord) -> Result<Option<RecordedResponse>, Error> {
         if stored.record.response_status.is_none() {
             return Ok(None);
         }
-        let small = "SELECT head, body FROM responses WHERE seq = ?1 AND ifnull(length(body), 0) <= 16384";
-        let mut statement = self.connection.prepare_cached(small)?;
+        let select = "SELECT head, body FROM responses WHERE seq = ?1 AND ifnull(length(body), 0) <= 16384";
+        let mut statement = self.connection.prepare_cached(select)?;
         let mut rows = statement.query([stored.seq])?;
         match rows.next()? {
             Some(row) => row::decode_response(row, 0, &stored.record),
@@ -88,65 +85,65 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    /// Writes: all of `write` or nothing of it. `about` as in [`Operation::about`].
+    /// Runs `write` atomically. See [`Operation::record_id`] for `record_id`.
     ///
-    /// A failure takes the whole transaction back, and its operations then run alone. A savepoint for each operation would
-    /// confine it to its own, but costs a copy of each page that is written: a fifth of the writer's time, every time.
+    /// An error rolls back the whole batch, whose operations then run separately. A savepoint per
+    /// operation would avoid that, but copying each written page costs a fifth of the writer's
+    /// time.
     pub(crate) fn write<T>(
         &mut self,
-        about: Option<RecordId>,
-        write: impl FnOnce(&Connection) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
+        record_id: Option<RecordId>,
+        write: impl FnOnce(&Connection) -> Result<T, Error>,
+    ) -> Result<T, Error> {
         let value = match write(self.connection) {
             Ok(value) => value,
-            Err(failure) => {
-                // After some errors SQLite has already done so.
+            Err(error) => {
+                // SQLite rolls back automatically after some errors.
                 if !self.connection.is_autocommit() {
                     self.connection.execute_batch("ROLLBACK")?;
                 }
-                return Err(failure);
+                return Err(error);
             }
         };
-        self.note_change(about);
+        self.track_change(record_id);
         Ok(value)
     }
 
-    /// The same in a savepoint of its own, which is rolled back by a failure, and by `None`, for nothing to keep: the
-    /// others' work isn't touched. If `write` has taken the batch's transaction down, no transaction is open afterwards.
-    pub(crate) fn write_apart<T>(
+    /// Runs `write` in a savepoint. An error or `None` rolls back only that savepoint. If `write`
+    /// aborts the batch, no transaction is open afterwards.
+    pub(crate) fn write_in_savepoint<T>(
         &mut self,
-        about: RecordId,
-        write: impl FnOnce(&Connection, &Guard) -> Result<Option<T>, Failure>,
-    ) -> Result<Option<T>, Failure> {
+        record_id: RecordId,
+        write: impl FnOnce(&Connection, &Sandbox) -> Result<Option<T>, Error>,
+    ) -> Result<Option<T>, Error> {
         self.connection.execute_batch("SAVEPOINT oncekey")?;
-        let written = write(self.connection, self.guard);
+        let written = write(self.connection, self.sandbox);
         let end = match &written {
             Ok(Some(_)) => "RELEASE oncekey",
             Ok(None) | Err(_) => "ROLLBACK TO oncekey; RELEASE oncekey",
         };
         if let Err(error) = self.connection.execute_batch(end) {
-            // The savepoint isn't there: what is open, if anything is, isn't the batch's transaction any more.
+            // The savepoint is missing, so any open transaction is no longer the batch's.
             if !self.connection.is_autocommit() {
                 self.connection.execute_batch("ROLLBACK")?;
             }
             return written.and(Err(error.into()));
         }
         if matches!(written, Ok(Some(_))) {
-            self.note_change(Some(about));
+            self.track_change(Some(record_id));
         }
         written
     }
 
-    /// Whether no transaction is open any more.
-    pub(crate) fn is_gone(&self) -> bool {
+    pub(crate) fn is_aborted(&self) -> bool {
         self.connection.is_autocommit()
     }
 
-    fn note_change(&mut self, about: Option<RecordId>) {
+    fn track_change(&mut self, record_id: Option<RecordId>) {
         self.changed = true;
-        match about {
+        match record_id {
             Some(id) => _ = self.written.insert(id),
-            None => self.changed_others = true,
+            None => self.has_untracked_changes = true,
         }
     }
 
@@ -154,105 +151,105 @@ impl<'a> Transaction<'a> {
         self.changed
     }
 
-    /// Whether what was found under `id` was committed before this batch.
-    fn is_settled(&self, id: RecordId) -> bool {
-        !self.changed_others && !self.written.contains(&id)
+    /// Returns `true` if this batch cannot have changed the record, so reads of it are durable.
+    fn is_unmodified(&self, id: RecordId) -> bool {
+        !self.has_untracked_changes && !self.written.contains(&id)
     }
 }
 
-/// How an operation went.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ran {
-    /// Its caller was answered: it failed alone, or it only read what had been committed before.
-    Answered,
-    /// Its caller is to be answered after the COMMIT.
-    Waits,
+pub(super) enum JobStatus {
+    /// The caller has its reply, because the job failed without writing or read only committed data.
+    Replied,
+    /// The reply must wait for the COMMIT.
+    AwaitingCommit,
     /// SQLite has rolled back the transaction.
     RolledBack,
-    /// The same, by what can't be run again and isn't: what is left of the batch may run together.
-    TookDown,
+    /// A handler callback caused a rollback. It will not run again, so the rest of the batch can be
+    /// retried together.
+    AbortedByCallback,
 }
 
-/// An operation in the queue, whatever its answer is.
+/// A type-erased [`Operation`].
 pub(super) trait Job: Send {
     /// See [`Operation::size`].
     fn size(&self) -> usize;
-    /// See [`Operation::is_last`].
-    fn is_last(&self) -> bool;
-    /// Runs it and keeps the answer, or answers.
-    fn run(&mut self, transaction: &mut Transaction<'_>) -> Ran;
-    /// Answers after a COMMIT, if that is still to be done.
-    fn committed(self: Box<Self>);
-    /// Answers with an error, if it wasn't answered.
-    fn failed(self: Box<Self>, error: StoreError);
+    /// See [`Operation::has_callback`].
+    fn has_callback(&self) -> bool;
+    /// Runs the operation, and either replies or saves the result.
+    fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus;
+    /// Sends the saved result, if any, after the COMMIT.
+    fn complete(self: Box<Self>);
+    /// Sends an error, unless the caller already has a reply.
+    fn fail(self: Box<Self>, error: StoreError);
 }
 
-/// An operation whose caller waits.
-pub(super) struct Pending<O: Operation> {
+/// An operation and its reply channel.
+pub(super) struct PendingJob<O: Operation> {
     operation: O,
-    result: Option<Result<O::Answer, Failure>>,
-    reply: Option<oneshot::Sender<Result<O::Answer, StoreError>>>,
+    result: Option<Result<O::Output, Error>>,
+    reply: Option<oneshot::Sender<Result<O::Output, StoreError>>>,
 }
 
-impl<O: Operation> Pending<O> {
-    pub(super) fn new(operation: O, reply: oneshot::Sender<Result<O::Answer, StoreError>>) -> Self {
+impl<O: Operation> PendingJob<O> {
+    pub(super) fn new(operation: O, reply: oneshot::Sender<Result<O::Output, StoreError>>) -> Self {
         Self { operation, result: None, reply: Some(reply) }
     }
 
-    fn answer(&mut self, answer: Result<O::Answer, StoreError>) {
+    fn send_reply(&mut self, result: Result<O::Output, StoreError>) {
         if let Some(reply) = self.reply.take() {
-            // A caller that has gone doesn't want to know.
-            let _ = reply.send(answer);
+            // The caller may have been cancelled.
+            let _ = reply.send(result);
         }
     }
 }
 
-impl<O: Operation> Job for Pending<O> {
+impl<O: Operation> Job for PendingJob<O> {
     fn size(&self) -> usize {
         self.operation.size()
     }
 
-    fn is_last(&self) -> bool {
-        self.operation.is_last()
+    fn has_callback(&self) -> bool {
+        self.operation.has_callback()
     }
 
-    fn run(&mut self, transaction: &mut Transaction<'_>) -> Ran {
+    fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus {
         if self.reply.is_none() {
-            // The batch was lost after this had been answered, from what was committed before. Nobody would know of what it
-            // did now.
-            return Ran::Answered;
+            // The batch is being retried, but this caller already has a reply. Running the
+            // operation again could write something that the caller never learns about.
+            return JobStatus::Replied;
         }
-        let is_last = self.operation.is_last();
+        let has_callback = self.operation.has_callback();
         let result = self.operation.run(transaction);
-        if transaction.is_gone() {
+        if transaction.is_aborted() {
             self.result = Some(result);
-            return if is_last { Ran::TookDown } else { Ran::RolledBack };
+            return if has_callback { JobStatus::AbortedByCallback } else { JobStatus::RolledBack };
         }
         match result {
-            Err(failure) => self.answer(Err(failure.not_applied())),
-            Ok(answer) if self.operation.about().is_some_and(|id| transaction.is_settled(id)) => {
-                self.answer(Ok(answer));
+            Err(error) => self.send_reply(Err(error.not_applied())),
+            Ok(output) if self.operation.record_id().is_some_and(|id| transaction.is_unmodified(id)) => {
+                self.send_reply(Ok(output));
             }
-            Ok(answer) => {
-                self.result = Some(Ok(answer));
-                return Ran::Waits;
+            Ok(output) => {
+                self.result = Some(Ok(output));
+                return JobStatus::AwaitingCommit;
             }
         }
-        Ran::Answered
+        JobStatus::Replied
     }
 
-    fn committed(mut self: Box<Self>) {
+    fn complete(mut self: Box<Self>) {
         if let Some(result) = self.result.take() {
-            self.answer(result.map_err(Failure::not_applied));
+            self.send_reply(result.map_err(Error::not_applied));
         }
     }
 
-    fn failed(mut self: Box<Self>, error: StoreError) {
-        // Its own failure says more than that the transaction is gone.
+    fn fail(mut self: Box<Self>, error: StoreError) {
+        // The operation's own error is more specific than the batch's.
         let error = match self.result.take() {
-            Some(Err(failure)) => failure.not_applied(),
+            Some(Err(error)) => error.not_applied(),
             _ => error,
         };
-        self.answer(Err(error));
+        self.send_reply(Err(error));
     }
 }

@@ -1,4 +1,4 @@
-//! Commits: few for many claims, none for nothing, and no waiting in a queue that is full.
+//! Group commit, backpressure and lock contention.
 
 use std::sync::Arc;
 
@@ -6,90 +6,89 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use oncekey_store::{Store, StoreError};
-use oncekey_store_test::{granted, held, samples, written};
+use oncekey_store_test::{existing_record, granted, samples, written};
 use tokio::task::JoinSet;
 
-use crate::place::{Place, clock};
+use crate::fixture::{TestDatabase, clock};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_thousand_concurrent_claims_share_a_few_commits() {
-    let place = Place::migrated();
-    let store = place.open(clock());
-    // While another process holds the database, the claims gather.
-    let other = place.raw();
-    other.execute_batch("BEGIN IMMEDIATE").expect("the lock");
+async fn concurrent_claims_share_commits() {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock());
+    // Claims accumulate while another connection holds the write lock.
+    let other = database.raw();
+    other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
     let mut claims = join_all((0..1000).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
         granted(&store.claim(claim).await)
     }));
-    assert!((&mut claims).now_or_never().is_none(), "all are handed over");
-    other.execute_batch("COMMIT").expect("the lock is given back");
+    assert!((&mut claims).now_or_never().is_none(), "the claims should wait for the lock");
+    other.execute_batch("COMMIT").expect("release write lock");
     assert_eq!(claims.await.len(), 1000);
     assert!(store.commits() <= 100, "{} commits for a thousand claims", store.commits());
 }
 
 #[tokio::test]
-async fn what_changes_nothing_commits_nothing() {
-    let place = Place::migrated();
-    let store = place.open(clock());
+async fn no_op_calls_do_not_commit() {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock());
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     granted(&store.claim(claim.clone()).await);
-    written(&store.record(claim.identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     assert_eq!(store.commits(), 2);
-    held(store.claim(samples::claim(&claim.identity, claim.owner)).await);
-    written(&store.record(claim.identity.id(), claim.token, samples::completed("x")).await);
-    oncekey_store_test::fenced(store.record(claim.identity.id(), samples::token(), samples::failed()).await);
-    store.sweep(oncekey_store_test::START, 10).await.expect("swept");
-    store.count_replays(&[]).await.expect("counted");
-    store.promise().await.expect("a promise");
+    existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    oncekey_store_test::fenced(store.record_outcome(claim.identity.id(), samples::token(), samples::failed()).await);
+    store.sweep(oncekey_store_test::START, 10).await.expect("sweep");
+    store.add_replays(&[]).await.expect("count");
+    store.guarantee().await.expect("read guarantee");
     assert_eq!(store.commits(), 2);
 }
 
 #[tokio::test]
-async fn a_full_queue_refuses_at_once() {
-    let place = Place::migrated();
-    let mut options = place.options();
-    options.queue = 1;
-    let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("the database opens");
-    let other = place.raw();
-    other.execute_batch("BEGIN IMMEDIATE").expect("the lock");
+async fn full_queue_rejects_immediately() {
+    let database = TestDatabase::migrated();
+    let mut options = database.options();
+    options.queue_capacity = 1;
+    let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
+    let other = database.raw();
+    other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
     let mut claims: FuturesUnordered<_> = (0..5)
         .map(|n| store.claim(samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner())))
         .collect();
-    // One with the writer, who waits for the lock, and one in the queue: no more than two are taken on.
+    // At most two are accepted: one by the blocked writer and one by the queue.
     for _ in 0..3 {
-        let refused = claims.next().await.expect("five answers");
-        assert!(matches!(refused, Err(StoreError::NotApplied(_))), "{refused:?}");
+        let rejected = claims.next().await.expect("five results");
+        assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
     }
-    other.execute_batch("COMMIT").expect("the lock is given back");
-    while let Some(answer) = claims.next().await {
-        assert!(answer.is_ok() || matches!(answer, Err(StoreError::NotApplied(_))), "{answer:?}");
+    other.execute_batch("COMMIT").expect("release write lock");
+    while let Some(result) = claims.next().await {
+        assert!(result.is_ok() || matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     }
     let claim = samples::claim(&samples::identity("acc-1", "later"), samples::owner());
-    assert_eq!(granted(&store.claim(claim).await), 1, "and it goes on");
+    assert_eq!(granted(&store.claim(claim).await), 1, "the store should recover");
 }
 
 #[tokio::test]
-async fn a_database_that_stays_busy_applies_nothing() {
-    let place = Place::migrated();
-    let mut options = place.options();
+async fn busy_timeout_applies_nothing() {
+    let database = TestDatabase::migrated();
+    let mut options = database.options();
     options.busy_timeout = std::time::Duration::from_millis(5);
-    let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("the database opens");
-    let other = place.raw();
-    other.execute_batch("BEGIN IMMEDIATE").expect("the lock");
+    let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
+    let other = database.raw();
+    other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
-    let refused = store.claim(claim.clone()).await;
-    assert!(matches!(refused, Err(StoreError::NotApplied(_))), "{refused:?}");
-    assert!(store.read(claim.identity.id()).await.expect("readers don't wait").is_none());
-    other.execute_batch("COMMIT").expect("the lock is given back");
+    let rejected = store.claim(claim.clone()).await;
+    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
+    assert!(store.get(claim.identity.id()).await.expect("reads need no write lock").is_none());
+    other.execute_batch("COMMIT").expect("release write lock");
     assert_eq!(granted(&store.claim(claim).await), 1);
 }
 
-/// Neither of two processes that write without a break keeps the other from writing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_busy_processes_share_the_database() {
-    let place = Place::migrated();
-    let stores = [Arc::new(place.open(clock())), Arc::new(place.open(clock()))];
+async fn busy_writers_do_not_starve_each_other() {
+    let database = TestDatabase::migrated();
+    let stores = [Arc::new(database.open(clock())), Arc::new(database.open(clock()))];
     let mut claims = JoinSet::new();
     for task in 0..16 {
         let store = stores[task % 2].clone();
@@ -101,6 +100,6 @@ async fn two_busy_processes_share_the_database() {
         });
     }
     assert_eq!(claims.join_all().await.len(), 16);
-    let counted: u64 = stores[0].stats().await.expect("stats").records.values().sum();
-    assert_eq!(counted, 400);
+    let total: u64 = stores[0].stats().await.expect("stats").records.values().sum();
+    assert_eq!(total, 400);
 }

@@ -1,16 +1,16 @@
-//! The SQLite store: the suites of all stores, and what only a store in a file can show.
+//! The conformance suites and SQLite-specific tests.
 
 mod batching;
-mod damage;
+mod corruption;
+mod durability;
 mod files;
-mod lasting;
-mod place;
-mod requests;
+mod fixture;
+mod queue_storage;
 mod scopes;
 mod transactions;
 
+use fixture::{fixture, transaction_fixture};
 use oncekey_store_test::{suite, transaction_suite};
-use place::{fixture, transaction_fixture};
 
 suite!(fixture);
 transaction_suite!(transaction_fixture);

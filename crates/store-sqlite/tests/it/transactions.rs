@@ -1,4 +1,4 @@
-//! Transactional mode: the work of handlers in the batches of the writer, its rows and their records.
+//! Transactional mode: handler callbacks, their rows and their records.
 
 mod batched;
 
@@ -9,24 +9,24 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use oncekey_core::{Event, Identity, State};
 use oncekey_store::{
-    Begun, Claim, Closed, Ending, Found, Last, ManualClock, Outcome, Replaces, Store, StoreError, Transaction,
-    Transactions,
+    BeforeCommit, BeginResult, Claim, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, Store, StoreError,
+    Transaction, TransactionAction, TransactionResult, TransactionalStore,
 };
 use oncekey_store_sqlite::SqliteStore;
 use oncekey_store_test::{granted, samples};
 use rusqlite::Connection;
 use tokio::task::JoinSet;
 
-use crate::place::{Place, clock};
+use crate::fixture::{TestDatabase, clock};
 
 pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (
     id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, parent INTEGER REFERENCES orders (id) DEFERRABLE INITIALLY DEFERRED
 ) STRICT";
 
-/// A database with a table of the application's.
-async fn opened(place: &Place, clock: Arc<ManualClock>) -> Arc<SqliteStore> {
-    let store = Arc::new(place.open(clock));
-    store.make_tables(TABLE).await.expect("a table");
+/// Opens a store with an application table.
+async fn open_store(database: &TestDatabase, clock: Arc<ManualClock>) -> Arc<SqliteStore> {
+    let store = Arc::new(database.open(clock));
+    store.create_tables(TABLE).await.expect("create table");
     store
 }
 
@@ -34,48 +34,47 @@ fn identity(key: &str) -> Identity {
     samples::identity("acc-1", key)
 }
 
-async fn open(store: &SqliteStore, claim: Claim) -> Box<dyn Transaction> {
-    match store.begin(claim).await.expect("begun") {
-        Begun::Open { transaction, .. } => transaction,
-        _ => panic!("something is in the way"),
+async fn begin(store: &SqliteStore, claim: Claim) -> Box<dyn Transaction> {
+    match store.begin(claim).await.expect("begin") {
+        BeginResult::Open { transaction, .. } => transaction,
+        _ => panic!("expected an open transaction"),
     }
 }
 
-/// Work on the store's connection.
-fn work(work: impl FnOnce(&Connection) -> Ending + Send + 'static) -> Ending {
-    let last: Last = Box::new(|connection: &dyn Any| work(connection.downcast_ref().expect("SQLite's connection")));
-    Ending::Last(last)
+fn callback(work: impl FnOnce(&Connection) -> TransactionAction + Send + 'static) -> TransactionAction {
+    let boxed: BeforeCommit =
+        Box::new(|connection: &dyn Any| work(connection.downcast_ref().expect("SQLite's connection")));
+    TransactionAction::BeforeCommit(boxed)
 }
 
 fn insert(connection: &Connection, key: &str) -> rusqlite::Result<usize> {
     connection.execute("INSERT INTO orders (key) VALUES (?1)", [key])
 }
 
-/// Work that inserts a row, and ends as it should.
-fn ordering(key: &'static str) -> Ending {
-    work(move |connection| {
-        insert(connection, key).expect("a row");
-        Ending::Commit(samples::completed("done"))
+fn insert_and_commit(key: &'static str) -> TransactionAction {
+    callback(move |connection| {
+        insert(connection, key).expect("insert row");
+        TransactionAction::Commit(samples::completed("done"))
     })
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is used up where it is looked at")]
-fn recorded(closed: Result<Closed, StoreError>) {
-    assert!(matches!(closed, Ok(Closed::Recorded { .. })), "{closed:?}");
+#[expect(clippy::needless_pass_by_value, reason = "used with `for_each`")]
+fn assert_recorded(result: Result<TransactionResult, StoreError>) {
+    assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
 }
 
-fn met(closed: Result<Closed, StoreError>) -> Found {
-    match closed {
-        Ok(Closed::Met(found)) => *found,
-        closed => panic!("{closed:?}"),
+fn expect_existing(result: Result<TransactionResult, StoreError>) -> RecordSnapshot {
+    match result {
+        Ok(TransactionResult::RecordExists(found)) => *found,
+        result => panic!("{result:?}"),
     }
 }
 
-/// The keys of the rows, and of the records, as another process sees them.
-fn kept(place: &Place) -> (Vec<String>, Vec<String>) {
-    let connection = place.raw();
+/// Returns the keys of the application's rows and of completed records, from a new connection.
+fn committed_keys(database: &TestDatabase) -> (Vec<String>, Vec<String>) {
+    let connection = database.raw();
     let keys = |sql| {
-        let mut select = connection.prepare(sql).expect("a statement");
+        let mut select = connection.prepare(sql).expect("prepare statement");
         let keys = select.query_map([], |row| row.get(0)).expect("rows").collect::<Result<_, _>>();
         keys.expect("keys")
     };
@@ -85,65 +84,70 @@ fn kept(place: &Place) -> (Vec<String>, Vec<String>) {
     )
 }
 
-/// Hands over ends while the writer is kept busy, so that they are one batch; what each came to, in order.
-async fn together(store: &Arc<SqliteStore>, ends: Vec<(&'static str, Ending)>) -> Vec<Result<Closed, StoreError>> {
-    let mut open_ends = Vec::new();
-    for (key, ending) in ends {
-        open_ends.push((open(store, samples::claim(&identity(key), samples::owner())).await, ending));
+/// Submits all actions while the writer is blocked, and returns their results in order.
+async fn finish_in_one_batch(
+    store: &Arc<SqliteStore>,
+    actions: Vec<(&'static str, TransactionAction)>,
+) -> Vec<Result<TransactionResult, StoreError>> {
+    let mut transactions = Vec::new();
+    for (key, action) in actions {
+        transactions.push((begin(store, samples::claim(&identity(key), samples::owner())).await, action));
     }
-    let (tell, told) = tokio::sync::oneshot::channel();
+    let (notify_started, started) = tokio::sync::oneshot::channel();
     let (release, released) = std::sync::mpsc::channel::<()>();
-    let busy = open(store, samples::claim(&identity("busy"), samples::owner())).await.end(work(move |_| {
-        tell.send(()).expect("a test that waits");
-        released.recv().expect("a release");
-        Ending::RollBack
+    let busy = begin(store, samples::claim(&identity("busy"), samples::owner())).await.finish(callback(move |_| {
+        notify_started.send(()).expect("signal test");
+        released.recv().expect("wait for release");
+        TransactionAction::RollBack
     }));
-    let ends = async {
-        told.await.expect("the writer is busy");
-        let ends = open_ends.into_iter().map(|(transaction, ending)| transaction.end(ending));
+    let batch = async {
+        started.await.expect("the writer is busy");
+        let futures = transactions.into_iter().map(|(transaction, action)| transaction.finish(action));
         let release = async { release.send(()).expect("the writer is busy") };
-        tokio::join!(biased; futures_util::future::join_all(ends), release).0
+        tokio::join!(biased; futures_util::future::join_all(futures), release).0
     };
-    tokio::join!(busy, ends).1
+    tokio::join!(busy, batch).1
 }
 
 #[tokio::test]
-async fn rows_and_record_are_one_commit() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn rows_and_record_share_one_commit() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let claim = samples::claim(&identity("k"), samples::owner());
     let before = store.commits();
-    let transaction = open(&store, claim.clone()).await;
-    assert_eq!((store.commits(), store.read(claim.identity.id()).await.unwrap().is_none()), (before, true));
-    recorded(transaction.end(ordering("k")).await);
-    assert_eq!((store.commits(), kept(&place)), (before + 1, (vec!["k".into()], vec!["k".into()])));
-    let found = store.read(claim.identity.id()).await.unwrap().expect("recorded");
+    let transaction = begin(&store, claim.clone()).await;
+    assert_eq!((store.commits(), store.get(claim.identity.id()).await.unwrap().is_none()), (before, true));
+    assert_recorded(transaction.finish(insert_and_commit("k")).await);
+    assert_eq!((store.commits(), committed_keys(&database)), (before + 1, (vec!["k".into()], vec!["k".into()])));
+    let found = store.get(claim.identity.id()).await.unwrap().expect("record outcome");
     assert_eq!((found.record.state, found.record.token, found.record.attempts), (State::Completed, claim.token, 1));
     assert!(found.response.is_some());
-    assert!(matches!(store.begin(samples::claim(&claim.identity, claim.owner)).await, Ok(Begun::Held(_))));
+    assert!(matches!(store.begin(samples::claim(&claim.identity, claim.owner)).await, Ok(BeginResult::Exists(_))));
 }
 
 #[tokio::test]
-async fn an_end_without_work_records() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    for (key, ending) in
-        [("a", Ending::Commit(samples::completed("done"))), ("b", Ending::CommitRecord(samples::completed("done")))]
-    {
-        recorded(open(&store, samples::claim(&identity(key), samples::owner())).await.end(ending).await);
+async fn finish_without_callback_records_outcome() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    for (key, action) in [
+        ("a", TransactionAction::Commit(samples::completed("done"))),
+        ("b", TransactionAction::CommitRecord(samples::completed("done"))),
+    ] {
+        assert_recorded(begin(&store, samples::claim(&identity(key), samples::owner())).await.finish(action).await);
     }
-    let rolled_back = open(&store, samples::claim(&identity("c"), samples::owner())).await.end(Ending::RollBack).await;
-    assert!(matches!(rolled_back, Ok(Closed::RolledBack)), "{rolled_back:?}");
-    assert_eq!(kept(&place), (vec![], vec!["a".into(), "b".into()]));
+    let rolled_back =
+        begin(&store, samples::claim(&identity("c"), samples::owner())).await.finish(TransactionAction::RollBack).await;
+    assert!(matches!(rolled_back, Ok(TransactionResult::RolledBack)), "{rolled_back:?}");
+    assert_eq!(committed_keys(&database), (vec![], vec!["a".into(), "b".into()]));
 }
 
-/// What reaches further than its own rows is refused, each statement by itself; the work may go on.
+/// Each forbidden statement fails by itself, and the callback can continue.
 #[tokio::test]
-async fn work_keeps_to_its_rows() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    let done = work(|connection| {
-        for refused in [
+async fn callback_is_limited_to_application_rows() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    let action = callback(|connection| {
+        for rejected in [
             "COMMIT",
             "END",
             "ROLLBACK",
@@ -165,153 +169,158 @@ async fn work_keeps_to_its_rows() {
             "REINDEX",
             "ANALYZE",
         ] {
-            let error = connection.execute_batch(refused).expect_err(refused);
+            let error = connection.execute_batch(rejected).expect_err(rejected);
             let code = error.sqlite_error_code();
-            assert_eq!(code, Some(rusqlite::ErrorCode::AuthorizationForStatementDenied), "{refused}: {error}");
+            assert_eq!(code, Some(rusqlite::ErrorCode::AuthorizationForStatementDenied), "{rejected}: {error}");
         }
-        // Oncekey's own are compiled already.
+        // The statement cache must not bypass the authorizer.
         assert!(connection.prepare_cached("COMMIT").is_err());
         assert!(connection.prepare_cached("BEGIN IMMEDIATE").is_err());
-        connection.execute_batch("VACUUM").expect_err("not in a transaction");
-        connection.unchecked_transaction().expect_err("there is one");
+        connection.execute_batch("VACUUM").expect_err("VACUUM inside a transaction");
+        connection.unchecked_transaction().expect_err("nested transaction");
         connection.execute_batch("SAVEPOINT mine; INSERT INTO orders (key) VALUES ('no'); ROLLBACK TO mine").unwrap();
         insert(connection, "k").unwrap();
-        Ending::Commit(samples::completed("done"))
+        TransactionAction::Commit(samples::completed("done"))
     });
-    recorded(open(&store, samples::claim(&identity("k"), samples::owner())).await.end(done).await);
-    assert_eq!(kept(&place), (vec!["k".into()], vec!["k".into()]));
+    assert_recorded(begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(action).await);
+    assert_eq!(committed_keys(&database), (vec!["k".into()], vec!["k".into()]));
     granted(&store.claim(samples::claim(&identity("later"), samples::owner())).await);
 }
 
-const ENDLESS: &str = "WITH RECURSIVE n(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM n LIMIT 200000) ";
+const LONG_QUERY: &str = "WITH RECURSIVE n(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM n LIMIT 200000) ";
 
-/// Work that takes its time as the clock has it.
-fn slow(clock: &Arc<ManualClock>, late: bool, sql: String) -> Ending {
+/// Returns a callback that advances the clock to just before or after the timeout, then runs `sql`.
+fn slow(clock: &Arc<ManualClock>, times_out: bool, sql: String) -> TransactionAction {
     let clock = clock.clone();
-    work(move |connection| {
-        insert(connection, "slow").expect("a row");
-        let mut statement = connection.prepare(&sql).expect("a statement");
-        clock.advance(Duration::from_millis(if late { 1100 } else { 900 }));
-        if late {
-            connection.prepare("SELECT 1").expect_err("it is late");
+    callback(move |connection| {
+        insert(connection, "slow").expect("insert row");
+        let mut statement = connection.prepare(&sql).expect("prepare statement");
+        clock.advance(Duration::from_millis(if times_out { 1100 } else { 900 }));
+        if times_out {
+            connection.prepare("SELECT 1").expect_err("timed out");
         }
         match statement.query_row([], |_| Ok(())) {
-            Ok(()) | Err(rusqlite::Error::QueryReturnedNoRows) => Ending::Commit(samples::completed("done")),
+            Ok(()) | Err(rusqlite::Error::QueryReturnedNoRows) => TransactionAction::Commit(samples::completed("done")),
             Err(error) => {
                 assert_eq!(error.sqlite_error_code(), Some(rusqlite::ErrorCode::OperationInterrupted), "{error}");
-                Ending::RollBack
+                TransactionAction::RollBack
             }
         }
     })
 }
 
 #[tokio::test]
-async fn work_that_runs_too_long_is_interrupted() {
-    let place = Place::migrated();
+async fn callback_is_interrupted_after_timeout() {
+    let database = TestDatabase::migrated();
     let clock = clock();
-    let store = opened(&place, clock.clone()).await;
-    let reading = format!("{ENDLESS} SELECT max(n) FROM n");
-    let writing = format!("{ENDLESS} INSERT INTO orders (key) SELECT 'n-' || n FROM n WHERE n > 199990 RETURNING 1");
+    let store = open_store(&database, clock.clone()).await;
+    let reading = format!("{LONG_QUERY} SELECT max(n) FROM n");
+    let writing = format!("{LONG_QUERY} INSERT INTO orders (key) SELECT 'n-' || n FROM n WHERE n > 199990 RETURNING 1");
     for (n, sql) in [reading, writing].into_iter().enumerate() {
         let next: &str = ["next-0", "next-1"][n];
-        let closed = together(&store, vec![("slow", slow(&clock, true, sql)), (next, ordering(next))]).await;
-        let [slow, next] = closed.try_into().expect("two ends");
-        assert!(matches!(slow, Ok(Closed::RolledBack)), "{slow:?}");
-        recorded(next);
+        let result =
+            finish_in_one_batch(&store, vec![("slow", slow(&clock, true, sql)), (next, insert_and_commit(next))]).await;
+        let [slow, next] = result.try_into().expect("two results");
+        assert!(matches!(slow, Ok(TransactionResult::RolledBack)), "{slow:?}");
+        assert_recorded(next);
     }
-    assert_eq!(kept(&place), (vec!["next-0".into(), "next-1".into()], vec!["next-0".into(), "next-1".into()]));
+    assert_eq!(
+        committed_keys(&database),
+        (vec!["next-0".into(), "next-1".into()], vec!["next-0".into(), "next-1".into()])
+    );
 }
 
 #[tokio::test]
-async fn work_that_stays_below_its_time_is_not_interrupted() {
-    let place = Place::migrated();
+async fn callback_within_timeout_commits() {
+    let database = TestDatabase::migrated();
     let clock = clock();
-    let store = opened(&place, clock.clone()).await;
-    let slow = slow(&clock, false, format!("{ENDLESS} SELECT max(n) FROM n"));
-    recorded(open(&store, samples::claim(&identity("slow"), samples::owner())).await.end(slow).await);
-    assert_eq!(kept(&place), (vec!["slow".into()], vec!["slow".into()]));
+    let store = open_store(&database, clock.clone()).await;
+    let slow = slow(&clock, false, format!("{LONG_QUERY} SELECT max(n) FROM n"));
+    assert_recorded(begin(&store, samples::claim(&identity("slow"), samples::owner())).await.finish(slow).await);
+    assert_eq!(committed_keys(&database), (vec!["slow".into()], vec!["slow".into()]));
 }
 
-/// Two processes on one file: both run the handler, one commits, the other gets what that recorded.
+/// Both processes run the handler, and the loser receives the winner's response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_processes_one_commits() {
-    let place = Place::migrated();
-    let stores = [opened(&place, clock()).await, opened(&place, clock()).await];
-    let (mut begun, mut expected) = (Vec::new(), Vec::new());
+async fn only_one_of_two_processes_commits() {
+    let database = TestDatabase::migrated();
+    let stores = [open_store(&database, clock()).await, open_store(&database, clock()).await];
+    let (mut transactions, mut expected) = (Vec::new(), Vec::new());
     for n in 0..40 {
         let key: &'static str = format!("key-{n:02}").leak();
         expected.push(key.to_owned());
         for store in &stores {
-            begun.push((key, open(store, samples::claim(&identity(key), samples::owner())).await));
+            transactions.push((key, begin(store, samples::claim(&identity(key), samples::owner())).await));
         }
     }
-    let mut racing = JoinSet::new();
-    for (key, transaction) in begun {
-        racing.spawn(async move { transaction.end(ordering(key)).await });
+    let mut tasks = JoinSet::new();
+    for (key, transaction) in transactions {
+        tasks.spawn(async move { transaction.finish(insert_and_commit(key)).await });
     }
     let (mut committed, mut others) = (0, 0);
-    while let Some(closed) = racing.join_next().await {
-        match closed.expect("no panic") {
-            Ok(Closed::Recorded { .. }) => committed += 1,
-            closed => {
-                assert_eq!(met(closed).response.as_deref(), Some(&*samples::response("done")));
+    while let Some(result) = tasks.join_next().await {
+        match result.expect("join task") {
+            Ok(TransactionResult::Recorded { .. }) => committed += 1,
+            result => {
+                assert_eq!(expect_existing(result).response.as_deref(), Some(&*samples::response("done")));
                 others += 1;
             }
         }
     }
     assert_eq!((committed, others), (40, 40));
-    assert_eq!(kept(&place), (expected.clone(), expected));
+    assert_eq!(committed_keys(&database), (expected.clone(), expected));
 }
 
 #[tokio::test]
-async fn what_was_met_comes_with_its_response_however_large() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn existing_record_includes_large_response() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let claims = [0, 1].map(|_| samples::claim(&identity("k"), samples::owner()));
     let [first, second] = claims;
-    let other = place.open(clock());
-    let (first, second) = (open(&store, first).await, open(&other, second).await);
+    let other = database.open(clock());
+    let (first, second) = (begin(&store, first).await, begin(&other, second).await);
     let large = samples::with_body(vec![7; 100_000].into());
     let outcome = Outcome { event: Event::Complete, response: Some(large.clone()) };
-    recorded(first.end(Ending::Commit(outcome)).await);
-    let found = met(second.end(work(|_| panic!("it isn't run"))).await);
+    assert_recorded(first.finish(TransactionAction::Commit(outcome)).await);
+    let found = expect_existing(second.finish(callback(|_| panic!("the callback must not run"))).await);
     assert_eq!(found.response, Some(large));
 }
 
 #[tokio::test]
-async fn an_expired_record_is_replaced_and_a_newer_one_is_not() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn expired_record_is_replaced_only_once() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let first = samples::claim(&identity("k"), samples::owner());
-    recorded(open(&store, first.clone()).await.end(ordering("one")).await);
-    let replaces = Replaces { token: first.token, state: State::Completed, expired: true };
-    let retry = || samples::retry(&first.identity, samples::owner(), replaces);
-    let other = place.open(clock());
-    let (second, third) = (open(&store, retry()).await, open(&other, retry()).await);
-    recorded(second.end(ordering("two")).await);
-    met(third.end(ordering("three")).await);
-    assert_eq!(kept(&place), (vec!["one".into(), "two".into()], vec!["k".into()]));
+    assert_recorded(begin(&store, first.clone()).await.finish(insert_and_commit("one")).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
+    let retry = || samples::retry(&first.identity, samples::owner(), expected);
+    let other = database.open(clock());
+    let (second, third) = (begin(&store, retry()).await, begin(&other, retry()).await);
+    assert_recorded(second.finish(insert_and_commit("two")).await);
+    expect_existing(third.finish(insert_and_commit("three")).await);
+    assert_eq!(committed_keys(&database), (vec!["one".into(), "two".into()], vec!["k".into()]));
 }
 
 #[tokio::test]
-async fn an_end_that_nobody_waits_for_ends_all_the_same() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    let other = place.raw();
-    other.execute_batch("BEGIN IMMEDIATE").expect("the lock");
-    let mut end = open(&store, samples::claim(&identity("k"), samples::owner())).await.end(ordering("k"));
-    assert!((&mut end).now_or_never().is_none(), "it is handed over");
-    drop(end);
-    other.execute_batch("COMMIT").expect("the lock is given back");
-    store.heartbeat(samples::owner(), Duration::from_secs(1)).await.expect("after it");
-    assert_eq!(kept(&place), (vec!["k".into()], vec!["k".into()]));
+async fn cancelled_finish_still_commits() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    let other = database.raw();
+    other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
+    let mut finish =
+        begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(insert_and_commit("k"));
+    assert!((&mut finish).now_or_never().is_none(), "the call should wait for the lock");
+    drop(finish);
+    other.execute_batch("COMMIT").expect("release write lock");
+    store.heartbeat(samples::owner(), Duration::from_secs(1)).await.expect("wait for the writer");
+    assert_eq!(committed_keys(&database), (vec!["k".into()], vec!["k".into()]));
 }
 
 #[tokio::test]
-async fn tables_are_made_whole_and_only_of_the_application() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    for refused in [
+async fn create_tables_is_atomic_and_sandboxed() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    for rejected in [
         "CREATE TABLE IF NOT EXISTS records (id)",
         "ALTER TABLE records ADD COLUMN mine",
         "CREATE INDEX mine ON Records (key)",
@@ -326,8 +335,8 @@ async fn tables_are_made_whole_and_only_of_the_application() {
         "CREATE TABLE half (id); CREATE TABLE half (id)",
         "CREATE TABLE half (id); DROP TABLE responses",
     ] {
-        let error = store.make_tables(refused).await.expect_err(refused);
-        assert!(matches!(error, StoreError::NotApplied(_)), "{refused}: {error}");
+        let error = store.create_tables(rejected).await.expect_err(rejected);
+        assert!(matches!(error, StoreError::NotApplied(_)), "{rejected}: {error}");
     }
     for allowed in [
         TABLE,
@@ -338,22 +347,27 @@ async fn tables_are_made_whole_and_only_of_the_application() {
         "INSERT INTO orders (key) VALUES ('first'); INSERT INTO words VALUES ('tea')",
         "DROP TRIGGER loud; DROP VIEW amounts; DROP INDEX orders_amount; DROP TABLE words",
     ] {
-        store.make_tables(allowed).await.expect(allowed);
+        store.create_tables(allowed).await.expect(allowed);
     }
-    assert!(place.raw().query_row("SELECT id FROM half", [], |_| Ok(())).is_err(), "nothing of it is there");
+    assert!(
+        database.raw().query_row("SELECT id FROM half", [], |_| Ok(())).is_err(),
+        "the table should be rolled back"
+    );
 }
 
 #[tokio::test]
-async fn queries_read_what_is_committed_and_no_more() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    recorded(open(&store, samples::claim(&identity("k"), samples::owner())).await.end(ordering("k")).await);
+async fn query_only_reads_application_tables() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    assert_recorded(
+        begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(insert_and_commit("k")).await,
+    );
     let query =
         |sql: &'static str| store.query(move |connection| connection.query_row(sql, [], |row| row.get::<_, String>(0)));
-    assert_eq!(query("SELECT key FROM orders").await.expect("a store"), Ok("k".to_owned()));
-    for refused in
+    assert_eq!(query("SELECT key FROM orders").await.expect("run query"), Ok("k".to_owned()));
+    for rejected in
         ["SELECT key FROM records", "INSERT INTO orders (key) VALUES ('x') RETURNING key", "PRAGMA journal_mode"]
     {
-        query(refused).await.expect("a store").expect_err(refused);
+        query(rejected).await.expect("run query").expect_err(rejected);
     }
 }

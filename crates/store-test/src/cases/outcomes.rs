@@ -1,53 +1,53 @@
-//! Outcomes: the whole transition table, fencing, lost acknowledgements, and what comes late (E4, E5, D3, A3).
+//! State transitions, fencing, and repeated or late outcomes.
 
-use oncekey_core::{Event, Refusal, State, transition};
-use oncekey_store::{Outcome, Resolution, Resolved, StoreError};
+use oncekey_core::{Event, State, TransitionError, transition};
+use oncekey_store::{Outcome, Resolution, ResolveResult, StoreError};
 
 use crate::{Fixture, fenced, samples, written};
 
-const OUTCOMES: [Event; 3] = [Event::Complete, Event::Fail, Event::WriteOff];
+const OUTCOMES: [Event; 3] = [Event::Complete, Event::Fail, Event::MarkUnknown];
 
 fn outcome(event: Event) -> Outcome {
     let response = (event == Event::Complete).then(|| samples::response("answer"));
     Outcome { event, response }
 }
 
-/// Brings a new record into `state` by its own token.
+/// Creates a record in `state`.
 async fn record_in(f: &Fixture, key: &str, state: State) -> oncekey_store::Claim {
     let claim = f.claimed("acc-1", key).await;
     let event = match state {
         State::Processing => return claim,
         State::Completed => Event::Complete,
         State::Failed => Event::Fail,
-        State::Unknown => Event::WriteOff,
+        State::Unknown => Event::MarkUnknown,
     };
-    written(&f.store.record(claim.identity.id(), claim.token, outcome(event)).await);
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome(event)).await);
     claim
 }
 
-/// Every outcome in every state does what [`transition`] says; what is refused leaves the record alone.
-pub async fn outcomes_follow_the_transition_table(f: Fixture) {
+/// Every combination of state and outcome matches [`transition`]. Rejected writes change nothing.
+pub async fn outcomes_follow_transition_table(f: Fixture) {
     for state in State::ALL {
         for event in OUTCOMES {
             let claim = record_in(&f, &format!("{state}-{event:?}"), state).await;
-            let before = f.found(&claim.identity).await.record;
+            let before = f.snapshot(&claim.identity).await.record;
             f.clock.advance(std::time::Duration::from_secs(1));
-            let answer = f.other.record(claim.identity.id(), claim.token, outcome(event)).await;
-            let after = f.found(&claim.identity).await.record;
+            let result = f.other.record_outcome(claim.identity.id(), claim.token, outcome(event)).await;
+            let after = f.snapshot(&claim.identity).await.record;
             match transition(Some(state), event, true) {
                 Ok(next) => {
-                    let kept = if next == State::Unknown { claim.lifetimes.unknown_ttl } else { claim.lifetimes.ttl };
-                    assert_eq!(written(&answer), f.now().after(kept), "{state} {event:?}");
+                    let ttl = if next == State::Unknown { claim.lifetimes.unknown_ttl } else { claim.lifetimes.ttl };
+                    assert_eq!(written(&result), f.now().after(ttl), "{state} {event:?}");
                     assert_eq!((after.state, after.times.ended), (next, Some(f.now())), "{state} {event:?}");
-                    assert_eq!(after.times.expires, Some(f.now().after(kept)), "{state} {event:?}");
+                    assert_eq!(after.times.expires, Some(f.now().after(ttl)), "{state} {event:?}");
                     assert_eq!(after.response_status, (event == Event::Complete).then_some(201), "{state} {event:?}");
                 }
-                Err(Refusal::AlreadyWritten) => {
-                    assert_eq!(Some(written(&answer)), before.times.expires, "{state} {event:?}");
+                Err(TransitionError::AlreadyWritten) => {
+                    assert_eq!(Some(written(&result)), before.times.expires, "{state} {event:?}");
                     assert_eq!(after, before, "{state} {event:?}");
                 }
                 Err(_) => {
-                    assert_eq!(fenced(answer).map(|found| found.record), Some(before.clone()), "{state} {event:?}");
+                    assert_eq!(fenced(result).map(|found| found.record), Some(before.clone()), "{state} {event:?}");
                     assert_eq!(after, before, "{state} {event:?}");
                 }
             }
@@ -55,81 +55,81 @@ pub async fn outcomes_follow_the_transition_table(f: Fixture) {
     }
 }
 
-/// No outcome under another token is written, in any state.
-pub async fn another_token_is_fenced(f: Fixture) {
+/// An outcome with a different token is rejected in every state.
+pub async fn wrong_token_is_fenced(f: Fixture) {
     for state in State::ALL {
         for event in OUTCOMES {
             let claim = record_in(&f, &format!("{state}-{event:?}"), state).await;
-            let before = f.found(&claim.identity).await;
-            let answer = f.store.record(claim.identity.id(), samples::token(), outcome(event)).await;
-            assert_eq!(fenced(answer).map(|found| found.record), Some(before.record.clone()), "{state} {event:?}");
-            let after = f.found(&claim.identity).await;
+            let before = f.snapshot(&claim.identity).await;
+            let result = f.store.record_outcome(claim.identity.id(), samples::token(), outcome(event)).await;
+            assert_eq!(fenced(result).map(|found| found.record), Some(before.record.clone()), "{state} {event:?}");
+            let after = f.snapshot(&claim.identity).await;
             assert_eq!((after.record, after.response), (before.record, before.response), "{state} {event:?}");
         }
     }
 }
 
-/// Only complete, fail and write-off end a claim.
-pub async fn other_events_are_no_outcomes(f: Fixture) {
+/// Only `Complete`, `Fail` and `MarkUnknown` end a claim.
+pub async fn non_outcome_events_are_rejected(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    let before = f.found(&claim.identity).await.record;
-    for event in [Event::Claim, Event::Lapse, Event::ResolveCompleted, Event::ResolveFailed] {
-        let answer = f.store.record(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
-        assert!(matches!(answer, Err(StoreError::NotApplied(_))), "{event:?}: {answer:?}");
+    let before = f.snapshot(&claim.identity).await.record;
+    for event in [Event::Claim, Event::ExpireClaim, Event::ResolveCompleted, Event::ResolveFailed] {
+        let result = f.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
+        assert!(matches!(result, Err(StoreError::NotApplied(_))), "{event:?}: {result:?}");
     }
-    assert_eq!(f.found(&claim.identity).await.record, before);
+    assert_eq!(f.snapshot(&claim.identity).await.record, before);
 }
 
-/// The acknowledgement of an outcome was lost: the repetition finds it written, with the same expiry and answer.
-pub async fn a_repeated_outcome_is_written_once(f: Fixture) {
+/// A retry after a lost reply succeeds and keeps the original expiry and response.
+pub async fn repeated_outcome_is_written_once(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    let expires = written(&f.store.record(claim.identity.id(), claim.token, samples::completed("first")).await);
+    let expires = written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("first")).await);
     f.clock.advance(std::time::Duration::from_mins(1));
-    let again = f.other.record(claim.identity.id(), claim.token, samples::completed("second")).await;
-    assert_eq!(written(&again), expires);
-    assert_eq!(f.found(&claim.identity).await.response, Some(samples::response("first")));
+    let repeated = f.other.record_outcome(claim.identity.id(), claim.token, samples::completed("second")).await;
+    assert_eq!(written(&repeated), expires);
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("first")));
 }
 
-/// Lapsed but not taken over, the token is still the record's: a late outcome counts (E4).
-pub async fn a_late_outcome_counts_after_the_lapse(f: Fixture) {
+/// An expired claim's token stays valid until another claim takes over.
+pub async fn late_outcome_is_written_after_claim_expiry(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     f.clock.advance(claim.lifetimes.run);
     assert_eq!(
-        written(&f.store.record(claim.identity.id(), claim.token, samples::completed("late")).await),
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("late")).await),
         f.now().after(claim.lifetimes.ttl)
     );
-    assert_eq!(f.found(&claim.identity).await.record.state, State::Completed);
+    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
-/// Also after a sweep has marked the record `unknown`.
-pub async fn a_late_outcome_counts_after_the_sweep(f: Fixture) {
+/// The token stays valid after a sweep marks the record unknown.
+pub async fn late_outcome_is_written_after_sweep(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     f.clock.advance(claim.lifetimes.run);
-    assert_eq!(f.other.sweep(f.now(), 10).await.expect("swept").lapsed, 1);
-    written(&f.store.record(claim.identity.id(), claim.token, samples::completed("late")).await);
-    let found = f.found(&claim.identity).await;
+    assert_eq!(f.other.sweep(f.now(), 10).await.expect("sweep").marked_unknown, 1);
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("late")).await);
+    let found = f.snapshot(&claim.identity).await;
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("late"))));
 }
 
-/// An operator's `failed` leaves the token: a late outcome still counts until a retry claims.
-pub async fn a_late_outcome_counts_after_an_operators_failed(f: Fixture) {
+/// Resolving as failed keeps the token valid until a retry claims the record.
+pub async fn late_outcome_is_written_after_resolve_failed(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let id = claim.identity.id();
-    written(&f.store.record(id, claim.token, samples::written_off()).await);
-    assert_eq!(f.other.resolve(id, Resolution::Failed).await.expect("resolved"), Resolved::Done);
-    written(&f.store.record(id, claim.token, samples::completed("late")).await);
-    assert_eq!(f.found(&claim.identity).await.record.state, State::Completed);
+    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
+    assert_eq!(f.other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    written(&f.store.record_outcome(id, claim.token, samples::completed("late")).await);
+    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
-/// An operator's `completed` replaces the token: a late outcome is fenced, the operator's answer stays.
-pub async fn an_operators_completed_fences(f: Fixture) {
+/// Resolving as completed replaces the token, so the operator's response is final.
+pub async fn resolve_completed_fences_late_outcome(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let id = claim.identity.id();
-    written(&f.store.record(id, claim.token, samples::written_off()).await);
+    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     let resolution = Resolution::Completed { response: samples::response("operator"), token: samples::token() };
-    assert_eq!(f.other.resolve(id, resolution).await.expect("resolved"), Resolved::Done);
-    for late in [samples::completed("late"), samples::failed(), samples::written_off()] {
-        assert!(fenced(f.store.record(id, claim.token, late).await).is_some());
+    assert_eq!(f.other.resolve(id, resolution).await.expect("resolve"), ResolveResult::Done);
+    for late in [samples::completed("late"), samples::failed(), samples::unknown()] {
+        assert!(fenced(f.store.record_outcome(id, claim.token, late).await).is_some());
     }
-    assert_eq!(f.found(&claim.identity).await.response, Some(samples::response("operator")));
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("operator")));
 }

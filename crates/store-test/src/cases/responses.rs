@@ -1,4 +1,4 @@
-//! Recorded responses come back as they were: status, header lines, body bytes (R1, R5).
+//! Stores return responses exactly as they were recorded.
 
 use std::sync::Arc;
 
@@ -8,24 +8,24 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{Event, RecordedResponse, TraceContext};
 use oncekey_store::Outcome;
 
-use crate::{Fixture, held, samples, written};
+use crate::{Fixture, existing_record, samples, written};
 
-/// Records `response` and compares every way of getting it back with it.
+/// Records `response` and checks it through every read path.
 async fn round_trip(f: &Fixture, key: &str, event: Event, response: Arc<RecordedResponse>) {
     let claim = f.claimed("acc-1", key).await;
     let outcome = Outcome { event, response: Some(response.clone()) };
-    written(&f.store.record(claim.identity.id(), claim.token, outcome).await);
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     for store in [&f.store, &f.other] {
-        let read = store.read(claim.identity.id()).await.expect("read").expect("there");
+        let read = store.get(claim.identity.id()).await.expect("read").expect("record exists");
         assert_eq!(read.response.as_deref(), Some(&*response), "{key}, read");
         assert_eq!(read.record.response_status, Some(response.status.as_u16()), "{key}");
-        let met = held(store.claim(samples::claim(&claim.identity, claim.owner)).await);
-        assert_eq!(met.response.as_deref(), Some(&*response), "{key}, held");
+        let existing = existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
+        assert_eq!(existing.response.as_deref(), Some(&*response), "{key}, claim");
     }
 }
 
-/// Every byte value, nothing at all, and text that isn't UTF-8.
-pub async fn bodies_are_kept_to_the_byte(f: Fixture) {
+/// Covers every byte value, an empty body and invalid UTF-8.
+pub async fn binary_bodies_round_trip(f: Fixture) {
     let all: Vec<u8> = (0..=255).collect();
     let bodies: [(&str, Bytes); 4] = [
         ("all", all.into()),
@@ -38,16 +38,16 @@ pub async fn bodies_are_kept_to_the_byte(f: Fixture) {
     }
 }
 
-/// A body that wasn't kept is told from an empty one.
-pub async fn a_body_not_stored_is_told_from_an_empty_one(f: Fixture) {
+/// `NotStored` and an empty body stay distinct.
+pub async fn unstored_body_differs_from_empty_body(f: Fixture) {
     let mut response = RecordedResponse::clone(&samples::response(""));
     response.body = RecordedBody::NotStored;
     round_trip(&f, "not-stored", Event::Complete, Arc::new(response)).await;
     round_trip(&f, "empty", Event::Complete, samples::response("")).await;
 }
 
-/// Repeated lines in their order, values outside ASCII, an empty value, no line at all.
-pub async fn header_lines_are_kept(f: Fixture) {
+/// Covers repeated headers and their order, non-ASCII and empty values, and no headers.
+pub async fn headers_round_trip(f: Fixture) {
     let mut headers = HeaderMap::new();
     for link in ["</1>; rel=a", "</2>; rel=b", "</1>; rel=a"] {
         headers.append(http::header::LINK, HeaderValue::from_static(link));
@@ -62,8 +62,8 @@ pub async fn header_lines_are_kept(f: Fixture) {
     round_trip(&f, "none", Event::Complete, Arc::new(bare)).await;
 }
 
-/// Trailers, with and without header lines before them and a body (R6).
-pub async fn trailers_are_kept(f: Fixture) {
+/// Covers trailers with and without headers and a body.
+pub async fn trailers_round_trip(f: Fixture) {
     let mut response = RecordedResponse::clone(&samples::response("x"));
     for sum in ["2", "1", "2", "\u{e9}"] {
         response.trailers.append(HeaderName::from_static("x-sum"), HeaderValue::from_str(sum).expect("a value"));
@@ -75,8 +75,8 @@ pub async fn trailers_are_kept(f: Fixture) {
     round_trip(&f, "trailers-only", Event::Fail, Arc::new(response)).await;
 }
 
-/// The span of a traced execution, with and without trailers beside it.
-pub async fn the_span_of_an_execution_is_kept(f: Fixture) {
+/// Covers a trace context with and without trailers.
+pub async fn trace_context_round_trips(f: Fixture) {
     let mut response = RecordedResponse::clone(&samples::response("x"));
     response.trace = TraceContext::new([7; 16], [9; 8]);
     round_trip(&f, "traced", Event::Complete, Arc::new(response.clone())).await;
@@ -84,8 +84,8 @@ pub async fn the_span_of_an_execution_is_kept(f: Fixture) {
     round_trip(&f, "traced-trailers", Event::Fail, Arc::new(response)).await;
 }
 
-/// Statuses from end to end, also those without a body and without a name.
-pub async fn statuses_are_kept(f: Fixture) {
+/// Covers standard, bodiless and unassigned status codes.
+pub async fn statuses_round_trip(f: Fixture) {
     for status in [200, 201, 204, 302, 304, 404, 422, 500, 599, 799] {
         let mut response = RecordedResponse::clone(&samples::response("x"));
         response.status = StatusCode::from_u16(status).expect("a status");
@@ -93,13 +93,13 @@ pub async fn statuses_are_kept(f: Fixture) {
     }
 }
 
-/// The answer after which a retry may run is kept with the failed record.
-pub async fn a_failed_record_keeps_its_answer(f: Fixture) {
+/// A retryable response is stored with the failed record.
+pub async fn failed_record_keeps_response(f: Fixture) {
     round_trip(&f, "failed", Event::Fail, samples::response("try again")).await;
 }
 
-/// Ten megabytes.
-pub async fn a_large_body_is_kept(f: Fixture) {
+/// A 10 MiB body is stored intact.
+pub async fn large_body_round_trips(f: Fixture) {
     const LENGTH: usize = 10 * 1024 * 1024;
     // The period is not a power of two, so a misplaced chunk changes the contents.
     let period: Vec<u8> = (0..7 * 65_536_u32).map(|n| n.to_le_bytes()[usize::from(n % 7 == 0)]).collect();
@@ -108,11 +108,11 @@ pub async fn a_large_body_is_kept(f: Fixture) {
     round_trip(&f, "large", Event::Complete, samples::with_body(body.into())).await;
 }
 
-/// A late outcome replaces the answer of the failure before it.
-pub async fn a_later_answer_replaces_the_earlier(f: Fixture) {
+/// A late completion replaces the response of an earlier failure.
+pub async fn later_response_replaces_earlier(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let failed = Outcome { event: Event::Fail, response: Some(samples::response("busy")) };
-    written(&f.store.record(claim.identity.id(), claim.token, failed).await);
-    written(&f.store.record(claim.identity.id(), claim.token, samples::completed("done")).await);
-    assert_eq!(f.found(&claim.identity).await.response, Some(samples::response("done")));
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, failed).await);
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("done")).await);
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }

@@ -1,4 +1,4 @@
-//! A store with one deliberate defect, over the memory store.
+//! A store wrapper with one deliberate defect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,183 +8,185 @@ use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
 use oncekey_store::{
-    Acted, AuditFilter, AuditPage, Claim, Claimed, Cursor, Deed, Filter, Found, Gauges, Operator, Order, Outcome, Page,
-    Promise, Recorded, Reseal, ShadowCount, Stats, Store, StoreError, Swept,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
+    Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, ShadowCount, Stats, Store, StoreError,
+    SweepStats, WriteResult,
 };
 use oncekey_store_test::samples;
 
-/// What is wrong with the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Defect {
-    /// A claim that finds a record is granted all the same.
+    /// Grants a claim although a record exists.
     GrantsTwice,
-    /// An outcome is written whatever its token.
+    /// Writes outcomes without checking the token.
     IgnoresTokens,
-    /// A claim replaces a record whatever state it is in by now.
+    /// Replaces a record that no longer matches the expected one.
     IgnoresStates,
-    /// A sweep goes by a clock of its own, years ahead.
+    /// Sweeps with a clock that is years ahead.
     SweepsLive,
-    /// Bodies pass through text.
-    KeepsTextOnly,
-    /// Every page is the first.
-    ForgetsCursors,
-    /// A key's case is lost.
+    /// Converts bodies to UTF-8 lossily.
+    CorruptsBinary,
+    IgnoresCursors,
     FoldsCase,
-    /// A retired owner stays alive.
-    NeverRetires,
-    /// Another source's records of the same value count as well.
-    CountsValues,
-    /// What an owner counted in shadow mode is counted again when it says so again.
-    CountsAgain,
-    /// Lapsed claims count as running.
-    CountsLapsed,
-    /// A running record is purged.
+    IgnoresLeaseRelease,
+    IgnoresScopeSource,
+    /// Adds an owner's repeated totals instead of keeping the highest.
+    DoubleCountsShadow,
+    CountsExpiredAsRunning,
     PurgesLive,
-    /// An order is carried out on what doesn't match its filter.
+    /// Applies admin commands to records that do not match the filter.
     IgnoresFilters,
-    /// What operators do leaves no trail.
-    NotesNothing,
-    /// A record is resealed whatever became of it meanwhile.
-    ResealsBlindly,
-    /// What was refused leaves a line.
-    NotesWhatFailed,
+    SkipsAuditLog,
+    /// Reencrypts a record that has changed since it was read.
+    ReencryptsStale,
+    AuditsRejections,
 }
 
-pub(crate) struct Broken(pub(crate) Arc<dyn Store>, pub(crate) Defect);
+pub(crate) struct BrokenStore(pub(crate) Arc<dyn Store>, pub(crate) Defect);
 
-impl Broken {
+impl BrokenStore {
     fn has(&self, defect: Defect) -> bool {
         self.1 == defect
     }
 
-    fn damage(&self, found: Found) -> Found {
+    fn corrupt(&self, found: RecordSnapshot) -> RecordSnapshot {
         let response = found.response.map(|response| {
             let RecordedBody::Stored(body) = &response.body else { return response };
             let text = String::from_utf8_lossy(body).into_owned();
-            let body = if self.has(Defect::KeepsTextOnly) { Bytes::from(text) } else { body.clone() };
+            let body = if self.has(Defect::CorruptsBinary) { Bytes::from(text) } else { body.clone() };
             Arc::new(RecordedResponse { body: RecordedBody::Stored(body), ..RecordedResponse::clone(&response) })
         });
-        Found { response, ..found }
+        RecordSnapshot { response, ..found }
     }
 }
 
 #[async_trait]
-impl Store for Broken {
-    async fn claim(&self, mut claim: Claim) -> Result<Claimed, StoreError> {
+impl Store for BrokenStore {
+    async fn claim(&self, mut claim: Claim) -> Result<ClaimResult, StoreError> {
         if self.has(Defect::FoldsCase) {
             let folded = claim.identity.key().as_str().to_ascii_lowercase();
             claim.identity = samples::with_key(&claim.identity, &folded);
         }
         if self.has(Defect::IgnoresStates) {
-            let found = self.0.read(claim.identity.id()).await?;
-            claim.replaces = claim.replaces.zip(found).map(|(replaces, found)| oncekey_store::Replaces {
+            let found = self.0.get(claim.identity.id()).await?;
+            claim.replaces = claim.replaces.zip(found).map(|(expected, found)| oncekey_store::ExpectedRecord {
                 token: found.record.token,
                 state: found.record.state,
-                ..replaces
+                ..expected
             });
         }
         match self.0.claim(claim).await? {
-            Claimed::Held(found) if self.has(Defect::GrantsTwice) => {
-                Ok(Claimed::Granted { attempt: found.record.attempts, now: found.now })
+            ClaimResult::Exists(found) if self.has(Defect::GrantsTwice) => {
+                Ok(ClaimResult::Granted { attempt: found.record.attempts, now: found.now })
             }
-            Claimed::Held(found) => Ok(Claimed::Held(Box::new(self.damage(*found)))),
-            granted @ Claimed::Granted { .. } => Ok(granted),
+            ClaimResult::Exists(found) => Ok(ClaimResult::Exists(Box::new(self.corrupt(*found)))),
+            granted @ ClaimResult::Granted { .. } => Ok(granted),
         }
     }
 
-    async fn record(&self, id: RecordId, mut token: Token, outcome: Outcome) -> Result<Recorded, StoreError> {
+    async fn record_outcome(
+        &self,
+        id: RecordId,
+        mut token: Token,
+        outcome: Outcome,
+    ) -> Result<WriteResult, StoreError> {
         if self.has(Defect::IgnoresTokens) {
-            token = self.0.read(id).await?.map_or(token, |found| found.record.token);
+            token = self.0.get(id).await?.map_or(token, |found| found.record.token);
         }
-        self.0.record(id, token, outcome).await
+        self.0.record_outcome(id, token, outcome).await
     }
 
-    async fn read(&self, id: RecordId) -> Result<Option<Found>, StoreError> {
-        Ok(self.0.read(id).await?.map(|found| self.damage(found)))
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        Ok(self.0.get(id).await?.map(|found| self.corrupt(found)))
     }
 
-    async fn peek(&self, ids: &[RecordId]) -> Result<Vec<Found>, StoreError> {
-        self.0.peek(ids).await
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        self.0.get_metadata(ids).await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         self.0.heartbeat(owner, lease).await
     }
 
-    async fn retire(&self, owner: OwnerId) -> Result<(), StoreError> {
-        if self.has(Defect::NeverRetires) { Ok(()) } else { self.0.retire(owner).await }
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        if self.has(Defect::IgnoresLeaseRelease) { Ok(()) } else { self.0.release_lease(owner).await }
     }
 
-    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<Swept, StoreError> {
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         let ahead = if self.has(Defect::SweepsLive) { Duration::from_hours(900 * 24) } else { Duration::ZERO };
         self.0.sweep(now.after(ahead), limit).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        if self.has(Defect::CountsValues) {
-            let of_value = Filter { scope: Some(scope.value().to_owned()), ..Filter::default() };
-            return Ok((self.0.list(&of_value, None, 1000).await?.records.len() as u64).min(limit));
+        if self.has(Defect::IgnoresScopeSource) {
+            let filter = Filter { scope: Some(scope.value().to_owned()), ..Filter::default() };
+            return Ok((self.0.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
         }
         self.0.count_scope(namespace, scope, limit).await
     }
 
-    async fn count_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.0.count_replays(replays).await
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        self.0.add_replays(replays).await
     }
 
-    async fn count_shadow(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let owner = if self.has(Defect::CountsAgain) { oncekey_store_test::samples::owner() } else { owner };
-        self.0.count_shadow(owner, counts).await
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        let owner = if self.has(Defect::DoubleCountsShadow) { oncekey_store_test::samples::owner() } else { owner };
+        self.0.save_shadow_counts(owner, counts).await
     }
 
-    async fn shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.0.shadow_counts(namespace, since).await
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.0.load_shadow_counts(namespace, since).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.0.list(filter, cursor.filter(|_| !self.has(Defect::ForgetsCursors)), limit).await
+        self.0.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
-    async fn operate(&self, ids: &[RecordId], order: &Order) -> Result<Vec<Acted>, StoreError> {
-        let mut order = order.clone();
-        if self.has(Defect::PurgesLive) && matches!(order.deed, Deed::Purge) {
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        let mut command = command.clone();
+        if self.has(Defect::PurgesLive) && matches!(command.action, AdminAction::Purge) {
             for id in ids {
-                if let Some(found) = self.0.read(*id).await? {
-                    self.0.retire(found.record.owner).await?;
+                if let Some(found) = self.0.get(*id).await? {
+                    self.0.release_lease(found.record.owner).await?;
                 }
             }
         }
         if self.has(Defect::IgnoresFilters) {
-            order.only = None;
+            command.filter = None;
         }
-        if self.has(Defect::NotesNothing) {
-            order.operator = None;
+        if self.has(Defect::SkipsAuditLog) {
+            command.operator = None;
         }
-        let acted = self.0.operate(ids, &order).await?;
-        if self.has(Defect::NotesWhatFailed)
-            && let Some(operator) = &order.operator
-            && !acted.contains(&Acted::Done)
+        let results = self.0.apply(ids, &command).await?;
+        if self.has(Defect::AuditsRejections)
+            && let Some(operator) = &command.operator
+            && !results.contains(&ActionResult::Done)
         {
-            self.0.note_sweep(Swept::default(), operator).await?;
+            self.0.log_sweep(SweepStats::default(), operator).await?;
         }
-        Ok(acted)
+        Ok(results)
     }
 
-    async fn reseal(&self, id: RecordId, mut reseal: Reseal) -> Result<bool, StoreError> {
-        if self.has(Defect::ResealsBlindly)
-            && let Some(found) = self.0.read(id).await?
+    async fn reencrypt(&self, id: RecordId, mut update: Reencryption) -> Result<bool, StoreError> {
+        if self.has(Defect::ReencryptsStale)
+            && let Some(found) = self.0.get(id).await?
         {
-            (reseal.token, reseal.state) = (found.record.token, found.record.state);
+            (update.token, update.state) = (found.record.token, found.record.state);
         }
-        self.0.reseal(id, reseal).await
+        self.0.reencrypt(id, update).await
     }
 
-    async fn note_sweep(&self, swept: Swept, operator: &Operator) -> Result<(), StoreError> {
-        self.0.note_sweep(swept, operator).await
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.0.log_sweep(stats, operator).await
     }
 
-    async fn audit(&self, filter: &AuditFilter, cursor: Option<Cursor>, limit: u32) -> Result<AuditPage, StoreError> {
-        self.0.audit(filter, cursor.filter(|_| !self.has(Defect::ForgetsCursors)), limit).await
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.0.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -193,15 +195,15 @@ impl Store for Broken {
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
         let mut gauges = self.0.gauges().await?;
-        if self.has(Defect::CountsLapsed) {
-            let lapsed = gauges.stats.records.insert("unknown", 0).unwrap_or_default();
-            *gauges.stats.records.entry("processing").or_default() += lapsed;
+        if self.has(Defect::CountsExpiredAsRunning) {
+            let unknown = gauges.stats.records.insert("unknown", 0).unwrap_or_default();
+            *gauges.stats.records.entry("processing").or_default() += unknown;
         }
         Ok(gauges)
     }
 
-    async fn promise(&self) -> Result<Promise, StoreError> {
-        self.0.promise().await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.0.guarantee().await
     }
 
     fn describe(&self) -> String {

@@ -1,4 +1,4 @@
-//! Negative controls: each defect is caught by the cases that are there to catch it.
+//! Negative controls: the listed cases must fail for each defect.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -7,15 +7,15 @@ use futures_util::FutureExt;
 use oncekey_store::MemoryStore;
 use oncekey_store_test::{Fixture, cases};
 
-use crate::broken::{Broken, Defect};
+use crate::broken::{BrokenStore, Defect};
 
-fn with(defect: Defect) -> Fixture {
-    Fixture::new(|clock| Arc::new(MemoryStore::new(clock))).wrapped(|inner| Arc::new(Broken(inner, defect)))
+fn broken_fixture(defect: Defect) -> Fixture {
+    Fixture::new(|clock| Arc::new(MemoryStore::new(clock))).wrapped(|inner| Arc::new(BrokenStore(inner, defect)))
 }
 
 /// Whether the case panics when it is given the broken store.
 async fn catches<F: Future<Output = ()>>(case: impl FnOnce(Fixture) -> F, defect: Defect) -> bool {
-    AssertUnwindSafe(case(with(defect))).catch_unwind().await.is_err()
+    AssertUnwindSafe(case(broken_fixture(defect))).catch_unwind().await.is_err()
 }
 
 macro_rules! controls {
@@ -28,26 +28,26 @@ macro_rules! controls {
 }
 
 controls! {
-    a_store_that_grants_twice_is_caught: GrantsTwice is caught by
-        claiming::second_claim_is_held, claiming::of_64_concurrent_claims_one_is_granted;
-    a_store_that_ignores_tokens_is_caught: IgnoresTokens is caught by
-        outcomes::another_token_is_fenced, outcomes::an_operators_completed_fences,
-        replacing::a_token_of_a_purged_record_is_fenced;
-    a_store_that_ignores_states_is_caught: IgnoresStates is caught by replacing::a_record_whose_state_changed_is_held;
-    a_store_that_sweeps_live_records_is_caught: SweepsLive is caught by
-        sweeping::a_live_claim_is_never_swept, sweeping::only_expired_records_are_deleted,
-        sweeping::the_given_time_decides;
-    a_store_that_keeps_text_only_is_caught: KeepsTextOnly is caught by responses::bodies_are_kept_to_the_byte;
-    a_store_that_folds_case_is_caught: FoldsCase is caught by claiming::identities_never_meet;
-    a_store_that_never_retires_is_caught: NeverRetires is caught by living::a_retired_owner_is_not_alive;
-    a_store_that_purges_live_records_is_caught: PurgesLive is caught by operating::a_live_claim_is_not_purged;
-    a_store_that_counts_values_alone_is_caught: CountsValues is caught by counting::the_records_of_one_scope_are_counted;
-    a_store_that_counts_again_is_caught: CountsAgain is caught by shadowing::shadow_counts_are_totals_of_each_owner;
-    a_store_that_counts_lapsed_claims_as_running_is_caught: CountsLapsed is caught by counting::gauges_agree_with_stats;
-    a_store_that_forgets_cursors_is_caught: ForgetsCursors is caught by listing::the_last_page_has_no_next,
-        auditing::the_trail_comes_in_parts;
-    a_store_that_ignores_filters_is_caught: IgnoresFilters is caught by operating::an_order_spares_what_no_longer_matches;
-    a_store_that_reseals_blindly_is_caught: ResealsBlindly is caught by resealing::a_record_that_changed_is_not_resealed;
-    a_store_that_notes_nothing_is_caught: NotesNothing is caught by auditing::each_change_leaves_a_line;
-    a_store_that_notes_what_failed_is_caught: NotesWhatFailed is caught by auditing::what_changes_nothing_leaves_no_line;
+    control_grants_twice: GrantsTwice is caught by
+        claims::second_claim_finds_record, claims::only_one_concurrent_claim_is_granted;
+    control_ignores_tokens: IgnoresTokens is caught by
+        outcomes::wrong_token_is_fenced, outcomes::resolve_completed_fences_late_outcome,
+        reclaim::token_of_purged_record_is_fenced;
+    control_ignores_states: IgnoresStates is caught by reclaim::changed_state_blocks_reclaim;
+    control_sweeps_live: SweepsLive is caught by
+        sweep::live_claim_is_never_swept, sweep::only_expired_records_are_deleted,
+        sweep::sweep_uses_given_time;
+    control_corrupts_binary: CorruptsBinary is caught by responses::binary_bodies_round_trip;
+    control_folds_case: FoldsCase is caught by claims::identities_do_not_collide;
+    control_ignores_lease_release: IgnoresLeaseRelease is caught by leases::released_lease_expires_claims;
+    control_purges_live: PurgesLive is caught by admin::live_claim_is_not_purged;
+    control_ignores_scope_source: IgnoresScopeSource is caught by gauges::scope_count_matches_exact_scope;
+    control_double_counts_shadow: DoubleCountsShadow is caught by shadow::shadow_counts_sum_owner_totals;
+    control_counts_expired_as_running: CountsExpiredAsRunning is caught by gauges::gauges_agree_with_stats;
+    control_ignores_cursors: IgnoresCursors is caught by listing::last_page_has_no_cursor,
+        audit_log::audit_log_is_paginated;
+    control_ignores_filters: IgnoresFilters is caught by admin::command_rechecks_filter;
+    control_reencrypts_stale: ReencryptsStale is caught by reencrypt::changed_record_is_not_reencrypted;
+    control_skips_audit_log: SkipsAuditLog is caught by audit_log::every_change_is_logged;
+    control_audits_rejections: AuditsRejections is caught by audit_log::no_op_and_unaudited_commands_are_not_logged;
 }

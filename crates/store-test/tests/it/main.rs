@@ -1,7 +1,7 @@
-//! The suite against itself: its list is complete, broken stores are caught, and the faulty store fails as told.
+//! Tests of the suite itself: completeness, negative controls and fault injection.
 
 mod broken;
+mod completeness;
 mod controls;
 mod faulty;
-mod listed;
 mod transactions;

@@ -1,4 +1,4 @@
-//! The suite of transactions on the scripted ones, and on broken ones, which it catches.
+//! The transaction suite on `ScriptedTransactions`, and its negative controls.
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
@@ -7,65 +7,64 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::FutureExt;
 use oncekey_store::{
-    Begun, Claim, Closed, Ending, MemoryStore, Replaces, Store, StoreError, Transaction, Transactions,
+    BeginResult, Claim, ExpectedRecord, MemoryStore, Store, StoreError, Transaction, TransactionAction,
+    TransactionResult, TransactionalStore,
 };
 use oncekey_store_test::{Fixture, ScriptedTransactions, TransactionFixture, cases, samples, transaction_suite};
 
 fn scripted() -> TransactionFixture {
     let base = Fixture::new(|clock| Arc::new(MemoryStore::new(clock)));
     let transactions = Arc::new(ScriptedTransactions::new(base.store.clone()));
-    TransactionFixture { transactions: transactions.clone(), elsewhere: transactions.clone(), rows: transactions, base }
+    TransactionFixture { transactions: transactions.clone(), other: transactions.clone(), rows: transactions, base }
 }
 
 transaction_suite!(scripted);
 
-/// What is wrong with the transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Defect {
-    /// What is to be rolled back is committed.
     CommitsRollbacks,
     /// A commit keeps the record and loses the rows.
     LosesRows,
-    /// The rows of an answer that declined are kept.
+    /// `CommitRecord` also commits the rows.
     KeepsDeclinedRows,
-    /// It says that it committed, and didn't.
-    SaysRecorded,
-    /// Another's open transaction isn't seen.
+    /// Reports a commit without committing.
+    FakesCommit,
+    /// Ignores another open transaction on the same record.
     OpensTwice,
-    /// A claim replaces a record whatever became of it.
+    /// Replaces any existing record.
     IgnoresTokens,
     /// A transaction that is dropped stays open.
     StaysOpen,
 }
 
-struct Broken(Arc<dyn Transactions>, Arc<dyn Store>, Defect);
+struct BrokenStore(Arc<dyn TransactionalStore>, Arc<dyn Store>, Defect);
 
 #[async_trait]
-impl Transactions for Broken {
-    async fn begin(&self, mut claim: Claim) -> Result<Begun, StoreError> {
+impl TransactionalStore for BrokenStore {
+    async fn begin(&self, mut claim: Claim) -> Result<BeginResult, StoreError> {
         if self.2 == Defect::IgnoresTokens
-            && let Some(found) = self.1.read(claim.identity.id()).await?
+            && let Some(found) = self.1.get(claim.identity.id()).await?
         {
             let record = found.record;
-            claim.replaces = Some(Replaces { token: record.token, state: record.state, expired: false });
+            claim.replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
         }
-        let mut begun = self.0.begin(claim.clone()).await?;
-        if self.2 == Defect::OpensTwice && matches!(begun, Begun::Busy) {
-            let beside = format!("{}-beside", claim.identity.key().as_str());
-            claim.identity = samples::with_key(&claim.identity, &beside);
-            begun = self.0.begin(claim).await?;
+        let mut result = self.0.begin(claim.clone()).await?;
+        if self.2 == Defect::OpensTwice && matches!(result, BeginResult::Busy) {
+            let other_key = format!("{}-beside", claim.identity.key().as_str());
+            claim.identity = samples::with_key(&claim.identity, &other_key);
+            result = self.0.begin(claim).await?;
         }
-        Ok(match begun {
-            Begun::Open { attempt, transaction } => {
+        Ok(match result {
+            BeginResult::Open { attempt, transaction } => {
                 let transaction = Box::new(BrokenTransaction(Some(transaction), self.2));
-                Begun::Open { attempt, transaction }
+                BeginResult::Open { attempt, transaction }
             }
-            begun => begun,
+            result => result,
         })
     }
 }
 
-/// Empty once it has ended.
+/// Holds `None` after `finish`.
 struct BrokenTransaction(Option<Box<dyn Transaction>>, Defect);
 
 impl Drop for BrokenTransaction {
@@ -79,20 +78,25 @@ impl Drop for BrokenTransaction {
 #[async_trait]
 impl Transaction for BrokenTransaction {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
-        self.0.as_ref().expect("it hasn't ended").handle()
+        self.0.as_ref().expect("not finished yet").handle()
     }
 
-    async fn end(mut self: Box<Self>, ending: Ending) -> Result<Closed, StoreError> {
-        let ending = match (self.1, ending) {
-            (Defect::CommitsRollbacks, Ending::RollBack) => Ending::Commit(samples::completed("rolled back")),
-            (Defect::LosesRows, Ending::Commit(outcome)) => Ending::CommitRecord(outcome),
-            (Defect::KeepsDeclinedRows, Ending::CommitRecord(outcome)) => Ending::Commit(outcome),
-            (Defect::SaysRecorded, Ending::Commit(_)) => {
-                return Ok(Closed::Recorded { expires: oncekey_store_test::START, now: oncekey_store_test::START });
+    async fn finish(mut self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+        let action = match (self.1, action) {
+            (Defect::CommitsRollbacks, TransactionAction::RollBack) => {
+                TransactionAction::Commit(samples::completed("rolled back"))
             }
-            (_, ending) => ending,
+            (Defect::LosesRows, TransactionAction::Commit(outcome)) => TransactionAction::CommitRecord(outcome),
+            (Defect::KeepsDeclinedRows, TransactionAction::CommitRecord(outcome)) => TransactionAction::Commit(outcome),
+            (Defect::FakesCommit, TransactionAction::Commit(_)) => {
+                return Ok(TransactionResult::Recorded {
+                    expires: oncekey_store_test::START,
+                    now: oncekey_store_test::START,
+                });
+            }
+            (_, action) => action,
         };
-        self.0.take().expect("it hasn't ended").end(ending).await
+        self.0.take().expect("not finished yet").finish(action).await
     }
 }
 
@@ -100,7 +104,7 @@ impl Transaction for BrokenTransaction {
 async fn catches<F: Future<Output = ()>>(case: impl FnOnce(TransactionFixture) -> F, defect: Defect) -> bool {
     let fixture = scripted();
     let store = fixture.base.store.clone();
-    let broken = fixture.wrapped(|inner| Arc::new(Broken(inner, store.clone(), defect)));
+    let broken = fixture.wrapped(|inner| Arc::new(BrokenStore(inner, store.clone(), defect)));
     AssertUnwindSafe(case(broken)).catch_unwind().await.is_err()
 }
 
@@ -114,20 +118,20 @@ macro_rules! controls {
 }
 
 controls! {
-    committed_rollbacks_are_caught: CommitsRollbacks is caught by
-        closing::a_rollback_leaves_neither, closing::a_rollback_leaves_the_record_that_was_to_be_replaced,
-        beginning::an_accepted_operation_is_executed_in_a_transaction;
-    lost_rows_are_caught: LosesRows is caught by
-        closing::a_commit_leaves_row_and_record, beginning::on_32_records_at_once_all_commit;
-    kept_rows_are_caught: KeepsDeclinedRows is caught by closing::an_answer_that_declined_leaves_the_record_alone;
-    commits_that_are_none_are_caught: SaysRecorded is caught by
-        closing::a_commit_leaves_row_and_record, beginning::a_committed_record_is_in_the_way,
-        closing::a_committed_record_is_its_claims, closing::an_open_transaction_holds_up_nobody,
-        closing::a_large_answer_is_committed, beginning::what_is_given_up_while_it_begins_is_not_in_the_way;
-    two_open_transactions_are_caught: OpensTwice is caught by
-        beginning::an_open_transaction_is_in_the_way, beginning::of_two_processes_one_commits;
-    ignored_tokens_are_caught: IgnoresTokens is caught by
-        beginning::a_record_that_changed_since_is_in_the_way, beginning::a_committed_record_is_in_the_way,
-        beginning::a_claim_in_two_commits_is_in_the_way;
-    transactions_that_stay_open_are_caught: StaysOpen is caught by closing::what_is_dropped_is_rolled_back;
+    control_commits_rollbacks: CommitsRollbacks is caught by
+        transaction_finish::rollback_discards_row_and_record, transaction_finish::rollback_preserves_previous_record,
+        transaction_begin::transaction_executes_queued_operation;
+    control_loses_rows: LosesRows is caught by
+        transaction_finish::commit_writes_row_and_record, transaction_begin::transactions_on_distinct_records_all_commit;
+    control_keeps_declined_rows: KeepsDeclinedRows is caught by transaction_finish::commit_record_discards_rows;
+    control_fakes_commit: FakesCommit is caught by
+        transaction_finish::commit_writes_row_and_record, transaction_begin::committed_record_blocks_begin,
+        transaction_finish::committed_record_is_fenced, transaction_finish::open_transaction_does_not_block_store,
+        transaction_finish::large_response_is_committed, transaction_begin::cancelled_begin_releases_record;
+    control_opens_twice: OpensTwice is caught by
+        transaction_begin::open_transaction_blocks_duplicate, transaction_begin::only_one_of_two_processes_commits;
+    control_ignores_tokens: IgnoresTokens is caught by
+        transaction_begin::changed_record_blocks_begin, transaction_begin::committed_record_blocks_begin,
+        transaction_begin::plain_claim_blocks_begin;
+    control_stays_open: StaysOpen is caught by transaction_finish::dropped_transaction_rolls_back;
 }

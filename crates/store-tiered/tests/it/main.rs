@@ -1,138 +1,138 @@
-//! Redis in front of durable stores: the shared suite on each, and what only two tiers can show.
+//! The conformance suite on each combination of tiers, plus cache-specific tests.
 
-mod accepted;
+mod encryption;
+mod fixture;
 mod nodes;
-mod place;
-mod sealing;
+mod queue;
 mod staleness;
 
 mod memory_redis_7 {
-    use crate::place::memory_redis_7;
+    use crate::fixture::memory_redis_7;
     oncekey_store_test::suite!(memory_redis_7);
 }
 
 mod memory_valkey_cluster {
-    use crate::place::memory_valkey_cluster;
+    use crate::fixture::memory_valkey_cluster;
     oncekey_store_test::suite!(memory_valkey_cluster);
 }
 
 mod postgres_15_redis_7 {
-    use crate::place::postgres_15_redis_7;
+    use crate::fixture::postgres_15_redis_7;
     oncekey_store_test::suite!(postgres_15_redis_7);
 }
 
 mod postgres_18_valkey_9 {
-    use crate::place::postgres_18_valkey_9;
+    use crate::fixture::postgres_18_valkey_9;
     oncekey_store_test::suite!(postgres_18_valkey_9);
 }
 
 mod postgres_15_without_redis {
-    use crate::place::postgres_15_without_redis;
+    use crate::fixture::postgres_15_without_redis;
     oncekey_store_test::suite!(postgres_15_without_redis);
 }
 
-mod sealed_memory_redis_7 {
-    use crate::place::sealed_memory_redis_7;
-    oncekey_store_test::suite!(sealed_memory_redis_7);
+mod encrypted_memory_redis_7 {
+    use crate::fixture::encrypted_memory_redis_7;
+    oncekey_store_test::suite!(encrypted_memory_redis_7);
 }
 
-/// All cases but those of accepted work, which is refused here (the first of them sees to that), and three: an operation
-/// that is tried again counts twice in its scope while it runs, a result is listed by when it was recorded, and of two
-/// lines of the trail in the same microsecond either may come first (decision 88).
-mod claims_in_redis {
-    use crate::place::claims_in_redis;
+/// Lock mode has no queue, and the first queue case checks that it rejects one. Three other cases
+/// do not apply: a running retry counts twice in its scope, outcomes are listed by recording time,
+/// and audit entries in the same microsecond are unordered.
+mod lock_mode {
+    use crate::fixture::lock_mode;
     oncekey_store_test::suite! {
-        @claims_in_redis;
-        claiming:
+        @lock_mode;
+        claims:
             first_claim_is_granted
-            second_claim_is_held
-            own_claim_found_again_is_granted
-            own_claim_that_ended_is_held
-            of_64_concurrent_claims_one_is_granted
-            a_thousand_claims_on_other_keys_are_all_granted
-            identities_never_meet
-            awkward_texts_are_kept
-            an_unclaimed_record_is_absent;
-        replacing:
-            a_failed_record_is_attempted_again
-            another_attempt_keeps_the_fingerprint
-            an_expired_record_is_replaced_afresh
-            a_record_whose_state_changed_is_held
-            a_record_whose_token_changed_is_held
-            a_claim_that_is_valid_again_is_held
-            a_token_of_a_purged_record_is_fenced
-            replacing_a_purged_record_starts_afresh;
+            second_claim_finds_record
+            claim_is_idempotent
+            finished_claim_is_not_granted_again
+            only_one_concurrent_claim_is_granted
+            claims_on_distinct_keys_are_all_granted
+            identities_do_not_collide
+            special_characters_round_trip
+            unclaimed_record_is_absent;
+        reclaim:
+            failed_record_is_retried
+            retry_keeps_fingerprint
+            expired_record_is_replaced
+            changed_state_blocks_reclaim
+            changed_token_blocks_reclaim
+            renewed_lease_blocks_reclaim
+            token_of_purged_record_is_fenced
+            reclaim_of_purged_record_is_first_attempt;
         outcomes:
-            outcomes_follow_the_transition_table
-            another_token_is_fenced
-            other_events_are_no_outcomes
-            a_repeated_outcome_is_written_once
-            a_late_outcome_counts_after_the_lapse
-            a_late_outcome_counts_after_the_sweep
-            a_late_outcome_counts_after_an_operators_failed
-            an_operators_completed_fences;
+            outcomes_follow_transition_table
+            wrong_token_is_fenced
+            non_outcome_events_are_rejected
+            repeated_outcome_is_written_once
+            late_outcome_is_written_after_claim_expiry
+            late_outcome_is_written_after_sweep
+            late_outcome_is_written_after_resolve_failed
+            resolve_completed_fences_late_outcome;
         responses:
-            bodies_are_kept_to_the_byte
-            a_body_not_stored_is_told_from_an_empty_one
-            header_lines_are_kept
-            trailers_are_kept
-            the_span_of_an_execution_is_kept
-            statuses_are_kept
-            a_failed_record_keeps_its_answer
-            a_large_body_is_kept
-            a_later_answer_replaces_the_earlier;
-        living:
-            a_heartbeat_is_valid_for_its_lease
-            an_owner_without_heartbeat_is_not_alive
-            a_retired_owner_is_not_alive
-            a_claim_lapses_at_its_deadline
-            an_expired_record_is_still_reported
-            a_peek_reads_many_without_answers;
-        sweeping:
+            binary_bodies_round_trip
+            unstored_body_differs_from_empty_body
+            headers_round_trip
+            trailers_round_trip
+            trace_context_round_trips
+            statuses_round_trip
+            failed_record_keeps_response
+            large_body_round_trips
+            later_response_replaces_earlier;
+        leases:
+            lease_expires_on_time
+            owner_without_heartbeat_is_dead
+            released_lease_expires_claims
+            claim_expires_at_deadline
+            expired_record_is_still_returned
+            get_metadata_omits_responses;
+        sweep:
             only_expired_records_are_deleted
-            the_given_time_decides
-            a_live_claim_is_never_swept
-            a_claim_without_owner_is_marked
-            a_claim_past_its_deadline_is_marked_as_of_it
-            a_claim_lapsed_long_ago_is_deleted
-            a_step_is_bounded
-            claims_and_sweeps_get_along;
-        accepting:
-            what_is_accepted_waits_for_ever;
+            sweep_uses_given_time
+            live_claim_is_never_swept
+            abandoned_claim_is_marked_unknown
+            overdue_claim_is_marked_at_deadline
+            long_expired_claim_is_deleted
+            sweep_respects_limit
+            concurrent_sweeps_preserve_new_claims;
+        queue:
+            queued_operation_never_expires;
         listing:
-            nothing_is_listed_of_nothing
-            each_filter_applies
-            the_state_filter_goes_by_what_a_record_counts_as
+            empty_store_lists_nothing
+            filters_apply
+            state_filter_uses_effective_state
             pages_are_stable
-            the_last_page_has_no_next
-            a_foreign_cursor_is_refused;
-        operating:
-            resolving_as_completed_gives_the_answer
-            resolving_as_failed_lets_a_retry_run
-            a_lapsed_claim_is_resolved_as_unknown
-            only_unknown_is_resolved
-            an_absent_record_is_not_resolved
-            purging_deletes
-            a_live_claim_is_not_purged
-            an_order_says_of_each_record_what_became_of_it
-            an_order_spares_what_no_longer_matches
-            an_order_is_bounded
-            orders_and_outcomes_get_along;
-        auditing:
-            what_changes_nothing_leaves_no_line
-            a_repeated_order_leaves_one_line
-            the_trail_comes_in_parts
-            each_filter_of_the_trail_applies
-            a_sweep_by_hand_is_noted
-            old_lines_are_swept;
-        counting:
-            replays_add_up
-            the_records_of_one_scope_are_counted
+            last_page_has_no_cursor
+            invalid_cursor_is_rejected;
+        admin:
+            resolve_completed_stores_response
+            resolve_failed_allows_retry
+            expired_claim_can_be_resolved
+            only_unknown_records_are_resolved
+            absent_record_is_not_resolved
+            purge_deletes_record
+            live_claim_is_not_purged
+            command_reports_result_per_record
+            command_rechecks_filter
+            oversized_command_is_rejected
+            concurrent_purges_and_outcomes_are_consistent;
+        audit_log:
+            no_op_and_unaudited_commands_are_not_logged
+            repeated_command_is_logged_once
+            audit_log_is_paginated
+            audit_filters_apply
+            manual_sweep_is_logged
+            old_entries_are_swept;
+        gauges:
+            replays_accumulate
+            scope_count_matches_exact_scope
             stats_count_by_state
-            stats_tell_the_size
+            stats_report_size
             gauges_agree_with_stats
-            gauges_tell_how_long_the_oldest_claim_runs
-            gauges_tell_how_far_sweeping_lags
-            a_promise_names_what_falls_short;
+            gauges_report_oldest_claim
+            gauges_report_sweep_lag
+            weak_guarantee_reports_limits;
     }
 }

@@ -1,51 +1,50 @@
-//! Two nodes behind one Redis, on a durable store that fails on command.
+//! Two nodes that share one Redis and a fault-injecting durable store.
 
 use std::sync::Arc;
 
 use oncekey_core::RecordId;
-use oncekey_store::{Claim, ManualClock, MemoryStore, Recorded, Store};
-use oncekey_store_redis::{Copies, Kind};
+use oncekey_store::{Claim, ManualClock, MemoryStore, Store, WriteResult};
+use oncekey_store_redis::{CacheEntryKind, RecordCache};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, samples};
-use oncekey_store_tiered::Patience;
+use oncekey_store_tiered::Timeouts;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
-use oncekey_testkit::until;
+use oncekey_testkit::wait_until;
 
-use crate::place::{PATIENT, redis, tiered_with};
+use crate::fixture::{LONG_TIMEOUTS, redis, tiered_with};
 
-/// The nodes, what is behind them, and their clock.
 pub(crate) struct Nodes {
     pub(crate) durable: Arc<FaultyStore>,
     pub(crate) a: Arc<dyn Store>,
     pub(crate) b: Arc<dyn Store>,
     pub(crate) clock: Arc<ManualClock>,
-    pub(crate) copies: Copies,
-    pub(crate) space: String,
+    pub(crate) cache: RecordCache,
+    pub(crate) prefix: String,
 }
 
 impl Nodes {
     pub(crate) async fn new() -> Self {
-        Self::at(&REDIS_7.url(), &REDIS_7.url()).await
+        Self::with_urls(&REDIS_7.url(), &REDIS_7.url()).await
     }
 
-    /// With a way to the same Redis for each node.
-    pub(crate) async fn at(of_a: &str, of_b: &str) -> Self {
-        Self::in_space(&key_prefix(), [PATIENT; 2], of_a, of_b).await
+    /// Creates nodes that reach the same Redis through separate URLs.
+    pub(crate) async fn with_urls(url_a: &str, url_b: &str) -> Self {
+        Self::with_prefix(&key_prefix(), [LONG_TIMEOUTS; 2], url_a, url_b).await
     }
 
     /// Creates the nodes with a key prefix and separate Redis timeouts for `a` and `b`.
-    pub(crate) async fn in_space(space: &str, patience: [Patience; 2], of_a: &str, of_b: &str) -> Self {
+    pub(crate) async fn with_prefix(prefix: &str, timeouts: [Timeouts; 2], url_a: &str, url_b: &str) -> Self {
         let clock = Arc::new(ManualClock::at(START));
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let [a, b] = [(of_a, patience[0]), (of_b, patience[1])]
-            .map(|(url, patience)| tiered_with(patience, durable.clone(), redis(url, space), clock.clone()));
+        let [a, b] = [(url_a, timeouts[0]), (url_b, timeouts[1])]
+            .map(|(url, timeouts)| tiered_with(timeouts, durable.clone(), redis(url, prefix), clock.clone()));
         for node in [&a, &b] {
             node.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
         }
-        let copies = Copies::new(redis(of_a, space)).expect("copies");
-        Self { durable, a, b, clock, copies, space: space.to_owned() }
+        let cache = RecordCache::new(redis(url_a, prefix)).expect("cache client");
+        Self { durable, a, b, clock, cache, prefix: prefix.to_owned() }
     }
 
-    /// A granted claim of `a`'s.
+    /// Claims `key` on node `a`.
     pub(crate) async fn claimed(&self, key: &str) -> Claim {
         let owner = samples::owner();
         self.a.heartbeat(owner, LEASE).await.expect("a heartbeat");
@@ -54,7 +53,7 @@ impl Nodes {
         claim
     }
 
-    /// A record that is completed, and whose end Redis has heard of.
+    /// Completes a record and waits until Redis does not report it as running.
     pub(crate) async fn completed(&self, key: &str) -> Claim {
         let claim = self.claimed(key).await;
         self.complete(&claim).await;
@@ -63,44 +62,50 @@ impl Nodes {
 
     pub(crate) async fn complete(&self, claim: &Claim) {
         let outcome = samples::completed("answer");
-        let recorded = self.a.record(claim.identity.id(), claim.token, outcome).await.expect("recorded");
-        assert!(matches!(recorded, Recorded::Written { .. }));
-        self.until_redis(claim.identity.id(), |copy| copy.is_none_or(|copy| copy.kind != Kind::Running)).await;
+        let recorded = self.a.record_outcome(claim.identity.id(), claim.token, outcome).await.expect("recorded");
+        assert!(matches!(recorded, WriteResult::Written { .. }));
+        self.wait_for_entry(claim.identity.id(), |entry| {
+            entry.is_none_or(|entry| entry.kind != CacheEntryKind::Running)
+        })
+        .await;
     }
 
-    /// Waits for Redis: what is told behind a caller's back arrives some time.
-    pub(crate) async fn until_redis(&self, id: RecordId, is_so: impl Fn(Option<oncekey_store_redis::Copy>) -> bool) {
-        let looking = async || is_so(self.copies.look(id).await.expect("Redis answers").copy).then_some(());
-        until("Redis to come to that", looking).await;
+    /// Polls the cache entry, which is updated in the background.
+    pub(crate) async fn wait_for_entry(
+        &self,
+        id: RecordId,
+        predicate: impl Fn(Option<oncekey_store_redis::CacheEntry>) -> bool,
+    ) {
+        let check = async || predicate(self.cache.get(id).await.expect("Redis responds").entry).then_some(());
+        wait_until("the expected cache entry", check).await;
     }
 
-    /// Waits until Redis has heard of the first end: a note of it is there, and no copy yet.
-    pub(crate) async fn until_told(&self) {
-        until("Redis to hear of the end", async || (self.meddle("") != "0").then_some(())).await;
+    /// Waits for the first completion marker. Assumes that nothing is cached yet.
+    pub(crate) async fn wait_for_notification(&self) {
+        wait_until("the completion marker", async || (self.for_each_key("") != "0").then_some(())).await;
     }
 
-    /// Whether the durable store was asked while `call` ran.
-    pub(crate) async fn asks<T>(&self, call: impl Future<Output = T>) -> (bool, T) {
-        let count = || [Op::Claim, Op::Accept, Op::Peek, Op::Read].map(|op| self.durable.calls(op));
+    /// Returns whether `call` reached the durable tier, and its result.
+    pub(crate) async fn hits_durable<T>(&self, call: impl Future<Output = T>) -> (bool, T) {
+        let count = || [Op::Claim, Op::Enqueue, Op::GetMetadata, Op::Get].map(|op| self.durable.calls(op));
         let before = count();
-        let answer = call.await;
-        (count() != before, answer)
+        let result = call.await;
+        (count() != before, result)
     }
 
-    pub(crate) async fn kind(&self, id: RecordId) -> Option<Kind> {
-        self.copies.look(id).await.expect("Redis answers").copy.map(|copy| copy.kind)
+    pub(crate) async fn kind(&self, id: RecordId) -> Option<CacheEntryKind> {
+        self.cache.get(id).await.expect("Redis responds").entry.map(|entry| entry.kind)
     }
 
-    /// Has a script go over all keys of this test, as someone else would.
-    pub(crate) fn meddle(&self, with_key: &str) -> String {
-        let script = format!(
-            "local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do n = n + 1 {with_key} end return n"
-        );
-        REDIS_7.command(&["EVAL", &script, "0", &format!("*:{}:*", self.space)]).expect("the script runs")
+    /// Runs a Lua snippet on each Redis `key` of this test and returns the key count.
+    pub(crate) fn for_each_key(&self, lua: &str) -> String {
+        let script =
+            format!("local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do n = n + 1 {lua} end return n");
+        REDIS_7.command(&["EVAL", &script, "0", &format!("*:{}:*", self.prefix)]).expect("the script runs")
     }
 }
 
-/// Another's claim on the same record.
+/// A competing claim on the same record.
 pub(crate) fn duplicate(claim: &Claim) -> Claim {
     samples::claim(&claim.identity, samples::owner())
 }

@@ -1,29 +1,31 @@
-//! No copy outlives what it says, however calls and their answers cross; and what a copy that can't be told leaves.
+//! Cache consistency under races, lost invalidations and Redis failures.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
-use oncekey_store::{Claimed, Found, Outcome, Purged, Recorded, Resolution, Resolved, Store as _};
-use oncekey_store_redis::Kind;
-use oncekey_store_test::{Fault, LEASE, Op, granted, held, samples};
-use oncekey_store_tiered::Patience;
+use oncekey_store::{
+    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, WriteResult,
+};
+use oncekey_store_redis::CacheEntryKind;
+use oncekey_store_test::{Fault, LEASE, Op, existing_record, granted, samples};
+use oncekey_store_tiered::Timeouts;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
-use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, until};
+use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, wait_until};
 use tokio::task::JoinSet;
 
+use crate::fixture::LONG_TIMEOUTS;
 use crate::nodes::{Nodes, duplicate};
-use crate::place::PATIENT;
 
 #[tokio::test]
-async fn a_storm_of_duplicates_is_answered_by_redis() {
+async fn cache_serves_repeated_duplicates() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    let first = held(nodes.b.claim(duplicate(&claim)).await);
+    let first = existing_record(nodes.b.claim(duplicate(&claim)).await);
     let calls = nodes.durable.calls(Op::Claim);
     for node in [&nodes.a, &nodes.b] {
         for _ in 0..20 {
-            let replay = held(node.claim(duplicate(&claim)).await);
+            let replay = existing_record(node.claim(duplicate(&claim)).await);
             assert_eq!((&replay.record, &replay.response), (&first.record, &first.response));
         }
     }
@@ -31,78 +33,76 @@ async fn a_storm_of_duplicates_is_answered_by_redis() {
 }
 
 #[tokio::test]
-async fn duplicates_of_what_runs_are_turned_away_by_redis_until_it_ends() {
+async fn running_record_is_cached_until_completion() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
     let id = claim.identity.id();
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     for node in [&nodes.a, &nodes.b] {
-        let (asked, found) = nodes.asks(node.claim(duplicate(&claim))).await;
-        assert!(!asked && held(found).record.state == State::Processing);
-        let (asked, found) = nodes.asks(node.peek(&[id])).await;
-        assert!(!asked && found.expect("peeked")[0].owner_alive);
+        let (hit_durable, found) = nodes.hits_durable(node.claim(duplicate(&claim))).await;
+        assert!(!hit_durable && existing_record(found).record.state == State::Processing);
+        let (hit_durable, found) = nodes.hits_durable(node.get_metadata(&[id])).await;
+        assert!(!hit_durable && found.expect("metadata read")[0].owner_alive);
     }
     nodes.complete(&claim).await;
-    let found = nodes.b.peek(&[id]).await.expect("peeked");
+    let found = nodes.b.get_metadata(&[id]).await.expect("metadata read");
     assert_eq!(found[0].record.state, State::Completed);
 }
 
-/// What is said of a running record is asked for anew each second, should its end not be told.
 #[tokio::test]
-async fn what_runs_is_believed_for_a_second() {
+async fn running_entry_expires_after_one_second() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
-    // The end is written past Redis, as by a node that doesn't reach it.
-    nodes.durable.record(claim.identity.id(), claim.token, samples::failed()).await.expect("recorded");
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    // Bypass the cache, like a node that cannot reach Redis.
+    nodes.durable.record_outcome(claim.identity.id(), claim.token, samples::failed()).await.expect("recorded");
     nodes.clock.advance(Duration::from_millis(900));
-    assert_eq!(held(nodes.b.claim(duplicate(&claim)).await).record.state, State::Processing);
+    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Processing);
     nodes.clock.advance(Duration::from_millis(100));
-    assert_eq!(held(nodes.b.claim(duplicate(&claim)).await).record.state, State::Failed);
+    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Failed);
 }
 
 #[tokio::test]
-async fn a_completed_record_is_believed_for_ten_seconds_and_never_past_its_expiry() {
+async fn completed_entry_expires_with_ttl_or_record() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     nodes.clock.advance(Duration::from_secs(9));
-    assert!(!nodes.asks(nodes.b.claim(duplicate(&claim))).await.0);
+    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0);
     nodes.clock.advance(Duration::from_secs(1));
-    assert!(nodes.asks(nodes.b.claim(duplicate(&claim))).await.0);
+    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0);
 
     let mut short = duplicate(&claim);
     short.identity = samples::identity("acc-1", "short");
     short.lifetimes.ttl = Duration::from_secs(3);
     granted(&nodes.a.claim(short.clone()).await);
     nodes.complete(&short).await;
-    held(nodes.b.claim(duplicate(&short)).await);
+    existing_record(nodes.b.claim(duplicate(&short)).await);
     nodes.clock.advance(Duration::from_secs(3).saturating_sub(Duration::from_micros(1)));
-    assert!(!nodes.asks(nodes.b.claim(duplicate(&short))).await.0);
+    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&short))).await.0);
     nodes.clock.advance(Duration::from_micros(1));
-    assert!(nodes.asks(nodes.b.claim(duplicate(&short))).await.0);
+    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&short))).await.0);
 }
 
-/// The reading before the purge, the copy after it: it is refused.
 #[tokio::test]
-async fn a_copy_of_what_was_read_before_a_purge_is_not_put_after_it() {
+async fn read_before_purge_is_not_cached() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
     let gate = nodes.durable.hold_after(Op::Claim);
-    let mut reading = JoinSet::new();
-    let (node, asking) = (Arc::clone(&nodes.b), duplicate(&claim));
-    reading.spawn(async move { held(node.claim(asking).await) });
+    let mut readers = JoinSet::new();
+    let (node, competing) = (Arc::clone(&nodes.b), duplicate(&claim));
+    readers.spawn(async move { existing_record(node.claim(competing).await) });
     gate.reached().await;
-    assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), Purged::Done);
+    assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
     gate.open();
-    let old: Found = reading.join_next().await.expect("a reader").expect("it read");
-    assert_eq!(old.record.state, State::Completed, "it was read before");
+    let stale: RecordSnapshot = readers.join_next().await.expect("a reader").expect("no panic");
+    assert_eq!(stale.record.state, State::Completed, "the read preceded the purge");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
-/// The copy between the first bar, which is lost, and the change: the second takes it away.
+/// The first invalidation is lost and an entry is cached. The second invalidation removes it.
 #[tokio::test]
-async fn a_copy_that_is_put_while_a_purge_is_under_way_goes_with_it() {
+async fn entry_cached_during_purge_is_removed() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
     let id = claim.identity.id();
@@ -111,127 +111,129 @@ async fn a_copy_that_is_put_while_a_purge_is_under_way_goes_with_it() {
     let node = Arc::clone(&nodes.a);
     purging.spawn(async move { node.purge(id).await.expect("purged") });
     gate.reached().await;
-    held(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.kind(id).await, None, "nothing is put past a bar");
-    nodes.meddle("redis.call('DEL', key)");
-    held(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.kind(id).await, Some(Kind::Completed));
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.kind(id).await, None, "invalidation blocks new entries");
+    nodes.for_each_key("redis.call('DEL', key)");
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.kind(id).await, Some(CacheEntryKind::Completed));
     gate.open();
-    assert_eq!(purging.join_next().await.expect("a purge").expect("it ended"), Purged::Done);
+    assert_eq!(purging.join_next().await.expect("a purge").expect("no panic"), PurgeResult::Done);
     assert_eq!(nodes.kind(id).await, None);
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
-/// Whether it was applied nobody can tell: copies are barred all the same.
+/// The purge may have been applied, so the entry must be invalidated.
 #[tokio::test]
-async fn a_purge_whose_answer_is_lost_takes_the_copy_away() {
+async fn ambiguous_purge_invalidates_cache() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     nodes.durable.fail_next(Op::Purge, Fault::ReplyLost);
-    nodes.a.purge(claim.identity.id()).await.expect_err("its answer is lost");
+    nodes.a.purge(claim.identity.id()).await.expect_err("reply is lost");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
-/// The negative control of those above: a purge past Redis leaves the copy, and a retry is answered from it.
 #[tokio::test]
-async fn a_purge_that_redis_does_not_hear_of_leaves_the_copy_for_its_life() {
+async fn control_purge_bypassing_cache_leaves_entry() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.durable.purge(claim.identity.id()).await.expect("purged"), Purged::Done);
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.durable.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     nodes.clock.advance(Duration::from_secs(10));
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
-/// An operator who doesn't reach Redis changes the record all the same, and Redis hears of it once it is reached.
+/// The purge itself succeeds while Redis is unreachable.
 #[tokio::test]
-async fn a_purge_without_redis_is_made_and_told_later() {
+async fn failed_invalidation_is_retried() {
     let proxy = FaultProxy::start(REDIS_7.address()).await;
     // Only `b` is meant to time out. `a` must get its reply from Redis, however long that takes.
-    let timeouts = [PATIENT, Patience::default()];
-    let nodes = Nodes::in_space(&key_prefix(), timeouts, &REDIS_7.url(), &format!("redis://{}", proxy.address())).await;
+    let timeouts = [LONG_TIMEOUTS, Timeouts::default()];
+    let nodes =
+        Nodes::with_prefix(&key_prefix(), timeouts, &REDIS_7.url(), &format!("redis://{}", proxy.address())).await;
     let claim = nodes.completed("k").await;
-    held(nodes.a.claim(duplicate(&claim)).await);
+    existing_record(nodes.a.claim(duplicate(&claim)).await);
     proxy.hold();
-    assert_eq!(nodes.b.purge(claim.identity.id()).await.expect("purged"), Purged::Done);
-    held(nodes.a.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.b.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
+    existing_record(nodes.a.claim(duplicate(&claim)).await);
     proxy.release();
-    nodes.until_redis(claim.identity.id(), |copy| copy.is_none()).await;
+    nodes.wait_for_entry(claim.identity.id(), |entry| entry.is_none()).await;
     assert_eq!(granted(&nodes.a.claim(duplicate(&claim)).await), 1);
 }
 
-/// The reading before the end, the copy after it.
+/// The durable read precedes the outcome and the cache write follows it.
 #[tokio::test]
-async fn nobody_is_told_that_a_record_runs_which_has_ended() {
+async fn read_before_completion_is_not_cached() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
     let id = claim.identity.id();
     let gate = nodes.durable.hold_after(Op::Claim);
-    let mut reading = JoinSet::new();
-    let (node, asking) = (Arc::clone(&nodes.b), duplicate(&claim));
-    reading.spawn(async move { held(node.claim(asking).await) });
+    let mut readers = JoinSet::new();
+    let (node, competing) = (Arc::clone(&nodes.b), duplicate(&claim));
+    readers.spawn(async move { existing_record(node.claim(competing).await) });
     gate.reached().await;
-    let recorded = nodes.a.record(id, claim.token, samples::completed("answer")).await.expect("recorded");
-    assert!(matches!(recorded, Recorded::Written { .. }));
-    nodes.until_told().await;
+    let recorded = nodes.a.record_outcome(id, claim.token, samples::completed("answer")).await.expect("recorded");
+    assert!(matches!(recorded, WriteResult::Written { .. }));
+    nodes.wait_for_notification().await;
     gate.open();
-    let old = reading.join_next().await.expect("a reader").expect("it read");
-    assert_eq!(old.record.state, State::Processing, "it was read before");
+    let stale = readers.join_next().await.expect("a reader").expect("no panic");
+    assert_eq!(stale.record.state, State::Processing, "the read preceded the outcome");
     assert_eq!(nodes.kind(id).await, None);
-    assert_eq!(held(nodes.b.claim(duplicate(&claim)).await).record.state, State::Completed);
+    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Completed);
 }
 
-/// A note of the end that comes late leaves the copy of what the record has become.
 #[tokio::test]
-async fn an_end_that_is_told_late_leaves_the_answer() {
+async fn late_notification_keeps_completed_entry() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
-    nodes.copies.ended(claim.identity.id(), claim.token).await.expect("told");
-    assert_eq!(nodes.kind(claim.identity.id()).await, Some(Kind::Completed));
-    nodes.copies.ended(claim.identity.id(), samples::token()).await.expect("told");
-    assert_eq!(nodes.kind(claim.identity.id()).await, None, "another claim's end is news");
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.cache.mark_ended(claim.identity.id(), claim.token).await.expect("notified");
+    assert_eq!(nodes.kind(claim.identity.id()).await, Some(CacheEntryKind::Completed));
+    nodes.cache.mark_ended(claim.identity.id(), samples::token()).await.expect("notified");
+    assert_eq!(nodes.kind(claim.identity.id()).await, None, "a notification with another token removes the entry");
 }
 
-/// What comes more than two seconds after the look that preceded its reading may be from before any change.
+/// An entry written more than two seconds after its lookup could predate an invalidation.
 #[tokio::test]
-async fn a_copy_that_comes_too_late_is_refused() {
+async fn late_cache_write_is_rejected() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     let id = claim.identity.id();
-    let looked = nodes.copies.look(id).await.expect("Redis answers");
-    let copy = looked.copy.expect("a copy");
-    nodes.meddle("redis.call('DEL', key)");
-    let now = looked.at.as_micros();
+    let lookup = nodes.cache.get(id).await.expect("Redis responds");
+    let entry = lookup.entry.expect("cache entry");
+    nodes.for_each_key("redis.call('DEL', key)");
+    let now = lookup.at.as_micros();
     let put = async |at| {
-        nodes.copies.put(id, Timestamp::from_micros(at), copy.clone(), Duration::from_mins(1)).await.expect("answered")
+        nodes
+            .cache
+            .put(id, Timestamp::from_micros(at), entry.clone(), Duration::from_mins(1))
+            .await
+            .expect("call succeeds")
     };
-    assert!(!put(now - 2_000_001).await, "two seconds old at least");
-    assert!(!put(now + 3_600_000_000).await, "from a server's time to come");
-    assert!(put(nodes.copies.look(id).await.expect("Redis answers").at.as_micros()).await);
+    assert!(!put(now - 2_000_001).await, "lookup is too old");
+    assert!(!put(now + 3_600_000_000).await, "lookup time is in the future");
+    assert!(put(nodes.cache.get(id).await.expect("Redis responds").at.as_micros()).await);
 }
 
-/// The claim's own token in a copy says nothing about whether the claim stands (D2).
+/// After a lost acknowledgement, only the durable tier can confirm the claim.
 #[tokio::test]
-async fn a_lost_acknowledgement_is_found_again_behind_a_copy() {
+async fn own_claim_bypasses_cache() {
     let nodes = Nodes::new().await;
     let owner = samples::owner();
     nodes.a.heartbeat(owner, LEASE).await.expect("a heartbeat");
     let claim = samples::claim(&samples::identity("acc-1", "k"), owner);
     nodes.durable.fail_next(Op::Claim, Fault::ReplyLost);
-    nodes.a.claim(claim.clone()).await.expect_err("its answer is lost");
-    held(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.kind(claim.identity.id()).await, Some(Kind::Running));
+    nodes.a.claim(claim.clone()).await.expect_err("reply is lost");
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.kind(claim.identity.id()).await, Some(CacheEntryKind::Running));
     assert_eq!(granted(&nodes.a.claim(claim).await), 1);
 }
 
-/// A byte that changed, a copy in another record's place, and nonsense are no answers.
 #[tokio::test]
-async fn what_is_damaged_or_misplaced_is_no_answer() {
-    for meddling in [
+async fn corrupt_or_misplaced_entry_is_ignored() {
+    for script in [
         "redis.call('SETRANGE', key, redis.call('STRLEN', key) - 20, 'x')",
         "redis.call('SETRANGE', key, 3, 'x')",
         "redis.call('SET', key, 'C' .. string.rep('x', 15))",
@@ -241,107 +243,104 @@ async fn what_is_damaged_or_misplaced_is_no_answer() {
     ] {
         let nodes = Nodes::new().await;
         let claim = nodes.completed("k").await;
-        held(nodes.b.claim(duplicate(&claim)).await);
-        nodes.meddle(meddling);
-        let (asked, found) = nodes.asks(nodes.b.claim(duplicate(&claim))).await;
-        assert!(asked, "{meddling}");
-        assert_eq!(held(found).response, Some(samples::response("answer")), "{meddling}");
+        existing_record(nodes.b.claim(duplicate(&claim)).await);
+        nodes.for_each_key(script);
+        let (hit_durable, found) = nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await;
+        assert!(hit_durable, "{script}");
+        assert_eq!(existing_record(found).response, Some(samples::response("answer")), "{script}");
     }
     let nodes = Nodes::new().await;
     let (one, other) = (nodes.completed("one").await, nodes.completed("other").await);
-    held(nodes.b.claim(duplicate(&one)).await);
-    let looked = nodes.copies.look(one.identity.id()).await.expect("Redis answers");
-    let copy = looked.copy.expect("a copy");
-    assert!(nodes.copies.put(other.identity.id(), looked.at, copy, Duration::from_mins(1)).await.expect("put"));
-    assert!(nodes.asks(nodes.b.claim(duplicate(&other))).await.0);
+    existing_record(nodes.b.claim(duplicate(&one)).await);
+    let lookup = nodes.cache.get(one.identity.id()).await.expect("Redis responds");
+    let entry = lookup.entry.expect("cache entry");
+    assert!(nodes.cache.put(other.identity.id(), lookup.at, entry, Duration::from_mins(1)).await.expect("put"));
+    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&other))).await.0);
 }
 
-/// Of what may run again, and of what nobody can tell, there are no copies.
 #[tokio::test]
-async fn only_what_runs_and_what_is_completed_is_copied() {
+async fn only_running_and_completed_records_are_cached() {
     let nodes = Nodes::new().await;
-    for outcome in [samples::failed(), samples::written_off()] {
+    for outcome in [samples::failed(), samples::unknown()] {
         let claim = nodes.claimed(&format!("{:?}", outcome.event)).await;
         let outcome: Outcome = outcome;
-        nodes.a.record(claim.identity.id(), claim.token, outcome).await.expect("recorded");
-        held(nodes.b.claim(duplicate(&claim)).await);
+        nodes.a.record_outcome(claim.identity.id(), claim.token, outcome).await.expect("recorded");
+        existing_record(nodes.b.claim(duplicate(&claim)).await);
         assert_eq!(nodes.kind(claim.identity.id()).await, None);
     }
-    let lapsed = nodes.claimed("lapsed").await;
-    nodes.a.retire(lapsed.owner).await.expect("retired");
-    held(nodes.b.claim(duplicate(&lapsed)).await);
-    assert_eq!(nodes.kind(lapsed.identity.id()).await, None);
+    let expired = nodes.claimed("lapsed").await;
+    nodes.a.release_lease(expired.owner).await.expect("lease released");
+    existing_record(nodes.b.claim(duplicate(&expired)).await);
+    assert_eq!(nodes.kind(expired.identity.id()).await, None);
 }
 
-/// A resolution is seen at once, on every node that reaches Redis.
 #[tokio::test]
-async fn a_resolved_record_is_answered_as_resolved() {
+async fn resolve_invalidates_cache() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
-    nodes.durable.retire(claim.owner).await.expect("retired");
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.durable.release_lease(claim.owner).await.expect("lease released");
     let resolution = Resolution::Completed { response: samples::response("by hand"), token: samples::token() };
-    assert_eq!(nodes.a.resolve(claim.identity.id(), resolution).await.expect("resolved"), Resolved::Done);
-    assert_eq!(held(nodes.b.claim(duplicate(&claim)).await).response, Some(samples::response("by hand")));
+    assert_eq!(nodes.a.resolve(claim.identity.id(), resolution).await.expect("resolved"), ResolveResult::Done);
+    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).response, Some(samples::response("by hand")));
 }
 
-/// FLUSHALL while operations run: the durable store is asked, and grants nothing twice.
 #[tokio::test]
-async fn a_flush_costs_a_question() {
+async fn flush_falls_back_to_durable_tier() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::at(&server.url(), &server.url()).await;
+    let nodes = Nodes::with_urls(&server.url(), &server.url()).await;
     let (running, completed) = (nodes.claimed("running").await, nodes.completed("completed").await);
     for claim in [&running, &completed] {
-        held(nodes.b.claim(duplicate(claim)).await);
+        existing_record(nodes.b.claim(duplicate(claim)).await);
         server.command(&["FLUSHALL"]).expect("flushed");
-        let (asked, found) = nodes.asks(nodes.b.claim(duplicate(claim))).await;
-        held(found);
-        assert!(asked);
+        let (hit_durable, found) = nodes.hits_durable(nodes.b.claim(duplicate(claim))).await;
+        existing_record(found);
+        assert!(hit_durable);
     }
 }
 
-/// A full server keeps nothing, and a purge still takes away what it has.
+/// A full server caches nothing new.
 #[tokio::test]
-async fn a_full_redis_costs_questions() {
+async fn full_redis_still_serves_and_invalidates() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::at(&server.url(), &server.url()).await;
+    let nodes = Nodes::with_urls(&server.url(), &server.url()).await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("set");
     let other = nodes.completed("other").await;
-    held(nodes.b.claim(duplicate(&other)).await);
+    existing_record(nodes.b.claim(duplicate(&other)).await);
     assert_eq!(nodes.kind(other.identity.id()).await, None);
-    assert!(!nodes.asks(nodes.b.claim(duplicate(&claim))).await.0, "it answers what it has");
-    assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), Purged::Done);
+    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0, "existing entries are still served");
+    assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
-/// A Redis that hangs: calls go on without it, and with it once it answers again.
 #[tokio::test]
-async fn a_redis_that_hangs_is_left_alone() {
+async fn hung_redis_is_bypassed_until_recovery() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::in_space(&key_prefix(), [Patience::default(); 2], &server.url(), &server.url()).await;
+    let nodes = Nodes::with_prefix(&key_prefix(), [Timeouts::default(); 2], &server.url(), &server.url()).await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     server.pause(true).expect("paused");
     for _ in 0..100 {
-        held(nodes.b.claim(duplicate(&claim)).await);
+        existing_record(nodes.b.claim(duplicate(&claim)).await);
     }
-    assert!(matches!(nodes.a.claim(duplicate(&claim)).await, Ok(Claimed::Held(_))));
-    server.pause(false).expect("goes on");
-    until("Redis to answer again", async || {
-        let (asked, _) = nodes.asks(nodes.b.claim(duplicate(&claim))).await;
-        (!asked).then_some(())
+    assert!(matches!(nodes.a.claim(duplicate(&claim)).await, Ok(ClaimResult::Exists(_))));
+    server.pause(false).expect("resumed");
+    wait_until("Redis to recover", async || {
+        let (hit_durable, _) = nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await;
+        (!hit_durable).then_some(())
     })
     .await;
 }
 
-/// Two durable stores on one Redis, each in a space of its own.
+/// Two durable stores share one Redis.
 #[tokio::test]
-async fn spaces_never_meet() {
+async fn key_prefixes_are_isolated() {
     let nodes = Nodes::new().await;
-    let other = Nodes::in_space(&format!("{}:more", nodes.space), [PATIENT; 2], &REDIS_7.url(), &REDIS_7.url()).await;
+    let other =
+        Nodes::with_prefix(&format!("{}:more", nodes.prefix), [LONG_TIMEOUTS; 2], &REDIS_7.url(), &REDIS_7.url()).await;
     let claim = nodes.completed("k").await;
-    held(nodes.b.claim(duplicate(&claim)).await);
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
     assert_eq!(granted(&other.b.claim(duplicate(&claim)).await), 1);
 }

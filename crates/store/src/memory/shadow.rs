@@ -1,13 +1,13 @@
-//! The counts of shadow mode in memory.
+//! In-memory shadow mode counters.
 
 use std::collections::{BTreeMap, HashMap};
 
 use oncekey_core::{Namespace, OwnerId};
 
 use crate::ShadowCount;
-use crate::shadow::kept_since;
+use crate::shadow::first_retained_day;
 
-/// Totals by day, namespace, route, kind and who counted.
+/// Totals by day, namespace, route, kind and owner.
 #[derive(Default)]
 pub(super) struct Counts(HashMap<(u32, Namespace, String, String, OwnerId), u64>);
 
@@ -17,15 +17,15 @@ impl Counts {
             let total = self.0.entry((*day, namespace.clone(), route.clone(), kind.clone(), owner)).or_default();
             *total = (*total).max(*count);
         }
-        if let Some(first) = kept_since(counts) {
+        if let Some(first) = first_retained_day(counts) {
             self.0.retain(|(day, ..), _| *day >= first);
         }
     }
 
     pub(super) fn sums(&self, namespace: &Namespace, since: u32) -> Vec<ShadowCount> {
         let mut sums = BTreeMap::<_, u64>::new();
-        for ((day, of, route, kind, _), count) in &self.0 {
-            if of == namespace && *day >= since {
+        for ((day, entry_namespace, route, kind, _), count) in &self.0 {
+            if entry_namespace == namespace && *day >= since {
                 *sums.entry((*day, route, kind)).or_default() += count;
             }
         }

@@ -1,4 +1,4 @@
-//! The records of the memory store and the orders they are kept in. Knows nothing of the trait or the clock.
+//! The records and indexes of the memory store.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -7,32 +7,35 @@ use std::time::Duration;
 use bytes::Bytes;
 use oncekey_core::{Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp};
 
+use super::audit_log::AuditLog;
 use super::queue::Queue;
-use super::trail::Trail;
-use crate::change::{self, OnOrder};
-use crate::{Acted, Deed, Due, Found, Gauges, Order, Reseal, Resolution, Stats, Swept};
+use crate::change::{self, CommandChange};
+use crate::{
+    ActionResult, AdminAction, AdminCommand, Gauges, RecordSnapshot, Reencryption, ReservedOperation, Resolution,
+    Stats, SweepStats,
+};
 
 /// A record with its response.
-pub(super) struct Kept {
+pub(super) struct Entry {
     pub(super) record: Record,
     pub(super) response: Option<Arc<RecordedResponse>>,
-    /// The number of its governing claim; listings go by it.
+    /// The sequence number of the current claim, which orders listings.
     seq: u64,
 }
 
-impl Kept {
-    /// Roughly the bytes it takes: its texts, its response and the record's own fields.
+impl Entry {
+    /// Returns the approximate size in bytes.
     pub(super) fn size(&self) -> u64 {
         let identity = &self.record.identity;
-        let texts = identity.namespace().as_str().len()
+        let identity_len = identity.namespace().as_str().len()
             + identity.scope().source().len()
             + identity.scope().value().len()
             + identity.key().as_str().len();
         let response = self.response.as_ref().map_or(0, |response| {
             let head: usize = response.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-            head + response.body.kept().map_or(0, Bytes::len)
+            head + response.body.stored_bytes().map_or(0, Bytes::len)
         });
-        (size_of::<Self>() + texts + response) as u64
+        (size_of::<Self>() + identity_len + response) as u64
     }
 }
 
@@ -40,29 +43,27 @@ pub(super) fn scope_of(record: &Record) -> (Namespace, Scope) {
     (record.identity.namespace().clone(), record.identity.scope().clone())
 }
 
-/// All records. The orders make a sweep step and a page cost what they return, not what is stored.
+/// All records, indexed so that the cost of a sweep or a page does not grow with the table.
 #[derive(Default)]
 pub(super) struct Table {
-    records: HashMap<RecordId, Kept>,
+    records: HashMap<RecordId, Entry>,
     by_claim: BTreeMap<u64, RecordId>,
     by_expiry: BTreeSet<(Timestamp, RecordId)>,
     processing: BTreeSet<RecordId>,
-    /// Until when each owner's heartbeat is valid.
+    /// The lease expiry of each owner.
     pub(super) owners: HashMap<OwnerId, Timestamp>,
     claims: u64,
-    /// Records as stored, by state, and the bytes of all of them.
+    /// The number of records in each stored state.
     counts: BTreeMap<&'static str, u64>,
     bytes: u64,
-    /// What operators did.
-    pub(super) trail: Trail,
-    /// The requests of accepted operations that haven't ended.
+    pub(super) audit_log: AuditLog,
     pub(super) queue: Queue,
-    /// Records by scope, once anyone has asked: nobody else pays for it.
+    /// Record counts by scope. Built on first use, so it costs nothing without quotas.
     by_scope: Option<HashMap<(Namespace, Scope), u64>>,
 }
 
 impl Table {
-    pub(super) fn get(&self, id: RecordId) -> Option<&Kept> {
+    pub(super) fn get(&self, id: RecordId) -> Option<&Entry> {
         self.records.get(&id)
     }
 
@@ -70,33 +71,33 @@ impl Table {
         self.owners.get(&owner).is_some_and(|until| now < *until)
     }
 
-    /// Stores a freshly claimed record in place of what was there, as the newest claim.
+    /// Inserts or replaces a record and makes it the newest claim.
     pub(super) fn put_claim(&mut self, id: RecordId, record: Record) {
         self.remove(id);
         self.claims += 1;
-        self.insert(id, Kept { record, response: None, seq: self.claims });
+        self.insert(id, Entry { record, response: None, seq: self.claims });
     }
 
-    /// Changes a record that is there.
+    /// Updates an existing record.
     pub(super) fn put(&mut self, id: RecordId, record: Record, response: Option<Arc<RecordedResponse>>) {
-        if let Some(kept) = self.remove(id) {
-            self.insert(id, Kept { record, response, seq: kept.seq });
+        if let Some(entry) = self.remove(id) {
+            self.insert(id, Entry { record, response, seq: entry.seq });
         }
     }
 
-    /// Replaces how a record is kept, if it is still what was seen of it.
-    pub(super) fn reseal(&mut self, id: RecordId, reseal: Reseal) -> bool {
-        let Some(kept) = self.records.get(&id) else { return false };
-        let Some(record) = change::on_reseal(&kept.record, &reseal) else { return false };
-        let response = reseal.response.or_else(|| kept.response.clone());
+    /// Replaces the encrypted parts of a record unless it has changed since it was read.
+    pub(super) fn reencrypt(&mut self, id: RecordId, update: Reencryption) -> bool {
+        let Some(entry) = self.records.get(&id) else { return false };
+        let Some(record) = change::on_reencrypt(&entry.record, &update) else { return false };
+        let response = update.response.or_else(|| entry.response.clone());
         self.put(id, record, response);
         true
     }
 
-    pub(super) fn remove(&mut self, id: RecordId) -> Option<Kept> {
-        let kept = self.records.remove(&id)?;
+    pub(super) fn remove(&mut self, id: RecordId) -> Option<Entry> {
+        let entry = self.records.remove(&id)?;
         if let Some(counts) = &mut self.by_scope {
-            let scope = scope_of(&kept.record);
+            let scope = scope_of(&entry.record);
             if let Some(count) = counts.get_mut(&scope) {
                 *count -= 1;
                 if *count == 0 {
@@ -104,58 +105,58 @@ impl Table {
                 }
             }
         }
-        *self.counts.entry(kept.record.state.name()).or_default() -= 1;
-        self.bytes -= kept.size();
-        self.by_claim.remove(&kept.seq);
+        *self.counts.entry(entry.record.state.name()).or_default() -= 1;
+        self.bytes -= entry.size();
+        self.by_claim.remove(&entry.seq);
         self.processing.remove(&id);
-        if let Some(expires) = kept.record.times.expires {
+        if let Some(expires) = entry.record.times.expires {
             self.by_expiry.remove(&(expires, id));
         }
-        Some(kept)
+        Some(entry)
     }
 
-    fn insert(&mut self, id: RecordId, kept: Kept) {
+    fn insert(&mut self, id: RecordId, entry: Entry) {
         if let Some(counts) = &mut self.by_scope {
-            *counts.entry(scope_of(&kept.record)).or_default() += 1;
+            *counts.entry(scope_of(&entry.record)).or_default() += 1;
         }
-        *self.counts.entry(kept.record.state.name()).or_default() += 1;
-        self.bytes += kept.size();
-        self.by_claim.insert(kept.seq, id);
-        if kept.record.state == State::Processing {
+        *self.counts.entry(entry.record.state.name()).or_default() += 1;
+        self.bytes += entry.size();
+        self.by_claim.insert(entry.seq, id);
+        if entry.record.state == State::Processing {
             self.processing.insert(id);
         }
-        if let Some(expires) = kept.record.times.expires {
+        if let Some(expires) = entry.record.times.expires {
             self.by_expiry.insert((expires, id));
         }
-        self.records.insert(id, kept);
+        self.records.insert(id, entry);
     }
 
-    /// Hands out what is due, as [`crate::Store::due`] says.
-    pub(super) fn due(&mut self, limit: u32, reserve: Duration, now: Timestamp) -> Vec<Due> {
-        let mut due = Vec::new();
-        while due.len() < limit as usize
+    /// Implements [`crate::Store::reserve_due`].
+    pub(super) fn reserve_due(&mut self, limit: u32, reserve_for: Duration, now: Timestamp) -> Vec<ReservedOperation> {
+        let mut reserved = Vec::new();
+        while reserved.len() < limit as usize
             && let Some(id) = self.queue.next(now)
         {
-            let kept = self.records.get(&id);
-            let open = kept.filter(|kept| matches!(kept.record.state, State::Processing | State::Unknown));
-            let (Some(kept), Some((accepted, request))) = (open, self.queue.get(id)) else {
+            let entry = self.records.get(&id);
+            let unfinished = entry.filter(|entry| matches!(entry.record.state, State::Processing | State::Unknown));
+            let (Some(entry), Some((queue_token, request))) = (unfinished, self.queue.get(id)) else {
                 self.queue.remove(id);
                 continue;
             };
-            let owner_alive = self.is_alive(kept.record.owner, now);
-            let found = Found { record: kept.record.clone(), response: None, owner_alive, now };
-            due.push(Due { found, request: request.clone(), accepted });
-            self.queue.put_off(id, now.after(reserve.max(Duration::from_micros(1))));
+            let owner_alive = self.is_alive(entry.record.owner, now);
+            let snapshot = RecordSnapshot { record: entry.record.clone(), response: None, owner_alive, now };
+            reserved.push(ReservedOperation { snapshot, request: request.clone(), queue_token });
+            self.queue.delay_until(id, now.after(reserve_for.max(Duration::from_micros(1))));
         }
-        due
+        reserved
     }
 
     pub(super) fn count_scope(&mut self, namespace: &Namespace, scope: &Scope) -> u64 {
         let records = &self.records;
         let counts = self.by_scope.get_or_insert_with(|| {
             let mut counts: HashMap<_, u64> = HashMap::new();
-            for kept in records.values() {
-                *counts.entry(scope_of(&kept.record)).or_default() += 1;
+            for entry in records.values() {
+                *counts.entry(scope_of(&entry.record)).or_default() += 1;
             }
             counts
         });
@@ -163,81 +164,82 @@ impl Table {
     }
 
     pub(super) fn add_replays(&mut self, id: RecordId, count: u32) {
-        if let Some(kept) = self.records.get_mut(&id) {
-            kept.record.replays = kept.record.replays.saturating_add(u64::from(count));
+        if let Some(entry) = self.records.get_mut(&id) {
+            entry.record.replays = entry.record.replays.saturating_add(u64::from(count));
         }
     }
 
-    /// Carries out an order on one record.
-    pub(super) fn operate(&mut self, id: RecordId, order: &Order, now: Timestamp) -> Acted {
-        let Some(kept) = self.get(id) else { return Acted::NotFound };
-        let line = match change::on_order(&kept.record, self.is_alive(kept.record.owner, now), order, now) {
-            OnOrder::Put(record, line) => {
+    pub(super) fn apply(&mut self, id: RecordId, command: &AdminCommand, now: Timestamp) -> ActionResult {
+        let Some(entry) = self.get(id) else { return ActionResult::NotFound };
+        let audit_entry = match change::on_command(&entry.record, self.is_alive(entry.record.owner, now), command, now)
+        {
+            CommandChange::Put(record, audit_entry) => {
                 self.queue.remove(id);
-                let response = match &order.deed {
-                    Deed::Resolve(Resolution::Completed { response, .. }) => Some(Arc::clone(response)),
-                    Deed::Resolve(Resolution::Failed) | Deed::Purge => None,
+                let response = match &command.action {
+                    AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(Arc::clone(response)),
+                    AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
                 };
                 self.put(id, *record, response);
-                line
+                audit_entry
             }
-            OnOrder::Delete(line) => {
+            CommandChange::Delete(audit_entry) => {
                 self.queue.remove(id);
                 self.remove(id);
-                line
+                audit_entry
             }
-            OnOrder::Answer(answer) => return answer,
+            CommandChange::Unchanged(result) => return result,
         };
-        if let Some(line) = line {
-            self.trail.add(line);
+        if let Some(audit_entry) = audit_entry {
+            self.audit_log.add(audit_entry);
         }
-        Acted::Done
+        ActionResult::Done
     }
 
-    /// Records from the newest claim to the oldest, those before claim number `seq`.
-    pub(super) fn newest_before(&self, seq: u64) -> impl Iterator<Item = (u64, &Kept)> {
+    /// Iterates over the records claimed before `seq`, newest first.
+    pub(super) fn newest_before(&self, seq: u64) -> impl Iterator<Item = (u64, &Entry)> {
         self.by_claim.range(..seq).rev().filter_map(|(seq, id)| Some((*seq, self.records.get(id)?)))
     }
 
-    /// Costs what is `processing`, not what is stored.
+    /// Takes time proportional to the number of `processing` records.
     pub(super) fn gauges(&self, now: Timestamp) -> Gauges {
         let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
         records.extend(&self.counts);
-        let (mut lapsed, mut oldest) = (0, None);
+        let (mut expired_claims, mut oldest) = (0, None);
         let running = self.processing.iter().filter_map(|id| Some(&self.records.get(id)?.record));
-        for record in running.filter(|record| !record.is_waiting()) {
+        for record in running.filter(|record| !record.is_queued()) {
             if change::is_live(record, self.is_alive(record.owner, now), now) {
                 oldest = oldest.max(Some(now.since(record.times.started)));
             } else {
-                lapsed += 1;
+                expired_claims += 1;
             }
         }
-        *records.entry(State::Processing.name()).or_default() -= lapsed;
-        *records.entry(State::Unknown.name()).or_default() += lapsed;
+        *records.entry(State::Processing.name()).or_default() -= expired_claims;
+        *records.entry(State::Unknown.name()).or_default() += expired_claims;
         let first_expired = self.by_expiry.first().map(|(expires, _)| *expires).filter(|expires| *expires <= now);
         Gauges {
             stats: Stats { records, bytes: self.bytes },
             oldest_processing: oldest,
             oldest_expired: first_expired.map(|expires| now.since(expires)),
             backlog: self.queue.len() as u64,
-            oldest_waiting: self.queue.waiting_since().map(|since| now.since(since)),
+            oldest_queued: self.queue.waiting_since().map(|since| now.since(since)),
         }
     }
 
-    /// Marks what lapsed, then deletes what expired, so that a claim that lapsed long ago goes in one step.
-    pub(super) fn sweep(&mut self, now: Timestamp, limit: u32) -> Swept {
+    /// Marks expired claims unknown before deleting expired records, so that a very old claim is
+    /// removed in one sweep.
+    pub(super) fn sweep(&mut self, now: Timestamp, limit: u32) -> SweepStats {
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        let lapsed: Vec<(RecordId, Record)> = self
+        let expired_claims: Vec<(RecordId, Record)> = self
             .processing
             .iter()
             .filter_map(|id| {
                 let record = &self.records.get(id)?.record;
-                Some((*id, change::on_lapse(record, self.is_alive(record.owner, now), now)?))
+                Some((*id, change::on_claim_expiry(record, self.is_alive(record.owner, now), now)?))
             })
             .take(limit)
             .collect();
-        let marked = lapsed.len();
-        for (id, record) in lapsed {
+        let marked = expired_claims.len();
+        for (id, record) in expired_claims {
             self.put(id, record, None);
         }
         let expired: Vec<RecordId> =
@@ -246,10 +248,10 @@ impl Table {
             self.queue.remove(*id);
             self.remove(*id);
         }
-        self.trail.shorten(now);
-        // An owner without a heartbeat and one whose heartbeat has lapsed are the same.
+        self.audit_log.prune(now);
+        // An expired lease is equivalent to a missing one.
         self.owners.retain(|_, until| now < *until);
         let more = marked == limit || expired.len() == limit;
-        Swept { deleted: expired.len() as u64, lapsed: marked as u64, more }
+        SweepStats { deleted: expired.len() as u64, marked_unknown: marked as u64, has_more: more }
     }
 }

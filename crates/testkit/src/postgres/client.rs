@@ -31,7 +31,7 @@ impl Postgres {
 
     /// Returns the connection URL of a database.
     pub fn url(&self, database: &str) -> String {
-        PostgresServer::url_by(self.address, database)
+        PostgresServer::url_at(self.address, database)
     }
 
     /// Creates an empty database that no other test uses and returns its name.
@@ -69,7 +69,9 @@ impl Postgres {
     pub fn drop_database(&self, name: &str) -> io::Result<()> {
         let drop = async { self.execute("postgres", &format!("DROP DATABASE {name} WITH (FORCE)")).await };
         let run = || tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(drop);
-        std::thread::scope(|scope| scope.spawn(run).join().unwrap_or_else(|_| Err(io::Error::other("it panicked"))))
+        std::thread::scope(|scope| {
+            scope.spawn(run).join().unwrap_or_else(|_| Err(io::Error::other("the thread panicked")))
+        })
     }
 
     /// Runs one or more statements in a database.

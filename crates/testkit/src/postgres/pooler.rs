@@ -1,4 +1,4 @@
-//! PgBouncer in transaction mode: each transaction may run on another of the server's connections.
+//! PgBouncer in transaction mode, where each transaction may use a different server connection.
 
 use std::fs;
 use std::io;
@@ -6,17 +6,17 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{Postgres, PostgresServer, give, run, unprivileged};
-use crate::watch::Watched;
+use super::{Postgres, PostgresServer, chown_to_server, run, unprivileged};
+use crate::watchdog::Watchdog;
 use crate::{block_until, free_address};
 
 const PROGRAM: &str = "/usr/sbin/pgbouncer";
 
-/// A running PgBouncer. Gone with the value, or with the process.
+/// A running PgBouncer. It stops when this value is dropped or the process exits.
 #[derive(Debug)]
 pub struct Pooler {
     address: SocketAddr,
-    watched: Watched,
+    watchdog: Watchdog,
 }
 
 impl Pooler {
@@ -26,19 +26,19 @@ impl Pooler {
         Self::start_with(server, 10)
     }
 
-    /// The same with so many of the server's connections for each database.
+    /// Like [`start`](Self::start), with a pool size of `connections` per database.
     pub fn start_with(server: &Postgres, connections: u32) -> io::Result<Self> {
         let directory = crate::scratch_dir()?;
-        give(directory.path())?;
-        let (address, to) = (free_address()?, server.address());
+        chown_to_server(directory.path())?;
+        let (address, target) = (free_address()?, server.address());
         let path = directory.path().to_owned();
         let path = path.display();
         let mut configuration = format!(
             "[databases]\n* = host={} port={}\n[pgbouncer]\nlisten_addr = {}\nlisten_port = {}\nunix_socket_dir =\n\
              auth_type = trust\nauth_file = {path}/users.txt\npool_mode = transaction\nserver_idle_timeout = 5\n\
              max_client_conn = 1000\ndefault_pool_size = {connections}\nlogfile = {path}/log\npidfile = {path}/pid\n",
-            to.ip(),
-            to.port(),
+            target.ip(),
+            target.port(),
             address.ip(),
             address.port(),
         );
@@ -47,27 +47,27 @@ impl Pooler {
         }
         for (name, content) in [("users.txt", "\"postgres\" \"\"\n"), ("pgbouncer.ini", &configuration)] {
             fs::write(directory.path().join(name), content)?;
-            give(&directory.path().join(name))?;
+            chown_to_server(&directory.path().join(name))?;
         }
         let ini = directory.path().join("pgbouncer.ini");
-        let watched = Watched::over(directory, "pid")?;
+        let watchdog = Watchdog::new(directory, "pid")?;
         run(unprivileged(Path::new(PROGRAM)).args(["-d", "-q"]).arg(ini))?;
         block_until("PgBouncer to listen", || TcpStream::connect(address).is_ok())?;
-        Ok(Self { address, watched })
+        Ok(Self { address, watchdog })
     }
 
     pub(crate) fn log_file(&self) -> PathBuf {
-        self.watched.log_file()
+        self.watchdog.log_file()
     }
 
-    /// Where it listens.
+    /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The URL of a database by way of it.
+    /// Returns the URL of a database through this pooler.
     pub fn url(&self, database: &str) -> String {
-        PostgresServer::url_by(self.address, database)
+        PostgresServer::url_at(self.address, database)
     }
 }
 

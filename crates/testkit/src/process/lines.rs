@@ -1,4 +1,4 @@
-//! What a program writes, line by line, while it runs.
+//! Line-by-line capture of a process's output.
 
 use std::io;
 
@@ -6,12 +6,12 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::PATIENCE;
+use crate::TEST_TIMEOUT;
 
 /// Limits how much of one stream appears in a failure report.
 const MAX_ECHOED_LINES: usize = 500;
 
-/// The lines of one output stream, complete ones only, without their line ends.
+/// The complete lines of one output stream, without line endings.
 #[derive(Debug)]
 pub struct Lines(watch::Receiver<Vec<String>>);
 
@@ -44,29 +44,29 @@ impl Lines {
         Self(receiver)
     }
 
-    /// All lines so far.
+    /// Returns the lines captured so far.
     pub fn all(&self) -> Vec<String> {
         self.0.borrow().clone()
     }
 
-    /// All lines, once the stream has ended: the program's end can be seen before its last words are read.
-    pub async fn whole(&self) -> Vec<String> {
+    /// Waits for EOF and returns all lines. A process can exit before its last output has been read.
+    pub async fn wait_for_eof(&self) -> Vec<String> {
         let mut receiver = self.0.clone();
-        // It ends with the stream's reader, since nothing suits it.
-        let _ = tokio::time::timeout(PATIENCE, receiver.wait_for(|_| false)).await;
+        // The predicate never matches, so this waits until the reader task exits.
+        let _ = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|_| false)).await;
         self.all()
     }
 
-    /// The first line that contains the text, written before or after this call. Fails when the stream ends without it,
-    /// or after [`PATIENCE`], with all lines there were.
+    /// Returns the first line that contains `text`, waiting for it if necessary. Fails at EOF or
+    /// after [`TEST_TIMEOUT`]. The error includes all output.
     pub async fn wait_for(&self, text: &str) -> io::Result<String> {
         let mut receiver = self.0.clone();
-        let has_it = |lines: &Vec<String>| lines.iter().any(|line| line.contains(text));
-        let waited = tokio::time::timeout(PATIENCE, receiver.wait_for(has_it)).await;
+        let contains_text = |lines: &Vec<String>| lines.iter().any(|line| line.contains(text));
+        let waited = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(contains_text)).await;
         let found = self.0.borrow().iter().find(|line| line.contains(text)).cloned();
         found.ok_or_else(|| {
-            let why = if waited.is_err() { "not written in time" } else { "not written before the end" };
-            io::Error::other(format!("`{text}` was {why}; the lines were:\n{}", self.all().join("\n")))
+            let reason = if waited.is_err() { "not written in time" } else { "not written before EOF" };
+            io::Error::other(format!("`{text}` was {reason}; the lines were:\n{}", self.all().join("\n")))
         })
     }
 }

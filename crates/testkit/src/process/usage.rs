@@ -1,4 +1,4 @@
-//! What a process costs, as the kernel counts it (`/proc`, so Linux only).
+//! Process resource usage from `/proc`. Linux only.
 
 use std::fs;
 use std::io;
@@ -8,64 +8,64 @@ use rustix::process::Pid;
 
 /// The memory of a process, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Memory {
-    /// Resident now (`VmRSS`).
+pub struct MemoryUsage {
+    /// Current resident set size (`VmRSS`).
     pub resident: u64,
-    /// The most that was resident since the start (`VmHWM`).
+    /// Peak resident set size (`VmHWM`).
     pub peak: u64,
-    /// The most address space since the start, used or not (`VmPeak`).
+    /// Peak virtual memory size (`VmPeak`).
     pub reserved: u64,
 }
 
-pub(super) fn memory(pid: i32) -> io::Result<Memory> {
+pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let bytes = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
         let kibibytes = line.and_then(|rest| rest.trim().strip_suffix(" kB")).and_then(|text| text.parse::<u64>().ok());
         kibibytes.map(|kibibytes| kibibytes * 1024).ok_or_else(|| missing(name))
     };
-    Ok(Memory { resident: bytes("VmRSS:")?, peak: bytes("VmHWM:")?, reserved: bytes("VmPeak:")? })
+    Ok(MemoryUsage { resident: bytes("VmRSS:")?, peak: bytes("VmHWM:")?, reserved: bytes("VmPeak:")? })
 }
 
 pub(super) fn cpu_time(pid: i32) -> io::Result<Duration> {
-    let fields = fields(pid)?;
+    let fields = stat_fields(pid)?;
     Ok(ticks(fields[UTIME] + fields[UTIME + 1]))
 }
 
-/// CPU time of a process, of its children, and of those that it has had.
-pub(crate) fn family_cpu_time(pid: i32) -> io::Result<Duration> {
-    let mut total: u64 = fields(pid)?[UTIME..].iter().sum();
+/// Returns the CPU time of a process and its running and reaped children.
+pub(crate) fn cpu_time_with_children(pid: i32) -> io::Result<Duration> {
+    let mut total: u64 = stat_fields(pid)?[UTIME..].iter().sum();
     for child in children(pid)? {
-        // One that has ended meanwhile is counted with its parent's next time.
-        if let Ok(fields) = fields(child.as_raw_nonzero().get()) {
+        // A child that just exited is included in the parent's total on the next call.
+        if let Ok(fields) = stat_fields(child.as_raw_nonzero().get()) {
             total += fields[UTIME] + fields[UTIME + 1];
         }
     }
     Ok(ticks(total))
 }
 
-/// The children that a process has at the moment.
+/// Returns the current children of a process.
 pub fn children(pid: i32) -> io::Result<Vec<Pid>> {
     let mut children = Vec::new();
     for process in fs::read_dir("/proc")? {
         let Some(child) = process?.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-        if fields(child).is_ok_and(|fields| fields[PARENT] == u64::from(pid.unsigned_abs())) {
+        if stat_fields(child).is_ok_and(|fields| fields[PPID] == u64::from(pid.unsigned_abs())) {
             children.extend(Pid::from_raw(child));
         }
     }
     Ok(children)
 }
 
-/// Where in [`fields`] the parent's pid stands, and the times: user, system, and the same of children that were waited for.
-const PARENT: usize = 0;
+/// Indexes into [`stat_fields`]. `utime` is followed by `stime`, `cutime` and `cstime`.
+const PPID: usize = 0;
 const UTIME: usize = 10;
 
-/// Of `/proc/PID/stat`, the fields from the parent's pid to the last time.
-fn fields(pid: i32) -> io::Result<[u64; 14]> {
+/// Returns the fields of `/proc/PID/stat` from `ppid` to `cstime`.
+fn stat_fields(pid: i32) -> io::Result<[u64; 14]> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     // The second field is the program's name in parentheses and may itself hold spaces and parentheses.
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
-    // Some in between may be negative, and aren't asked for.
+    // Some unused fields may be negative.
     let fields = after_name.split_whitespace().skip(1).map(|field| field.parse().unwrap_or(0));
     fields.take(14).collect::<Vec<u64>>().try_into().map_err(|_| missing("utime"))
 }

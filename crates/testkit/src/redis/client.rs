@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::io::{self, BufRead, BufReader, Write as _};
 use std::net::{SocketAddr, TcpStream};
 
-use crate::PATIENCE;
+use crate::TEST_TIMEOUT;
 
 /// A blocking client for a running server. Each call connects without a password or TLS.
 #[derive(Debug)]
@@ -28,12 +28,12 @@ impl Redis {
     }
 
     /// Runs a command and returns the reply as text, with one array element per line.
-    pub fn command(&self, words: &[&str]) -> io::Result<String> {
+    pub fn command(&self, args: &[&str]) -> io::Result<String> {
         let mut stream = TcpStream::connect(self.address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        let mut request = format!("*{}\r\n", words.len());
-        for word in words {
-            let _ = write!(request, "${}\r\n{word}\r\n", word.len()); // writing to a string cannot fail
+        stream.set_read_timeout(Some(TEST_TIMEOUT))?;
+        let mut request = format!("*{}\r\n", args.len());
+        for arg in args {
+            let _ = write!(request, "${}\r\n{arg}\r\n", arg.len()); // writing to a string cannot fail
         }
         stream.write_all(request.as_bytes())?;
         read_reply(&mut BufReader::new(stream))
@@ -44,11 +44,11 @@ impl Redis {
         const DUMP: &str = "local read = { string = { 'GET' }, hash = { 'HGETALL' }, zset = { 'ZRANGE', '0', '-1', 'WITHSCORES' } } \
             local all = {} \
             for _, key in ipairs(redis.call('KEYS', ARGV[1])) do \
-                local how = read[redis.call('TYPE', key).ok] \
-                local held = redis.call(how[1], key, unpack(how, 2)) \
-                if type(held) ~= 'table' then held = { held } end \
+                local cmd = read[redis.call('TYPE', key).ok] \
+                local value = redis.call(cmd[1], key, unpack(cmd, 2)) \
+                if type(value) ~= 'table' then value = { value } end \
                 all[#all + 1] = key \
-                for _, part in ipairs(held) do all[#all + 1] = part end \
+                for _, part in ipairs(value) do all[#all + 1] = part end \
             end \
             return all";
         self.command(&["EVAL", DUMP, "0", pattern])
@@ -56,9 +56,9 @@ impl Redis {
 }
 
 /// Reads one complete RESP2 reply.
-fn read_reply(from: &mut impl BufRead) -> io::Result<String> {
+fn read_reply(reader: &mut impl BufRead) -> io::Result<String> {
     let mut line = String::new();
-    if from.read_line(&mut line)? == 0 {
+    if reader.read_line(&mut line)? == 0 {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
     let (kind, rest) = line.trim_end().split_at_checked(1).ok_or(io::ErrorKind::InvalidData)?;
@@ -69,12 +69,12 @@ fn read_reply(from: &mut impl BufRead) -> io::Result<String> {
         "$" => {
             let Ok(length) = usize::try_from(length()?) else { return Ok(String::new()) };
             let mut bytes = vec![0; length + 2];
-            from.read_exact(&mut bytes)?;
+            reader.read_exact(&mut bytes)?;
             bytes.truncate(length);
             Ok(String::from_utf8_lossy(&bytes).into_owned())
         }
         "*" => {
-            let parts = (0..length()?).map(|_| read_reply(from)).collect::<io::Result<Vec<_>>>()?;
+            let parts = (0..length()?).map(|_| read_reply(reader)).collect::<io::Result<Vec<_>>>()?;
             Ok(parts.join("\n"))
         }
         _ => Err(io::ErrorKind::InvalidData.into()),

@@ -1,4 +1,4 @@
-//! A cluster: three masters, each with a replica.
+//! A Redis Cluster with three masters and three replicas.
 
 use std::io;
 
@@ -6,69 +6,70 @@ use crate::{block_until, free_address};
 
 use super::{RedisRelease, RedisServer};
 
-/// Slots of a cluster.
 const SLOTS: u16 = 16384;
 
-/// How long a node may be silent before the others take it for gone, in milliseconds, while they meet and once one was ended.
-const NODE_TIMEOUT: u32 = 1000;
+/// `cluster-node-timeout` during startup and failover, in milliseconds.
+const SHORT_NODE_TIMEOUT: u32 = 1000;
 
-/// The same at all other times: on a busy machine a node that lives may be silent for long.
-const PATIENT_NODE_TIMEOUT: u32 = 60_000;
+/// The timeout at all other times, which avoids spurious failovers on a busy machine.
+const LONG_NODE_TIMEOUT: u32 = 60_000;
 
 /// Three masters and their replicas.
 #[derive(Debug)]
 pub struct RedisCluster {
-    /// The masters of the beginning, then the replica of each.
+    /// The initial masters, followed by their replicas in the same order.
     pub nodes: Vec<RedisServer>,
 }
 
 impl RedisCluster {
-    /// Starts one and waits until it serves all slots and every replica has caught up. Blocks for some seconds.
+    /// Starts a cluster and blocks until all slots are served and the replicas are in sync. Takes a
+    /// few seconds.
     pub fn start(release: RedisRelease, settings: &str) -> io::Result<Self> {
         let settings = format!(
-            "cluster-enabled yes\ncluster-config-file nodes.conf\ncluster-node-timeout {NODE_TIMEOUT}\n\
+            "cluster-enabled yes\ncluster-config-file nodes.conf\ncluster-node-timeout {SHORT_NODE_TIMEOUT}\n\
              cluster-replica-validity-factor 0\n{settings}"
         );
-        // The port of the nodes among themselves is ten thousand above the clients' unless it is said, and may not exist there.
+        // The default bus port is the client port plus 10000, which may be out of range.
         let start = |_| {
             let settings = format!("{settings}\ncluster-port {}", free_address()?.port());
             RedisServer::start_with(release, &settings, &[])
         };
         let nodes = (0..6).map(start).collect::<io::Result<Vec<_>>>()?;
-        let started = Self { nodes };
-        let first = started.nodes[0].address();
-        for (at, node) in started.nodes.iter().enumerate() {
-            if at > 0 {
-                let bus = first_bus(&started.nodes[0])?;
+        let cluster = Self { nodes };
+        let first = cluster.nodes[0].address();
+        for (index, node) in cluster.nodes.iter().enumerate() {
+            if index > 0 {
+                let bus = bus_port(&cluster.nodes[0])?;
                 node.command(&["CLUSTER", "MEET", "127.0.0.1", &first.port().to_string(), &bus])?;
             }
-            if at < 3 {
+            if index < 3 {
                 let third = SLOTS / 3 + 1;
-                let from = third * u16::try_from(at).map_err(io::Error::other)?;
+                let from = third * u16::try_from(index).map_err(io::Error::other)?;
                 let slots: Vec<_> = (from..SLOTS.min(from + third)).map(|slot| slot.to_string()).collect();
-                let words = ["CLUSTER", "ADDSLOTS"].into_iter().chain(slots.iter().map(String::as_str));
-                node.command(&words.collect::<Vec<_>>())?;
+                let args = ["CLUSTER", "ADDSLOTS"].into_iter().chain(slots.iter().map(String::as_str));
+                node.command(&args.collect::<Vec<_>>())?;
             }
         }
-        block_until("the nodes to meet", || started.nodes.iter().all(|node| known(node) == 6))?;
-        for at in 3..6 {
-            let master = started.id(at - 3)?;
-            block_until("a replica", || started.nodes[at].command(&["CLUSTER", "REPLICATE", &master]).is_ok())?;
+        block_until("the nodes to meet", || cluster.nodes.iter().all(|node| known_nodes(node) == 6))?;
+        for index in 3..6 {
+            let master = cluster.id(index - 3)?;
+            block_until("a replica", || cluster.nodes[index].command(&["CLUSTER", "REPLICATE", &master]).is_ok())?;
         }
-        started.settled()?;
-        started.set_node_timeout(PATIENT_NODE_TIMEOUT);
-        Ok(started)
+        cluster.wait_until_healthy()?;
+        cluster.set_node_timeout(LONG_NODE_TIMEOUT);
+        Ok(cluster)
     }
 
-    /// Sets it on each node that runs.
+    /// Sets the timeout on every running node.
     fn set_node_timeout(&self, timeout: u32) {
         for node in &self.nodes {
             let _ = node.command(&["CONFIG", "SET", "cluster-node-timeout", &timeout.to_string()]);
         }
     }
 
-    /// Waits until the cluster serves all slots, by every node that runs, and every replica has caught up. Blocks.
-    pub fn settled(&self) -> io::Result<()> {
+    /// Blocks until all slots are served and the replicas are in sync. Returns immediately if any
+    /// node is down.
+    pub fn wait_until_healthy(&self) -> io::Result<()> {
         block_until("the cluster", || {
             self.nodes.iter().all(|node| {
                 let Ok(info) = node.command(&["CLUSTER", "INFO"]) else { return true };
@@ -80,27 +81,27 @@ impl RedisCluster {
         })
     }
 
-    /// The id by which the cluster knows a node.
-    pub fn id(&self, at: usize) -> io::Result<String> {
-        self.nodes[at].command(&["CLUSTER", "MYID"])
+    /// Returns the cluster ID of the node at `index`.
+    pub fn id(&self, index: usize) -> io::Result<String> {
+        self.nodes[index].command(&["CLUSTER", "MYID"])
     }
 
-    /// `redis-cluster://…`.
+    /// Returns the `redis-cluster://` URL.
     pub fn url(&self) -> String {
         let addresses: Vec<_> = self.nodes.iter().take(3).map(|node| node.address().to_string()).collect();
         format!("redis-cluster://{}", addresses.join(","))
     }
 
-    /// Waits until a replica has taken over from the master at `at`, which has ended. Blocks.
-    pub fn failed_over(&self, at: usize) -> io::Result<()> {
-        self.set_node_timeout(NODE_TIMEOUT);
-        block_until("the failover", || !is_replica(&self.nodes[at + 3]) && self.serves(at + 3))?;
-        self.set_node_timeout(PATIENT_NODE_TIMEOUT);
+    /// Blocks until a replica replaces the stopped master at `index`.
+    pub fn wait_for_failover(&self, index: usize) -> io::Result<()> {
+        self.set_node_timeout(SHORT_NODE_TIMEOUT);
+        block_until("the failover", || !is_replica(&self.nodes[index + 3]) && self.is_serving(index + 3))?;
+        self.set_node_timeout(LONG_NODE_TIMEOUT);
         Ok(())
     }
 
-    fn serves(&self, at: usize) -> bool {
-        self.nodes[at].command(&["CLUSTER", "INFO"]).is_ok_and(|info| info.contains("cluster_state:ok"))
+    fn is_serving(&self, index: usize) -> bool {
+        self.nodes[index].command(&["CLUSTER", "INFO"]).is_ok_and(|info| info.contains("cluster_state:ok"))
     }
 
     /// Moves a slot from one master to another, its keys one at a time, as `redis-cli --cluster reshard` does. Blocks.
@@ -110,7 +111,7 @@ impl RedisCluster {
         target.command(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &source_id])?;
         source.command(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &target_id])?;
         loop {
-            // Keys hold any bytes, so the server itself names them to the other.
+            // Keys are binary and this client handles only text, so migrate them in a script.
             let script = "local keys = redis.call('CLUSTER', 'GETKEYSINSLOT', ARGV[1], '10') \
                           if #keys == 0 then return 0 end \
                           redis.call('MIGRATE', '127.0.0.1', ARGV[2], '', '0', '5000', 'KEYS', unpack(keys)) return #keys";
@@ -126,14 +127,13 @@ impl RedisCluster {
     }
 }
 
-/// The port on which a node listens to the others.
-fn first_bus(node: &RedisServer) -> io::Result<String> {
-    let answer = node.command(&["CONFIG", "GET", "cluster-port"])?;
-    answer.lines().last().map(str::to_owned).ok_or_else(|| io::ErrorKind::InvalidData.into())
+/// Returns the node's cluster bus port.
+fn bus_port(node: &RedisServer) -> io::Result<String> {
+    let reply = node.command(&["CONFIG", "GET", "cluster-port"])?;
+    reply.lines().last().map(str::to_owned).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-/// How many nodes one knows.
-fn known(node: &RedisServer) -> usize {
+fn known_nodes(node: &RedisServer) -> usize {
     let nodes = node.command(&["CLUSTER", "NODES"]).unwrap_or_default();
     nodes.lines().filter(|line| !line.contains("handshake")).count()
 }

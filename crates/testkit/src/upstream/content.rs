@@ -1,74 +1,75 @@
-//! The bodies that the counting upstream answers with, piece by piece, so that a large one is never in memory whole.
+//! Response bodies for the counting upstream. Large bodies are generated one chunk at a time.
 
 use std::sync::LazyLock;
 
 use bytes::Bytes;
 
-use super::book::Arrival;
-use super::script::Kind;
+use super::script::BodyKind;
+use super::state::RecordedRequest;
 
-/// The largest piece of a payload.
-const PIECE: u64 = 16 * 1024;
+const CHUNK_SIZE: u64 = 16 * 1024;
 
-/// The body of one answer.
+/// A response body.
 #[derive(Clone, Debug)]
 pub(super) enum Content {
-    Whole { pieces: Vec<Bytes>, media_type: Option<&'static str> },
+    Buffered { chunks: Vec<Bytes>, media_type: Option<&'static str> },
     Payload { serial: u32, length: u64 },
 }
 
 impl Content {
-    /// The body of the given kind for an execution; `request` is the request's body, for an echo.
-    pub(super) fn new(kind: Kind, arrival: &Arrival, request: Bytes) -> Self {
-        let serial = arrival.serial;
+    /// Builds the body for an execution. `request` is the request body to echo.
+    pub(super) fn new(kind: BodyKind, recorded: &RecordedRequest, request: Bytes) -> Self {
+        let serial = recorded.serial;
         match kind {
-            Kind::Payload(length) => Self::Payload { serial, length },
-            Kind::Nothing => Self::Whole { pieces: Vec::new(), media_type: None },
-            Kind::Echo => Self::Whole { pieces: vec![request], media_type: Some("application/octet-stream") },
-            Kind::Events => {
+            BodyKind::Payload(length) => Self::Payload { serial, length },
+            BodyKind::Empty => Self::Buffered { chunks: Vec::new(), media_type: None },
+            BodyKind::Echo => Self::Buffered { chunks: vec![request], media_type: Some("application/octet-stream") },
+            BodyKind::Events => {
                 let event = |number| Bytes::from(format!("id: {serial}-{number}\ndata: event {number}\n\n"));
-                Self::Whole { pieces: (1..=3).map(event).collect(), media_type: Some("text/event-stream") }
+                Self::Buffered { chunks: (1..=3).map(event).collect(), media_type: Some("text/event-stream") }
             }
-            Kind::Json => {
-                let Arrival { execution, scope, key, .. } = arrival;
+            BodyKind::Json => {
+                let RecordedRequest { execution, scope, key, .. } = recorded;
                 let json = serde_json::json!({ "serial": serial, "execution": execution, "scope": scope, "key": key });
                 let mut tail = Bytes::from(json.to_string());
-                // Two pieces, so that a gate or a cut in the middle of the body has a middle.
+                // Use two chunks so that a gate or cut can fall mid-body.
                 let head = tail.split_to(tail.len() / 2);
-                Self::Whole { pieces: vec![head, tail], media_type: Some("application/json") }
+                Self::Buffered { chunks: vec![head, tail], media_type: Some("application/json") }
             }
         }
     }
 
     pub(super) fn media_type(&self) -> Option<&'static str> {
         match self {
-            Self::Whole { media_type, .. } => *media_type,
+            Self::Buffered { media_type, .. } => *media_type,
             Self::Payload { .. } => Some("application/octet-stream"),
         }
     }
 
     pub(super) fn length(&self) -> u64 {
         match self {
-            Self::Whole { pieces, .. } => pieces.iter().map(|piece| piece.len() as u64).sum(),
+            Self::Buffered { chunks, .. } => chunks.iter().map(|chunk| chunk.len() as u64).sum(),
             Self::Payload { length, .. } => *length,
         }
     }
 
-    /// The piece of this number, from 0; `None` past the end.
-    pub(super) fn piece(&self, number: usize) -> Option<Bytes> {
+    /// Returns the chunk at `index`, or `None` past the end.
+    pub(super) fn chunk(&self, index: usize) -> Option<Bytes> {
         match self {
-            Self::Whole { pieces, .. } => pieces.get(number).cloned(),
+            Self::Buffered { chunks, .. } => chunks.get(index).cloned(),
             Self::Payload { serial, length } => {
-                let start = number as u64 * PIECE;
-                let end = (start + PIECE).min(*length);
+                let start = index as u64 * CHUNK_SIZE;
+                let end = (start + CHUNK_SIZE).min(*length);
                 (start < end).then(|| payload_range(*serial, start, end))
             }
         }
     }
 }
 
-/// The body of `X-Test-Body-Bytes: N` in the answer with this serial number: the number in four bytes, big endian, then
-/// bytes that run through 00–FF and shift with every 256, so that a lost, doubled or moved stretch shows.
+/// Returns the body that `X-Test-Body-Bytes` produces for a serial number.
+///
+/// It starts with the serial as four big-endian bytes. The rest cycles through all byte values and
+/// shifts every 256 bytes, which reveals lost, duplicated or reordered data.
 pub fn payload(serial: u32, length: u64) -> Bytes {
     payload_range(serial, 0, length)
 }

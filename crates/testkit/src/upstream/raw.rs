@@ -1,19 +1,20 @@
-//! Answers that hyper rightly refuses to give: a body that ends with the connection, and one that is cut short.
+//! Close-delimited and truncated responses, which hyper cannot produce.
 
 use std::io;
 
 use http::Response;
 
-use super::book::Book;
 use super::content::Content;
 use super::script::{Framing, Script};
 use super::socket::SharedSocket;
-use crate::Cut;
+use super::state::State;
+use crate::CloseMode;
 
-/// Writes the answer past hyper, as far as the script lets it go. The caller then drops the connection.
+/// Writes the response directly to the socket, up to the script's limit. The caller must then drop
+/// the connection.
 pub(super) async fn write(
     socket: &SharedSocket,
-    book: &Book,
+    state: &State,
     script: &Script,
     response: &Response<()>,
     content: &Content,
@@ -24,9 +25,9 @@ pub(super) async fn write(
     };
     if let Some(limit) = limit {
         socket.write_raw(&head(script, response)).await?;
-        write_body(socket, book, script, content, limit).await?;
+        write_body(socket, state, script, content, limit).await?;
     }
-    if script.cut.is_some_and(|cut| cut.how == Cut::Rst) {
+    if script.cut.is_some_and(|cut| cut.mode == CloseMode::Rst) {
         socket.reset_on_close()?;
     }
     Ok(())
@@ -48,27 +49,28 @@ fn head(script: &Script, response: &Response<()>) -> Vec<u8> {
     head
 }
 
-/// Writes at most `limit` bytes of the body. A chunked body never gets its last chunk: only cut ones come here.
+/// Writes up to `limit` body bytes. Chunked bodies here are always truncated, so the terminating
+/// chunk is omitted.
 async fn write_body(
     socket: &SharedSocket,
-    book: &Book,
+    state: &State,
     script: &Script,
     content: &Content,
     mut limit: u64,
 ) -> io::Result<()> {
-    let mut number = 0;
-    while let Some(mut piece) = content.piece(number).filter(|_| limit > 0) {
-        if let (1, Some(gate)) = (number, &script.gates.body) {
-            book.pass_gate(gate).await;
+    let mut index = 0;
+    while let Some(mut chunk) = content.chunk(index).filter(|_| limit > 0) {
+        if let (1, Some(gate)) = (index, &script.gates.body) {
+            state.wait_for_gate(gate).await;
         }
-        piece.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
-        limit -= piece.len() as u64;
-        number += 1;
+        chunk.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
+        limit -= chunk.len() as u64;
+        index += 1;
         if script.framing == Framing::Chunked {
-            let framed = [format!("{:x}\r\n", piece.len()).as_bytes(), &piece, b"\r\n"].concat();
+            let framed = [format!("{:x}\r\n", chunk.len()).as_bytes(), &chunk, b"\r\n"].concat();
             socket.write_raw(&framed).await?;
         } else {
-            socket.write_raw(&piece).await?;
+            socket.write_raw(&chunk).await?;
         }
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! A TCP stream with two users: hyper, and the script that now and then must write what hyper wouldn't.
+//! A TCP stream shared with hyper, so that scripts can write bytes that hyper would not.
 
 use std::io;
 use std::pin::Pin;
@@ -8,18 +8,18 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
-/// A handle on a connection; the connection closes with the last handle.
+/// A handle to a connection, which closes when the last clone is dropped.
 #[derive(Clone, Debug)]
 pub(super) struct SharedSocket(Arc<TcpStream>);
 
 impl SharedSocket {
     pub(super) fn new(stream: TcpStream) -> Self {
-        // Pieces are to leave when they are written; without this, gates would measure Nagle's algorithm.
+        // Nagle's algorithm would delay chunks written before a gate.
         let _ = stream.set_nodelay(true);
         Self(Arc::new(stream))
     }
 
-    /// Writes all bytes past hyper. Sound only while hyper has nothing of its own to write.
+    /// Writes directly to the socket. Call this only when hyper has no pending output.
     pub(super) async fn write_raw(&self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             self.0.writable().await?;
@@ -32,7 +32,7 @@ impl SharedSocket {
         Ok(())
     }
 
-    /// Makes the coming close a reset.
+    /// Makes closing the socket send a TCP reset.
     pub(super) fn reset_on_close(&self) -> io::Result<()> {
         self.0.set_zero_linger()
     }
@@ -69,7 +69,7 @@ impl AsyncWrite for SharedSocket {
         Poll::Ready(Ok(()))
     }
 
-    /// The last handle closes the connection; a shared stream has no half-close, and nothing here needs one.
+    /// Half-close is not needed. Dropping the last handle closes the connection.
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }

@@ -1,6 +1,6 @@
-//! The testkit against itself: what the tests of oncekey lean on must hold by itself first.
+//! Tests for the testkit itself.
 
-#![expect(clippy::unwrap_used, reason = "in a test a panic is the report; the lint only knows `#[test]` functions")]
+#![expect(clippy::unwrap_used, reason = "the lint exempts `#[test]` functions but not their helpers")]
 
 mod apps;
 mod client;
@@ -8,7 +8,7 @@ mod process;
 mod proxy;
 #[cfg(feature = "tls")]
 mod tls;
-mod upstream_answers;
 mod upstream_counts;
 mod upstream_cuts;
 mod upstream_http2;
+mod upstream_responses;

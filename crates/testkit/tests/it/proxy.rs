@@ -2,7 +2,9 @@
 
 use std::io::ErrorKind;
 
-use oncekey_testkit::{Call, Client, CountingUpstream, Cut, Direction, FaultProxy, RawClient, free_address};
+use oncekey_testkit::{
+    Client, CloseMode, CountingUpstream, Direction, FaultProxy, RawClient, TestRequest, free_address,
+};
 
 const GET: &str = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 const GATED: &str = "GET / HTTP/1.1\r\nHost: a\r\nX-Test-Gate: g\r\n\r\n";
@@ -14,102 +16,104 @@ async fn pair() -> (CountingUpstream, FaultProxy) {
 }
 
 #[tokio::test]
-async fn it_passes_on_and_counts() {
+async fn forwards_and_counts_traffic() {
     let (upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
-    assert_eq!(raw.read_answer().await.unwrap().status, 200);
+    assert_eq!(raw.read_response().await.unwrap().status, 200);
     assert_eq!(proxy.bytes(Direction::Up), GET.len() as u64);
-    proxy.passed(Direction::Down, 50).await;
+    proxy.wait_for_bytes(Direction::Down, 50).await;
     assert_eq!((proxy.connections(), upstream.total()), (1, 1));
 }
 
 #[tokio::test]
-async fn large_bodies_pass_both_ways() {
+async fn forwards_large_bodies() {
     let (_upstream, proxy) = pair().await;
     let body: Vec<u8> = (0..5_000_000u32).map(|at| at.to_le_bytes()[1]).collect();
-    let call = Call::post("/").header("x-test-body", "echo").body(body.clone());
+    let call = TestRequest::post("/").header("x-test-body", "echo").body(body.clone());
     assert_eq!(Client::new(proxy.address()).call(&call).await.unwrap().body, body);
 }
 
 #[tokio::test]
-async fn a_fin_passes_as_a_fin_in_both_directions() {
+async fn forwards_fin_both_ways() {
     let (_upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
-    raw.read_answer().await.unwrap();
+    raw.read_response().await.unwrap();
     raw.finish().await.unwrap();
-    assert!(raw.read_to_end().await.unwrap().is_empty(), "the upstream ended its side in order");
+    assert!(raw.read_to_end().await.unwrap().is_empty(), "upstream should close gracefully");
 }
 
 #[tokio::test]
-async fn a_reset_passes_as_a_reset() {
+async fn forwards_reset() {
     let (_upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Cut: rst\r\n\r\n").await.unwrap();
-    assert_eq!(raw.read_answer().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+    assert_eq!(raw.read_response().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
 
 #[tokio::test]
-async fn a_cut_ends_present_connections_and_not_later_ones() {
+async fn cut_closes_only_existing_connections() {
     let (upstream, proxy) = pair().await;
-    for (number, cut, kind) in [(1, Cut::Fin, ErrorKind::UnexpectedEof), (2, Cut::Rst, ErrorKind::ConnectionReset)] {
+    for (number, cut, kind) in
+        [(1, CloseMode::Fin, ErrorKind::UnexpectedEof), (2, CloseMode::Rst, ErrorKind::ConnectionReset)]
+    {
         let mut raw = RawClient::connect(proxy.address()).await.unwrap();
         raw.write(GATED).await.unwrap();
-        upstream.arrived(number).await;
+        upstream.wait_for_requests(number).await;
         proxy.cut(cut);
-        assert_eq!(raw.read_answer().await.unwrap_err().kind(), kind, "{cut:?}");
+        assert_eq!(raw.read_response().await.unwrap_err().kind(), kind, "{cut:?}");
     }
-    let answer = Client::new(proxy.address()).call(&Call::get("/")).await.unwrap();
-    assert_eq!(answer.status, 200);
+    let response = Client::new(proxy.address()).call(&TestRequest::get("/")).await.unwrap();
+    assert_eq!(response.status, 200);
 }
 
 #[tokio::test]
-async fn a_blackhole_takes_everything_and_gives_nothing() {
+async fn blackhole_discards_traffic() {
     let (upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
-    raw.read_answer().await.unwrap();
+    raw.read_response().await.unwrap();
     let before = proxy.bytes(Direction::Up);
 
     proxy.blackhole();
     raw.write(vec![b'x'; 8 << 20]).await.unwrap();
     assert_eq!(proxy.bytes(Direction::Up), before);
-    // What was lost stays lost: the connection is of no use even afterwards, and a new one works.
+    // Discarded data never reaches the upstream, but new connections work.
     proxy.release();
     assert_eq!(upstream.total(), 1);
-    assert_eq!(Client::new(proxy.address()).call(&Call::get("/")).await.unwrap().status, 200);
+    assert_eq!(Client::new(proxy.address()).call(&TestRequest::get("/")).await.unwrap().status, 200);
 }
 
 #[tokio::test]
-async fn what_is_held_passes_after_the_release() {
+async fn release_forwards_held_data() {
     let (upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     proxy.hold();
     raw.write(GET).await.unwrap();
-    proxy.held(Direction::Up, 1).await;
+    proxy.wait_for_holds(Direction::Up, 1).await;
     assert_eq!((proxy.bytes(Direction::Up), upstream.total()), (0, 0));
 
     proxy.release();
-    assert_eq!(raw.read_answer().await.unwrap().status, 200);
+    assert_eq!(raw.read_response().await.unwrap().status, 200);
 }
 
 #[tokio::test]
-async fn an_answer_can_be_held_while_its_request_has_passed() {
+async fn holds_response_after_forwarding_request() {
     let (upstream, proxy) = pair().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GATED).await.unwrap();
-    upstream.arrived(1).await;
+    upstream.wait_for_requests(1).await;
     proxy.hold();
-    upstream.open("g");
-    proxy.held(Direction::Down, 1).await;
+    upstream.open_gate("g");
+    proxy.wait_for_holds(Direction::Down, 1).await;
     assert_eq!(proxy.bytes(Direction::Down), 0);
     proxy.release();
-    assert_eq!(raw.read_answer().await.unwrap().status, 200);
+    assert_eq!(raw.read_response().await.unwrap().status, 200);
 }
 
 #[tokio::test]
-async fn a_target_that_refuses_is_a_reset() {
+async fn unreachable_target_resets_client() {
     let proxy = FaultProxy::start(free_address().unwrap()).await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     assert_eq!(raw.read_to_end().await.unwrap_err().kind(), ErrorKind::ConnectionReset);

@@ -1,45 +1,44 @@
-//! TLS in front of a plain server: it passes requests, ends connections in order unless told otherwise, and lets in whom the
-//! authority knows.
+//! The TLS proxy and test certificates.
 
-use oncekey_testkit::tls::{Authority, TlsFront};
-use oncekey_testkit::{Call, Client, CountingUpstream, RawClient};
+use oncekey_testkit::tls::{TestCa, TlsProxy};
+use oncekey_testkit::{Client, CountingUpstream, RawClient, TestRequest};
 
 const REQUEST: &str = "GET / HTTP/1.1\r\nHost: a\r\nX-Test-Framing: close\r\n\r\n";
 
 #[tokio::test]
-async fn a_request_passes_and_its_connection_ends_in_order_until_it_is_told_not_to() {
-    let (authority, upstream) = (Authority::new("root"), CountingUpstream::start().await);
-    let config = Authority::server(&authority.issue(&["localhost"]), None);
-    let front = TlsFront::start(upstream.address(), config).await;
-    let trust = authority.trusted_for("localhost");
+async fn sends_close_notify_unless_disabled() {
+    let (authority, upstream) = (TestCa::new("root"), CountingUpstream::start().await);
+    let config = TestCa::server_config(&authority.issue(&["localhost"]), None);
+    let proxy = TlsProxy::start(upstream.address(), config).await;
+    let connector = authority.connector("localhost");
     for truncated in [false, true] {
         if truncated {
-            front.truncate();
+            proxy.skip_close_notify();
         }
-        let mut client = RawClient::connect_tls(front.address(), &trust).await.expect("TLS is established");
-        client.write(REQUEST).await.expect("sent");
-        let ended = client.read_to_end().await;
-        assert_eq!(ended.is_err(), truncated, "{ended:?}");
+        let mut client = RawClient::connect_tls(proxy.address(), &connector).await.expect("TLS is established");
+        client.write(REQUEST).await.expect("write should succeed");
+        let result = client.read_to_end().await;
+        assert_eq!(result.is_err(), truncated, "{result:?}");
     }
-    assert_eq!((front.established(), front.resumed(), upstream.total()), (2, 1, 2));
+    assert_eq!((proxy.handshakes(), proxy.resumed(), upstream.total()), (2, 1, 2));
 }
 
 #[tokio::test]
-async fn only_who_is_known_is_let_in() {
-    let (authority, upstream) = (Authority::new("root"), CountingUpstream::start().await);
-    let clients = Authority::new("clients");
-    let config = Authority::server(&authority.issue(&["localhost"]), Some(&clients));
-    let front = TlsFront::start(upstream.address(), config).await;
-    let known = clients.issue(&["a"]);
-    for (trust, let_in) in [
-        (authority.trusted_by(&known, "localhost"), true),
-        (authority.trusted_by(&clients.issue_expired(&["a"]), "localhost"), false),
-        (authority.trusted_by(&Authority::new("clients").issue(&["a"]), "localhost"), false),
-        (authority.trusted_for("localhost"), false),
-        (authority.trusted_by(&known, "other.example"), false),
-        (Authority::new("root").trusted_by(&known, "localhost"), false),
+async fn verifies_client_and_server_certificates() {
+    let (authority, upstream) = (TestCa::new("root"), CountingUpstream::start().await);
+    let clients = TestCa::new("clients");
+    let config = TestCa::server_config(&authority.issue(&["localhost"]), Some(&clients));
+    let proxy = TlsProxy::start(upstream.address(), config).await;
+    let valid = clients.issue(&["a"]);
+    for (connector, accepted) in [
+        (authority.connector_with_cert(&valid, "localhost"), true),
+        (authority.connector_with_cert(&clients.issue_expired(&["a"]), "localhost"), false),
+        (authority.connector_with_cert(&TestCa::new("clients").issue(&["a"]), "localhost"), false),
+        (authority.connector("localhost"), false),
+        (authority.connector_with_cert(&valid, "other.example"), false),
+        (TestCa::new("root").connector_with_cert(&valid, "localhost"), false),
     ] {
-        assert_eq!(Client::over_tls(front.address(), trust).call(&Call::get("/")).await.is_ok(), let_in);
+        assert_eq!(Client::over_tls(proxy.address(), connector).call(&TestRequest::get("/")).await.is_ok(), accepted);
     }
     assert_eq!(upstream.total(), 1);
 }

@@ -1,4 +1,4 @@
-//! The counting upstream over HTTP/2: what it counts, and what its frames say.
+//! The counting upstream over HTTP/2.
 
 use bytes::Bytes;
 use h2::client::SendRequest;
@@ -28,40 +28,40 @@ impl Peer {
         for (name, value) in script {
             request = request.header(*name, *value);
         }
-        let (answer, mut body) = self.requests.send_request(request.body(()).unwrap(), false)?;
+        let (response, mut body) = self.requests.send_request(request.body(()).unwrap(), false)?;
         body.send_data(Bytes::from_static(b"{}"), true)?;
-        answer.await
+        response.await
     }
 }
 
-async fn whole(mut body: RecvStream) -> Result<Vec<u8>, h2::Error> {
-    let mut all = Vec::new();
+async fn read_body(mut body: RecvStream) -> Result<Vec<u8>, h2::Error> {
+    let mut bytes = Vec::new();
     while let Some(data) = body.data().await {
         let data = data?;
         body.flow_control().release_capacity(data.len())?;
-        all.extend_from_slice(&data);
+        bytes.extend_from_slice(&data);
     }
-    Ok(all)
+    Ok(bytes)
 }
 
 #[tokio::test]
-async fn it_counts_and_answers_like_the_other() {
+async fn counts_and_responds_over_http2() {
     let upstream = CountingUpstream::start_http2().await;
     let mut peer = Peer::connect(&upstream).await;
-    let answer = peer.send("k", &[("x-test-body-bytes", "200000")]).await.unwrap();
-    assert_eq!((answer.status().as_u16(), &answer.headers()["x-serial"]), (201, &"1".parse().unwrap()));
-    assert!(whole(answer.into_body()).await.unwrap() == payload(1, 200_000));
+    let response = peer.send("k", &[("x-test-body-bytes", "200000")]).await.unwrap();
+    assert_eq!((response.status().as_u16(), &response.headers()["x-serial"]), (201, &"1".parse().unwrap()));
+    assert!(read_body(response.into_body()).await.unwrap() == payload(1, 200_000));
     let script = [("x-test-framing", "chunked"), ("x-test-trailer", "X-Sum: 9"), ("x-test-informational", "103")];
     let mut body = peer.send("k", &script).await.unwrap().into_body();
     while body.data().await.is_some() {}
     assert_eq!(body.trailers().await.unwrap().unwrap()["x-sum"], "9");
     assert_eq!(upstream.executions("acc-1", "k"), 2);
-    let wrong = peer.send("k", &[("x-test-reset", "PERHAPS")]).await.unwrap();
-    assert_eq!(wrong.status(), 500);
+    let invalid = peer.send("k", &[("x-test-reset", "PERHAPS")]).await.unwrap();
+    assert_eq!(invalid.status(), 500);
 }
 
 #[tokio::test]
-async fn a_broken_exchange_counts_and_a_refused_one_does_not() {
+async fn counts_aborted_but_not_refused_requests() {
     let upstream = CountingUpstream::start_http2().await;
     for (number, script) in [
         &[("x-test-reset", "CANCEL")][..],
@@ -74,22 +74,22 @@ async fn a_broken_exchange_counts_and_a_refused_one_does_not() {
     .enumerate()
     {
         let mut peer = Peer::connect(&upstream).await;
-        let broken = match peer.send("k", script).await {
-            Ok(answer) => whole(answer.into_body()).await.err(),
+        let failure = match peer.send("k", script).await {
+            Ok(response) => read_body(response.into_body()).await.err(),
             Err(error) => Some(error),
         };
-        let broken = broken.unwrap_or_else(|| panic!("{script:?} breaks"));
-        assert!(!(broken.is_go_away() && broken.is_remote()), "{script:?}: {broken:?}");
+        let failure = failure.unwrap_or_else(|| panic!("{script:?} should fail"));
+        assert!(!(failure.is_go_away() && failure.is_remote()), "{script:?}: {failure:?}");
         assert_eq!(upstream.executions("acc-1", "k") as usize, number + 1);
     }
-    for (script, goes_away) in [("stream", false), ("go-away", true)] {
+    for (script, is_goaway) in [("stream", false), ("go-away", true)] {
         let refused = Peer::connect(&upstream).await.send(script, &[("x-test-refuse", script)]).await.err().unwrap();
         assert!(refused.is_remote(), "{refused:?}");
-        assert_eq!(refused.is_go_away(), goes_away);
-        assert_eq!(refused.reason() == Some(Reason::REFUSED_STREAM), !goes_away);
+        assert_eq!(refused.is_go_away(), is_goaway);
+        assert_eq!(refused.reason() == Some(Reason::REFUSED_STREAM), !is_goaway);
         assert_eq!(upstream.executions("acc-1", script), 0);
-        let again = Peer::connect(&upstream).await.send(script, &[("x-test-refuse", script)]).await.unwrap();
-        assert_eq!((again.status().as_u16(), upstream.executions("acc-1", script)), (201, 1));
+        let retry = Peer::connect(&upstream).await.send(script, &[("x-test-refuse", script)]).await.unwrap();
+        assert_eq!((retry.status().as_u16(), upstream.executions("acc-1", script)), (201, 1));
     }
-    upstream.refused(2).await;
+    upstream.wait_for_refusals(2).await;
 }

@@ -1,4 +1,4 @@
-//! Bodies that pass as they are, and are watched.
+//! Body wrappers that observe frames without changing them.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -7,95 +7,95 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode, response};
 use http_body::{Body, Frame, SizeHint};
-use oncekey_core::policy::Verdict;
+use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::Code;
-use oncekey_engine::Would;
+use oncekey_engine::ShadowOutcome;
 
-use super::Watch;
+use super::RequestObserver;
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::{Share, UNCOUNTED};
-use crate::gathered::Gathered;
+use crate::budget::{MemoryPermit, SMALL_BODY_LIMIT};
+use crate::buffer::BodyBuffer;
 
-/// A request's body, copied as it passes until it is too large or there is no room for it.
-pub(super) struct Copied<B> {
+/// Copies a request body as it streams, unless it exceeds the size limit or the memory budget.
+pub(super) struct TeeBody<B> {
     inner: Pin<Box<B>>,
-    watch: Arc<Watch>,
-    copy: Option<Copy>,
+    observer: Arc<RequestObserver>,
+    copy: Option<BodyCopy>,
 }
 
-struct Copy {
-    gathered: Gathered,
-    share: Option<Share>,
+struct BodyCopy {
+    buffer: BodyBuffer,
+    permit: Option<MemoryPermit>,
     max: u64,
-    /// By its sender's word.
+    /// The length that the sender declared.
     exact: Option<u64>,
-    least: u64,
+    min: u64,
 }
 
-impl<B> Copied<B>
+impl<B> TeeBody<B>
 where
     B: Body<Data = Bytes> + Send + 'static,
     B::Error: Into<BodyError>,
 {
-    pub(super) fn of(body: B, watch: Arc<Watch>) -> RequestBody {
+    pub(super) fn wrap(body: B, observer: Arc<RequestObserver>) -> RequestBody {
         if body.is_end_stream() {
-            watch.arrived(Bytes::new(), None);
+            observer.on_request_end(Bytes::new(), None);
             return RequestBody::whole(Bytes::new());
         }
-        let (hint, max) = (body.size_hint(), watch.route().guard.max_request);
+        let (hint, max) = (body.size_hint(), observer.route().rules.max_request);
         let copy =
-            Copy { gathered: Gathered::new(None, max), share: None, max, exact: hint.exact(), least: hint.lower() };
-        RequestBody::streaming(Self { inner: Box::pin(body), watch, copy: Some(copy) })
+            BodyCopy { buffer: BodyBuffer::new(None, max), permit: None, max, exact: hint.exact(), min: hint.lower() };
+        RequestBody::streaming(Self { inner: Box::pin(body), observer, copy: Some(copy) })
     }
 }
 
-impl<B> Copied<B> {
-    fn saw(&mut self, piece: &[u8]) {
+impl<B> TeeBody<B> {
+    fn on_data(&mut self, chunk: &[u8]) {
         let Some(copy) = &mut self.copy else { return };
-        if let Err(would) = copy.push(piece, &self.watch) {
+        if let Err(outcome) = copy.push(chunk, &self.observer) {
             self.copy = None;
-            self.watch.settle(would);
+            self.observer.finish_early(outcome);
         }
     }
 
-    fn ended(&mut self) {
+    fn on_end(&mut self) {
         let Some(mut copy) = self.copy.take() else { return };
-        if copy.share.is_none()
-            && let Err(would) = copy.take(copy.gathered.len(), &self.watch)
+        if copy.permit.is_none()
+            && let Err(outcome) = copy.reserve(copy.buffer.len(), &self.observer)
         {
-            return self.watch.settle(would);
+            return self.observer.finish_early(outcome);
         }
-        if copy.gathered.len() < copy.least {
-            return self.watch.settle(Would::Refuse(Code::RequestInvalid));
+        if copy.buffer.len() < copy.min {
+            return self.observer.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
         }
-        self.watch.arrived(copy.gathered.into_bytes(), copy.share);
+        self.observer.on_request_end(copy.buffer.into_bytes(), copy.permit);
     }
 }
 
-impl Copy {
-    fn take(&mut self, bytes: u64, watch: &Watch) -> Result<(), Would> {
-        self.share = watch.passing.shared.budget.copies().try_take(bytes).map_err(|_| Would::Missed)?;
+impl BodyCopy {
+    fn reserve(&mut self, bytes: u64, observer: &RequestObserver) -> Result<(), ShadowOutcome> {
+        self.permit = observer.context.shared.budget.shadow().try_acquire(bytes).map_err(|_| ShadowOutcome::Missed)?;
         Ok(())
     }
 
-    fn is_whole(&self) -> bool {
-        self.exact == Some(self.gathered.len())
+    fn is_complete(&self) -> bool {
+        self.exact == Some(self.buffer.len())
     }
 
-    fn push(&mut self, piece: &[u8], watch: &Watch) -> Result<(), Would> {
-        let len = self.gathered.len() + piece.len() as u64;
-        if len.max(self.least) > self.max {
-            return Err(Would::Refuse(Code::BodyTooLarge));
+    fn push(&mut self, chunk: &[u8], observer: &RequestObserver) -> Result<(), ShadowOutcome> {
+        let len = self.buffer.len() + chunk.len() as u64;
+        if len.max(self.min) > self.max {
+            return Err(ShadowOutcome::Reject(Code::BodyTooLarge));
         }
-        if self.share.is_none() && (self.exact.is_some() || len > UNCOUNTED) {
-            self.take(self.exact.unwrap_or(self.max), watch)?;
+        if self.permit.is_none() && (self.exact.is_some() || len > SMALL_BODY_LIMIT) {
+            self.reserve(self.exact.unwrap_or(self.max), observer)?;
         }
-        self.gathered.push(piece);
+        self.buffer.push(chunk);
         Ok(())
     }
 }
 
-impl<B> Body for Copied<B>
+impl<B> Body for TeeBody<B>
 where
     B: Body<Data = Bytes>,
 {
@@ -107,17 +107,17 @@ where
         match &frame {
             Some(Ok(frame)) => {
                 if let Some(data) = frame.data_ref() {
-                    self.saw(data);
+                    self.on_data(data);
                 }
-                // Whoever knows its length doesn't ask for what comes after its last byte.
-                if self.inner.is_end_stream() || self.copy.as_ref().is_some_and(Copy::is_whole) {
-                    self.ended();
+                // A consumer that knows the length may not poll again after the last byte.
+                if self.inner.is_end_stream() || self.copy.as_ref().is_some_and(BodyCopy::is_complete) {
+                    self.on_end();
                 }
             }
-            None => self.ended(),
+            None => self.on_end(),
             Some(Err(_)) => {
                 self.copy = None;
-                self.watch.settle(Would::Refuse(Code::RequestInvalid));
+                self.observer.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
             }
         }
         Poll::Ready(frame)
@@ -132,45 +132,45 @@ where
     }
 }
 
-/// An answer's body, watched to its end.
-pub(super) struct Watched<R> {
+/// Notifies the observer when a response body ends.
+pub(super) struct ObservedBody<R> {
     inner: Pin<Box<R>>,
-    /// How much of it is still to come, by its sender's word.
-    left: Option<u64>,
-    answering: Option<Answering>,
+    /// The bytes remaining, according to the declared length.
+    remaining: Option<u64>,
+    pending: Option<PendingResponse>,
 }
 
-struct Answering {
-    watch: Arc<Watch>,
+struct PendingResponse {
+    observer: Arc<RequestObserver>,
     status: StatusCode,
     headers: HeaderMap,
 }
 
-impl<R> Watched<R>
+impl<R> ObservedBody<R>
 where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    pub(super) fn of(head: &response::Parts, body: R, watch: Arc<Watch>) -> ResponseBody {
+    pub(super) fn wrap(head: &response::Parts, body: R, observer: Arc<RequestObserver>) -> ResponseBody {
         let (status, headers) = (head.status, head.headers.clone());
-        let streams = watch.streams(&headers, &body);
-        let answering = Answering { watch, status, headers };
-        if streams || body.is_end_stream() {
-            answering.ended(None);
+        let is_streamed = observer.should_stream(&headers, &body);
+        let pending = PendingResponse { observer, status, headers };
+        if is_streamed || body.is_end_stream() {
+            pending.finish(None);
             return ResponseBody::streaming(body);
         }
-        let left = body.size_hint().exact();
-        ResponseBody::streaming(Self { inner: Box::pin(body), left, answering: Some(answering) })
+        let remaining = body.size_hint().exact();
+        ResponseBody::streaming(Self { inner: Box::pin(body), remaining, pending: Some(pending) })
     }
 }
 
-impl Answering {
-    fn ended(self, trailers: Option<&HeaderMap>) {
-        self.watch.answered(self.watch.verdict(self.status, &self.headers, trailers));
+impl PendingResponse {
+    fn finish(self, trailers: Option<&HeaderMap>) {
+        self.observer.on_response_end(self.observer.classify(self.status, &self.headers, trailers));
     }
 }
 
-impl<R> Body for Watched<R>
+impl<R> Body for ObservedBody<R>
 where
     R: Body<Data = Bytes>,
 {
@@ -179,22 +179,22 @@ where
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, R::Error>>> {
         let frame = ready!(self.inner.as_mut().poll_frame(cx));
-        if let (Some(left), Some(Ok(frame))) = (&mut self.left, &frame) {
-            *left = left.saturating_sub(frame.data_ref().map_or(0, Bytes::len) as u64);
+        if let (Some(remaining), Some(Ok(frame))) = (&mut self.remaining, &frame) {
+            *remaining = remaining.saturating_sub(frame.data_ref().map_or(0, Bytes::len) as u64);
         }
         let ended = match &frame {
-            Some(Ok(frame)) => frame.is_trailers() || self.left == Some(0) || self.inner.is_end_stream(),
+            Some(Ok(frame)) => frame.is_trailers() || self.remaining == Some(0) || self.inner.is_end_stream(),
             None | Some(Err(_)) => true,
         };
-        // Before its end is handed on: who retries when it has come is told what became of it.
-        if ended && let Some(answering) = self.answering.take() {
+        // Report before yielding the last frame, so that an immediate retry sees the outcome.
+        if ended && let Some(pending) = self.pending.take() {
             match &frame {
                 Some(Err(_)) => {
-                    let told = answering.watch.told(&answering.headers);
-                    answering.watch.answered(told.unwrap_or(Verdict::Unknown));
+                    let declared = pending.observer.declared_outcome(&pending.headers);
+                    pending.observer.on_response_end(declared.unwrap_or(ResponseClass::Unknown));
                 }
-                Some(Ok(frame)) => answering.ended(Some(frame.trailers_ref().unwrap_or(&HeaderMap::new()))),
-                None => answering.ended(Some(&HeaderMap::new())),
+                Some(Ok(frame)) => pending.finish(Some(frame.trailers_ref().unwrap_or(&HeaderMap::new()))),
+                None => pending.finish(Some(&HeaderMap::new())),
             }
         }
         Poll::Ready(frame)
@@ -209,11 +209,11 @@ where
     }
 }
 
-impl<R> Drop for Watched<R> {
+impl<R> Drop for ObservedBody<R> {
     fn drop(&mut self) {
-        // Its client left: what there was of it says what it would have come to.
-        if let Some(answering) = self.answering.take() {
-            answering.ended(None);
+        // The client disconnected. Classify the response by its head.
+        if let Some(pending) = self.pending.take() {
+            pending.finish(None);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Bodies of requests and answers: whole, in pieces, fed by the test, or such as must not be read.
+//! Test bodies.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -20,41 +20,39 @@ pub(crate) fn full(bytes: impl Into<Bytes>) -> TestBody {
     Full::new(bytes.into()).map_err(Into::into).boxed_unsync()
 }
 
-/// A body whose length isn't known before its end.
-pub(crate) fn pieces<const N: usize>(pieces: [Result<Bytes, &'static str>; N]) -> TestBody {
-    let pieces = stream::iter(pieces).map(|piece| piece.map(Frame::data).map_err(BodyError::from));
-    StreamBody::new(pieces).boxed_unsync()
+/// A body of unknown length.
+pub(crate) fn from_chunks<const N: usize>(chunks: [Result<Bytes, &'static str>; N]) -> TestBody {
+    let chunks = stream::iter(chunks).map(|chunk| chunk.map(Frame::data).map_err(BodyError::from));
+    StreamBody::new(chunks).boxed_unsync()
 }
 
-/// A chunked body that is read without an error.
 pub(crate) fn chunked<const N: usize>(chunks: [&'static [u8]; N]) -> TestBody {
-    pieces(chunks.map(|chunk| Ok(Bytes::from_static(chunk))))
+    from_chunks(chunks.map(|chunk| Ok(Bytes::from_static(chunk))))
 }
 
-/// A body with a trailer.
 pub(crate) fn with_trailers(bytes: &'static str) -> TestBody {
-    followed_by(bytes, HeaderMap::from_iter([(HeaderName::from_static("x-sum"), HeaderValue::from_static("1"))]))
+    with_trailer_map(bytes, HeaderMap::from_iter([(HeaderName::from_static("x-sum"), HeaderValue::from_static("1"))]))
 }
 
 /// A body of unknown length with trailers.
-pub(crate) fn followed_by(bytes: impl Into<Bytes>, trailers: HeaderMap) -> TestBody {
+pub(crate) fn with_trailer_map(bytes: impl Into<Bytes>, trailers: HeaderMap) -> TestBody {
     let frames = [Frame::data(bytes.into()), Frame::trailers(trailers)];
     StreamBody::new(stream::iter(frames.map(Ok))).boxed_unsync()
 }
 
-pub(crate) type Feed = mpsc::UnboundedSender<Result<Bytes, BodyError>>;
+pub(crate) type BodySender = mpsc::UnboundedSender<Result<Bytes, BodyError>>;
 
-/// A body that the test feeds; it ends when the feed is dropped.
-pub(crate) fn fed() -> (Feed, TestBody) {
-    let (feed, mut pieces) = mpsc::unbounded_channel();
-    let pieces = stream::poll_fn(move |cx| pieces.poll_recv(cx)).map_ok(Frame::data);
-    (feed, StreamBody::new(pieces).boxed_unsync())
+/// A body that ends when the sender is dropped.
+pub(crate) fn channel_body() -> (BodySender, TestBody) {
+    let (sender, mut chunks) = mpsc::unbounded_channel();
+    let chunks = stream::poll_fn(move |cx| chunks.poll_recv(cx)).map_ok(Frame::data);
+    (sender, StreamBody::new(chunks).boxed_unsync())
 }
 
-/// A body that says how long it is and must not be read.
-pub(crate) struct Untouched(pub(crate) u64);
+/// Declares a length and panics if it is read.
+pub(crate) struct UnreadBody(pub(crate) u64);
 
-impl Body for Untouched {
+impl Body for UnreadBody {
     type Data = Bytes;
     type Error = BodyError;
 
@@ -67,26 +65,25 @@ impl Body for Untouched {
     }
 }
 
-/// A body that ends before it is as long as it says, as hyper gives it of a stream that its client gave up.
-pub(crate) struct Short {
-    pub(crate) says: u64,
-    pub(crate) gives: Option<Bytes>,
+/// Ends before its declared length, like a hyper body whose client reset the stream.
+pub(crate) struct TruncatedBody {
+    pub(crate) declared_len: u64,
+    pub(crate) data: Option<Bytes>,
 }
 
-impl Body for Short {
+impl Body for TruncatedBody {
     type Data = Bytes;
     type Error = BodyError;
 
     fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
-        Poll::Ready(self.gives.take().map(|bytes| Ok(Frame::data(bytes))))
+        Poll::Ready(self.data.take().map(|bytes| Ok(Frame::data(bytes))))
     }
 
     fn size_hint(&self) -> SizeHint {
-        SizeHint::with_exact(self.says)
+        SizeHint::with_exact(self.declared_len)
     }
 }
 
-/// Every byte there is.
 pub(crate) fn all_bytes() -> Bytes {
     (0..=255).collect()
 }

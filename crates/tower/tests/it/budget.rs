@@ -1,245 +1,248 @@
-//! The memory for bodies: bounded, shared fairly, and given back (W3, E3).
+//! The memory budget: limits, fairness and release.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
-use oncekey_store_test::pass;
+use oncekey_store_test::advance_time;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::bodies::{TestBody, Untouched, chunked, fed, full, pieces};
+use crate::bodies::{TestBody, UnreadBody, channel_body, chunked, from_chunks, full};
 use crate::harness::*;
 
 const KIB: usize = 1024;
 
-/// Room for one request of 200 KiB and for one answer of 100 KiB at a time.
-const TINY: u64 = 300 * 1024;
+/// Fits 200 KiB of requests and 100 KiB of responses.
+const SMALL_BUDGET: u64 = 300 * 1024;
 
 fn large(key: &str) -> Request<TestBody> {
     post(key).body(full(vec![7; 150 * KIB])).unwrap()
 }
 
-pub(crate) fn gated(answer: impl Fn() -> Response<TestBody> + Send + Sync + 'static) -> (Arc<Notify>, Upstream) {
+pub(crate) fn gated(respond: impl Fn() -> Response<TestBody> + Send + Sync + 'static) -> (Arc<Notify>, Upstream) {
     let gate = Arc::new(Notify::new());
-    let opens = Arc::clone(&gate);
-    let answer = Arc::new(answer);
+    let upstream_gate = Arc::clone(&gate);
+    let respond = Arc::new(respond);
     let upstream = Upstream::new(move |_| {
-        let (gate, answer) = (Arc::clone(&opens), Arc::clone(&answer));
+        let (gate, respond) = (Arc::clone(&upstream_gate), Arc::clone(&respond));
         async move {
             gate.notified().await;
-            Ok(answer())
+            Ok(respond())
         }
     });
     (gate, upstream)
 }
 
-async fn tiny(upstream: Upstream) -> World {
-    Setup { budget: TINY, ..Setup::default() }.start(upstream).await
+async fn with_small_budget(upstream: Upstream) -> Harness {
+    Setup { budget: SMALL_BUDGET, ..Setup::default() }.start(upstream).await
 }
 
-/// Whether a large request finds room at once.
-async fn has_room(world: &World, key: &str) -> bool {
-    let client = world.spawn(large(key));
-    settle().await;
-    let claimed = world.state(key).await.is_some();
+/// Returns whether a large request gets memory without waiting.
+async fn has_capacity(harness: &Harness, key: &str) -> bool {
+    let client = harness.spawn(large(key));
+    run_pending_tasks().await;
+    let claimed = harness.state(key).await.is_some();
     client.abort();
-    settle().await;
+    run_pending_tasks().await;
     claimed
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_past_the_budget_queue_in_order_and_none_is_lost() {
+async fn requests_over_budget_wait_in_order() {
     let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
-    let world = tiny(upstream).await;
-    let clients: Vec<_> = (0..20).map(|number| world.spawn(large(&format!("k-{number}")))).collect();
+    let harness = with_small_budget(upstream).await;
+    let clients: Vec<_> = (0..20).map(|number| harness.spawn(large(&format!("k-{number}")))).collect();
     for (number, client) in clients.into_iter().enumerate() {
-        settle().await;
-        assert_eq!(world.runs(), number + 1, "one at a time");
+        run_pending_tasks().await;
+        assert_eq!(harness.runs(), number + 1, "one at a time");
         gate.notify_one();
-        let answer = client.await.unwrap();
-        assert_eq!((answer.status().as_u16(), answer.body().len()), (201, 90 * KIB));
+        let response = client.await.unwrap();
+        assert_eq!((response.status().as_u16(), response.body().len()), (201, 90 * KIB));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn small_bodies_never_queue() {
+async fn small_bodies_never_wait() {
     let (_gate, upstream) = gated(|| created(""));
-    let world = tiny(upstream).await;
+    let harness = with_small_budget(upstream).await;
     let _clients: Vec<_> =
-        (0..20).map(|n| world.spawn(post(&format!("k-{n}")).body(full(vec![7; 64 * KIB])).unwrap())).collect();
-    settle().await;
-    assert_eq!(world.runs(), 20);
+        (0..20).map(|n| harness.spawn(post(&format!("k-{n}")).body(full(vec![7; 64 * KIB])).unwrap())).collect();
+    run_pending_tasks().await;
+    assert_eq!(harness.runs(), 20);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_budget_that_stays_full_is_overloaded_in_bounded_time_and_claims_nothing() {
+async fn exhausted_budget_times_out_without_claim() {
     let (_gate, upstream) = gated(|| created(""));
-    let world = tiny(upstream).await;
-    let first = world.spawn(large("first"));
-    settle().await;
+    let harness = with_small_budget(upstream).await;
+    let first = harness.spawn(large("first"));
+    run_pending_tasks().await;
     let start = Instant::now();
-    let answer = world.send(post("k").body(Untouched(150 * 1024)).unwrap()).await;
-    assert_eq!((problem(&answer), start.elapsed()), (Some("overloaded"), MINUTE));
-    assert_eq!((world.runs(), world.state("k").await), (1, None));
+    let response = harness.send(post("k").body(UnreadBody(150 * 1024)).unwrap()).await;
+    assert_eq!((problem(&response), start.elapsed()), (Some("overloaded"), MINUTE));
+    assert_eq!((harness.runs(), harness.state("k").await), (1, None));
     assert_eq!(first.await.unwrap().status(), 202);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_body_of_unknown_length_takes_room_for_the_largest_once_it_is_not_small() {
-    let world = tiny(Upstream::counting()).await;
-    let (feed, body) = fed();
-    let chunks = world.spawn(post("chunks").body(body).unwrap());
-    feed.send(Ok(vec![7; 64 * KIB].into())).unwrap();
-    assert!(has_room(&world, "k-0").await);
-    feed.send(Ok("a".into())).unwrap();
-    settle().await;
-    assert!(!has_room(&world, "k-1").await);
-    drop(feed);
+async fn large_body_of_unknown_length_reserves_maximum() {
+    let harness = with_small_budget(Upstream::counting()).await;
+    let (sender, body) = channel_body();
+    let chunks = harness.spawn(post("chunks").body(body).unwrap());
+    sender.send(Ok(vec![7; 64 * KIB].into())).unwrap();
+    assert!(has_capacity(&harness, "k-0").await);
+    sender.send(Ok("a".into())).unwrap();
+    run_pending_tasks().await;
+    assert!(!has_capacity(&harness, "k-1").await);
+    drop(sender);
     assert_eq!(chunks.await.unwrap().status(), 201);
-    assert!(has_room(&world, "k-2").await);
+    assert!(has_capacity(&harness, "k-2").await);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_body_that_does_not_arrive_is_refused_in_bounded_time_and_gives_its_room_back() {
-    let world = tiny(Upstream::counting()).await;
-    let (_feed, body) = fed();
+async fn stalled_body_times_out_and_releases_memory() {
+    let harness = with_small_budget(Upstream::counting()).await;
+    let (_sender, body) = channel_body();
     let start = Instant::now();
-    assert_eq!(problem(&world.send(post("k").body(body).unwrap()).await), Some("request-invalid"));
-    assert_eq!((start.elapsed(), world.state("k").await), (MINUTE, None));
-    assert!(has_room(&world, "k-2").await);
+    assert_eq!(problem(&harness.send(post("k").body(body).unwrap()).await), Some("request-invalid"));
+    assert_eq!((start.elapsed(), harness.state("k").await), (MINUTE, None));
+    assert!(has_capacity(&harness, "k-2").await);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_chunked_body_over_max_request_is_refused_as_soon_as_it_is() {
-    let world = Setup::guarded(|guard| guard.max_request = 5).start(Upstream::counting()).await;
-    assert_eq!(world.send(post("five").body(chunked([b"ab", b"cde"])).unwrap()).await.status(), 201);
-    let over = pieces([Ok("abc".into()), Ok("def".into()), Err("it is read no further")]);
-    assert_eq!(problem(&world.send(post("k").body(over).unwrap()).await), Some("body-too-large"));
-    assert_eq!((world.runs(), world.state("k").await), (1, None));
+async fn oversized_chunked_body_is_rejected_early() {
+    let harness = Setup::with_rules(|rules| rules.max_request = 5).start(Upstream::counting()).await;
+    assert_eq!(harness.send(post("five").body(chunked([b"ab", b"cde"])).unwrap()).await.status(), 201);
+    let oversized = from_chunks([Ok("abc".into()), Ok("def".into()), Err("must not be read")]);
+    assert_eq!(problem(&harness.send(post("k").body(oversized).unwrap()).await), Some("body-too-large"));
+    assert_eq!((harness.runs(), harness.state("k").await), (1, None));
 }
 
 #[tokio::test(start_paused = true)]
-async fn clients_that_leave_give_their_room_back() {
+async fn disconnect_releases_memory() {
     let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
-    let world = tiny(upstream).await;
-    let leave = |client: JoinHandle<Response<Bytes>>| async move {
-        settle().await;
+    let harness = with_small_budget(upstream).await;
+    let disconnect = |client: JoinHandle<Response<Bytes>>| async move {
+        run_pending_tasks().await;
         client.abort();
-        settle().await;
+        run_pending_tasks().await;
     };
-    let (_feed, body) = fed();
-    leave(world.spawn(post("half-sent").body(body).unwrap())).await;
-    let executing = world.spawn(large("k-1"));
-    settle().await;
-    leave(world.spawn(large("queued"))).await;
-    leave(executing).await;
+    let (_sender, body) = channel_body();
+    disconnect(harness.spawn(post("half-sent").body(body).unwrap())).await;
+    let executing = harness.spawn(large("k-1"));
+    run_pending_tasks().await;
+    disconnect(harness.spawn(large("queued"))).await;
+    disconnect(executing).await;
     gate.notify_one();
-    settle().await;
-    assert_eq!(world.runs(), 1, "what ran has run to its end");
-    let answer = world.spawn(large("k-2"));
-    settle().await;
+    run_pending_tasks().await;
+    assert_eq!(harness.runs(), 1, "only the started request executed");
+    let response = harness.spawn(large("k-2"));
+    run_pending_tasks().await;
     gate.notify_one();
-    assert_eq!(answer.await.unwrap().body().len(), 90 * KIB);
+    assert_eq!(response.await.unwrap().body().len(), 90 * KIB);
 }
 
 #[tokio::test(start_paused = true)]
-async fn answers_wait_for_room_and_all_are_given() {
-    let world = tiny(Upstream::answering(|| created(vec![7; 90 * KIB]))).await;
-    let slow = world.head(order("slow")).await;
-    let second = world.spawn(order("k"));
-    settle().await;
-    assert!(!second.is_finished(), "the slow client's answer still takes the room");
+async fn responses_wait_for_memory() {
+    let harness = with_small_budget(Upstream::respond_with(|| created(vec![7; 90 * KIB]))).await;
+    let slow = harness.head(order("slow")).await;
+    let second = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    assert!(!second.is_finished(), "the slow client still holds the memory");
     drop(slow);
     assert_eq!(second.await.unwrap().body().len(), 90 * KIB);
-    assert_eq!(world.send(order("k")).await.body().len(), 90 * KIB);
+    assert_eq!(harness.send(order("k")).await.body().len(), 90 * KIB);
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_finds_no_room_is_delivered_whole_and_not_stored() {
+async fn response_without_memory_completes_unstored() {
     for known_length in [true, false] {
-        let answer = move || {
-            let piece = || Ok::<_, &str>(Bytes::from(vec![7; 45 * KIB]));
-            let body = if known_length { full(vec![7; 90 * KIB]) } else { pieces([piece(), piece()]) };
+        let respond = move || {
+            let chunk = || Ok::<_, &str>(Bytes::from(vec![7; 45 * KIB]));
+            let body = if known_length { full(vec![7; 90 * KIB]) } else { from_chunks([chunk(), chunk()]) };
             Response::builder().status(201).body(body).unwrap()
         };
-        let world = tiny(Upstream::answering(answer)).await;
-        let stuck = world.head(order("stuck")).await;
-        let client = world.spawn(order("k"));
-        pass(6 * MINUTE).await;
-        assert!(world.state("k").await == Some(oncekey_core::State::Completed), "and not unknown, ever");
-        assert_eq!(client.await.unwrap().status(), 202, "its first client was told to come back long before");
-        assert_eq!(problem(&world.send(order("k")).await), Some("response-not-stored"));
+        let harness = with_small_budget(Upstream::respond_with(respond)).await;
+        let stuck = harness.head(order("stuck")).await;
+        let client = harness.spawn(order("k"));
+        advance_time(6 * MINUTE).await;
+        assert!(
+            harness.state("k").await == Some(oncekey_core::State::Completed),
+            "the outcome must not become unknown"
+        );
+        assert_eq!(client.await.unwrap().status(), 202, "the first client timed out earlier");
+        assert_eq!(problem(&harness.send(order("k")).await), Some("response-not-stored"));
         drop(stuck);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replay_without_room_says_that_the_operation_is_completed() {
-    let world = tiny(Upstream::answering(|| created(vec![7; 90 * KIB]))).await;
-    world.send(order("k")).await;
-    let stuck = world.head(order("stuck")).await;
-    let answer = world.send(order("k")).await;
-    assert_eq!((problem(&answer), lines(&answer, "Retry-After")), (Some("overloaded"), vec!["2"]));
-    assert_eq!(lines(&answer, "Oncekey-Operation-Id"), [id("k").to_string()]);
-    let json: serde_json::Value = serde_json::from_slice(answer.body()).unwrap();
-    assert!(json["detail"].as_str().unwrap().contains("is completed"), "{json}");
+async fn replay_without_memory_reports_completion() {
+    let harness = with_small_budget(Upstream::respond_with(|| created(vec![7; 90 * KIB]))).await;
+    harness.send(order("k")).await;
+    let stuck = harness.head(order("stuck")).await;
+    let response = harness.send(order("k")).await;
+    assert_eq!((problem(&response), header_values(&response, "Retry-After")), (Some("overloaded"), vec!["2"]));
+    assert_eq!(header_values(&response, "Oncekey-Operation-Id"), [id("k").to_string()]);
+    let json: serde_json::Value = serde_json::from_slice(response.body()).unwrap();
+    assert!(json["detail"].as_str().unwrap().contains("operation completed"), "{json}");
     drop(stuck);
-    assert!(replayed(&world.send(order("k")).await));
+    assert!(replayed(&harness.send(order("k")).await));
 }
 
 #[tokio::test(start_paused = true)]
-async fn answers_that_give_the_same_bytes_take_room_for_them_once() {
+async fn replays_of_same_body_share_permit() {
     let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
-    let world = tiny(upstream).await;
-    let clients: Vec<_> = (0..20).map(|_| world.spawn_head(order("k"))).collect();
-    settle().await;
+    let harness = with_small_budget(upstream).await;
+    let clients: Vec<_> = (0..20).map(|_| harness.spawn_head(order("k"))).collect();
+    run_pending_tasks().await;
     gate.notify_one();
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for client in clients {
-        answers.push(client.await.unwrap());
+        responses.push(client.await.unwrap());
     }
-    answers.push(world.head(order("k")).await);
-    let other = world.spawn(order("other"));
-    settle().await;
+    responses.push(harness.head(order("k")).await);
+    let other = harness.spawn(order("other"));
+    run_pending_tasks().await;
     gate.notify_one();
-    settle().await;
-    assert!(!other.is_finished(), "the room is taken until the last of them is given");
-    for answer in answers {
-        let answer = whole(answer).await;
-        assert_eq!((answer.status().as_u16(), answer.body().len()), (201, 90 * KIB));
+    run_pending_tasks().await;
+    assert!(!other.is_finished(), "the permit is held until the last response is sent");
+    for response in responses {
+        let response = collect_body(response).await;
+        assert_eq!((response.status().as_u16(), response.body().len()), (201, 90 * KIB));
     }
     assert_eq!(other.await.unwrap().body().len(), 90 * KIB);
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_held_of_a_streamed_answer_takes_room_until_its_client_has_it() {
-    let world = Setup { budget: 600 * 1024, ..Setup::governed(|policy| policy.recording.max_response = 150 * 1024) };
-    let chunks = || Response::new(pieces([100, 100].map(|kib| Ok(Bytes::from(vec![7; kib * KIB])))));
-    let world = world.start(Upstream::new(move |number| async move {
+async fn buffered_prefix_holds_memory_until_sent() {
+    let setup = Setup { budget: 600 * 1024, ..Setup::with_policy(|policy| policy.recording.max_response = 150 * 1024) };
+    let chunks = || Response::new(from_chunks([100, 100].map(|kib| Ok(Bytes::from(vec![7; kib * KIB])))));
+    let harness = setup.start(Upstream::new(move |number| async move {
         Ok(if number == 0 { chunks() } else { created(vec![7; 100 * KIB]) })
     }));
-    let world = world.await;
-    let unread = world.head(order("stream")).await;
-    let second = world.spawn(order("k"));
-    settle().await;
-    assert!(!second.is_finished(), "150 of 200 KiB are taken");
-    assert_eq!(whole(unread).await.body().len(), 200 * KIB);
+    let harness = harness.await;
+    let unread = harness.head(order("stream")).await;
+    let second = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    assert!(!second.is_finished(), "150 of 200 KiB are reserved");
+    assert_eq!(collect_body(unread).await.body().len(), 200 * KIB);
     assert_eq!(second.await.unwrap().status(), 201);
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_and_answers_do_not_block_each_other() {
-    let world = tiny(Upstream::new(|_| async {
-        pass(Duration::from_millis(10)).await;
+async fn requests_and_responses_do_not_deadlock() {
+    let harness = with_small_budget(Upstream::new(|_| async {
+        advance_time(Duration::from_millis(10)).await;
         Ok(created(vec![7; 95 * KIB]))
     }))
     .await;
-    let clients: Vec<_> = (0..50).map(|number| world.spawn(large(&format!("k-{number}")))).collect();
+    let clients: Vec<_> = (0..50).map(|number| harness.spawn(large(&format!("k-{number}")))).collect();
     for client in clients {
-        let answer = client.await.unwrap();
-        assert_eq!((answer.status().as_u16(), answer.body().len()), (201, 95 * KIB));
+        let response = client.await.unwrap();
+        assert_eq!((response.status().as_u16(), response.body().len()), (201, 95 * KIB));
     }
 }

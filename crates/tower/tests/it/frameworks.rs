@@ -1,5 +1,4 @@
-//! The layer where Rust users meet it: in axum as a layer of a router, of some routes and of one handler; in hyper around a
-//! function.
+//! Integration with axum and hyper.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -17,22 +16,22 @@ use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use oncekey_engine::Attempt;
 use oncekey_store::{MemoryStore, SystemClock};
-use oncekey_tower::{Guard, InvalidScope, Oncekey, Options, RequestBody, Route, ScopeReader};
+use oncekey_tower::{InvalidScope, Oncekey, Options, RequestBody, RequestRules, Route, ScopeExtractor};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tower::{ServiceBuilder, ServiceExt};
 
 use crate::harness::spawn;
 
 async fn oncekey() -> Oncekey {
-    started(Options::default()).await
+    start(Options::default()).await
 }
 
-async fn started(options: Options) -> Oncekey {
+async fn start(options: Options) -> Oncekey {
     Oncekey::start(Arc::new(MemoryStore::new(Arc::new(SystemClock))), options).await.unwrap()
 }
 
-/// A handler that says how often it ran, and for which operation.
-async fn place(
+/// Responds with the call count, attempt number and operation ID.
+async fn create_order(
     Extension(runs): Extension<Arc<AtomicU32>>,
     attempt: Option<Extension<Attempt>>,
 ) -> (StatusCode, String) {
@@ -49,8 +48,8 @@ fn order(path: &str, key: Option<&str>) -> Request<Body> {
     request
 }
 
-/// The status, whether it is a replay, and the body.
-async fn ask(app: &Router, request: Request<Body>) -> (u16, bool, String) {
+/// Returns the status, the replay flag and the body.
+async fn send(app: &Router, request: Request<Body>) -> (u16, bool, String) {
     let (head, body) = app.clone().oneshot(request).await.unwrap().into_parts();
     let body = body.collect().await.unwrap().to_bytes();
     let replayed = head.headers.contains_key("idempotent-replayed");
@@ -58,27 +57,27 @@ async fn ask(app: &Router, request: Request<Body>) -> (u16, bool, String) {
 }
 
 #[tokio::test]
-async fn in_axum_it_is_a_layer_of_a_router_of_routes_and_of_a_handler() {
+async fn wraps_axum_router_route_and_handler() {
     let runs = || Extension(Arc::new(AtomicU32::new(0)));
     let oncekey = oncekey().await;
     let apps = [
-        Router::new().route("/a", post(place)).layer(oncekey.layer()).layer(runs()),
-        Router::new().route("/b", post(place)).route_layer(oncekey.layer()).layer(runs()),
-        Router::new().route("/c", post(place).layer(oncekey.layer()).get(|| async { "c" })).layer(runs()),
-        Router::new().route("/d", post(place)).layer(ServiceBuilder::new().layer(oncekey.layer())).layer(runs()),
+        Router::new().route("/a", post(create_order)).layer(oncekey.layer()).layer(runs()),
+        Router::new().route("/b", post(create_order)).route_layer(oncekey.layer()).layer(runs()),
+        Router::new().route("/c", post(create_order).layer(oncekey.layer()).get(|| async { "c" })).layer(runs()),
+        Router::new().route("/d", post(create_order)).layer(ServiceBuilder::new().layer(oncekey.layer())).layer(runs()),
     ];
     for (app, path) in apps.iter().zip(["/a", "/b", "/c", "/d"]) {
-        let (status, replayed, body) = ask(app, order(path, Some(path.trim_matches('/')))).await;
+        let (status, replayed, body) = send(app, order(path, Some(path.trim_matches('/')))).await;
         assert_eq!((status, replayed), (201, false));
         assert!(body.starts_with("run 1, attempt 1 of "), "{body}");
-        assert_eq!(ask(app, order(path, Some(path.trim_matches('/')))).await, (201, true, body));
-        assert_eq!(ask(app, order(path, None)).await, (201, false, "run 2".to_owned()), "without a key");
+        assert_eq!(send(app, order(path, Some(path.trim_matches('/')))).await, (201, true, body));
+        assert_eq!(send(app, order(path, None)).await, (201, false, "run 2".to_owned()), "without a key");
     }
     oncekey.shutdown().await;
 }
 
 #[tokio::test]
-async fn an_extractor_gets_the_whole_body_and_its_refusal_is_recorded() {
+async fn extractor_gets_body_and_rejection_is_recorded() {
     async fn amount(Json(amount): Json<u32>) -> String {
         amount.to_string()
     }
@@ -89,38 +88,38 @@ async fn an_extractor_gets_the_whole_body_and_its_refusal_is_recorded() {
         builder.header("Content-Type", "application/json").body(Body::from(body)).unwrap()
     };
     for replayed in [false, true] {
-        assert_eq!(ask(&app, request("k", "12")).await, (200, replayed, "12".to_owned()));
-        let (status, again, _) = ask(&app, request("wrong", "{")).await;
-        assert_eq!((status, again), (422, replayed));
+        assert_eq!(send(&app, request("k", "12")).await, (200, replayed, "12".to_owned()));
+        let (status, is_replay, _) = send(&app, request("wrong", "{")).await;
+        assert_eq!((status, is_replay), (422, replayed));
     }
     let home = Request::get("/").header("Idempotency-Key", "k").body(Body::empty()).unwrap();
-    assert_eq!(ask(&app, home).await, (200, false, "home".to_owned()));
+    assert_eq!(send(&app, home).await, (200, false, "home".to_owned()));
     oncekey.shutdown().await;
 }
 
 #[tokio::test]
-async fn a_closure_reads_the_scope_from_what_stands_in_front() {
+async fn scope_comes_from_axum_extension() {
     #[derive(Clone)]
     struct User(&'static str);
-    let user = ScopeReader::new("user", |head| match head.extensions.get::<User>() {
+    let user = ScopeExtractor::new("user", |head| match head.extensions.get::<User>() {
         Some(user) => Ok(Some(user.0.to_owned())),
-        None => Err(InvalidScope::because("Sign in first.")),
+        None => Err(InvalidScope::new("Sign in first.")),
     });
-    let guard = Guard { scope: vec![user], ..Guard::default() };
-    let oncekey = started(Options { routes: vec![Route { guard, ..Route::default() }], ..Options::default() }).await;
+    let rules = RequestRules { scope: vec![user], ..RequestRules::default() };
+    let oncekey = start(Options { routes: vec![Route { rules, ..Route::default() }], ..Options::default() }).await;
     let runs = Extension(Arc::new(AtomicU32::new(0)));
-    let app = Router::new().route("/a", post(place)).layer(oncekey.layer()).layer(runs);
-    let app_of = |user| app.clone().layer(Extension(User(user)));
+    let app = Router::new().route("/a", post(create_order)).layer(oncekey.layer()).layer(runs);
+    let app_for = |user| app.clone().layer(Extension(User(user)));
     for (user, run, replayed) in [("ann", "run 1", false), ("bob", "run 2", false), ("ann", "run 1", true)] {
-        let (status, again, body) = ask(&app_of(user), order("/a", Some("k"))).await;
-        assert_eq!((status, again, &body[..5]), (201, replayed, run), "{user}");
+        let (status, is_replay, body) = send(&app_for(user), order("/a", Some("k"))).await;
+        assert_eq!((status, is_replay, &body[..5]), (201, replayed, run), "{user}");
     }
-    assert_eq!(ask(&app, order("/a", Some("k"))).await.0, 400, "no user");
+    assert_eq!(send(&app, order("/a", Some("k"))).await.0, 400, "no user");
     oncekey.shutdown().await;
 }
 
 #[tokio::test]
-async fn in_hyper_it_wraps_a_function() {
+async fn wraps_hyper_service() {
     let runs = Arc::new(AtomicU32::new(0));
     let oncekey = oncekey().await;
     let function = tower::service_fn(move |request: Request<RequestBody>| {
@@ -132,7 +131,7 @@ async fn in_hyper_it_wraps_a_function() {
     });
     let service = ServiceBuilder::new().layer(oncekey.layer()).service(function);
     let (mut client, server) = tokio::io::duplex(64 * 1024);
-    let serving = spawn(async move {
+    let server_task = spawn(async move {
         let server = TokioIo::new(server);
         auto::Builder::new(TokioExecutor::new())
             .serve_connection(server, TowerToHyperService::new(service))
@@ -141,10 +140,10 @@ async fn in_hyper_it_wraps_a_function() {
     });
     let request = "POST / HTTP/1.1\r\nHost: a\r\nIdempotency-Key: k\r\nX-Account-Id: a\r\nContent-Length: 3\r\n";
     client.write_all(format!("{request}\r\nabc{request}Connection: close\r\n\r\nabc").as_bytes()).await.unwrap();
-    let mut answers = String::new();
-    client.read_to_string(&mut answers).await.unwrap();
-    serving.await.unwrap();
-    assert_eq!(answers.matches("run 1, 3 bytes").count(), 2, "{answers}");
-    assert_eq!(answers.matches("idempotent-replayed: true").count(), 1, "{answers}");
+    let mut responses = String::new();
+    client.read_to_string(&mut responses).await.unwrap();
+    server_task.await.unwrap();
+    assert_eq!(responses.matches("run 1, 3 bytes").count(), 2, "{responses}");
+    assert_eq!(responses.matches("idempotent-replayed: true").count(), 1, "{responses}");
     oncekey.shutdown().await;
 }

@@ -1,4 +1,4 @@
-//! A layer over a scripted inner service: what every test starts from.
+//! The shared test harness: the layer around a scripted inner service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,8 @@ use oncekey_engine::{Engine, Settings};
 use oncekey_store::{ManualClock, MemoryStore, Store};
 use oncekey_store_test::{FaultyStore, START};
 use oncekey_tower::{
-    BodyError, Budget, Guard, Idempotency, IdempotencyLayer, Mode, OwnAnswers, RequestBody, ResponseBody, Route, Routes,
+    BodyError, Idempotency, IdempotencyLayer, MemoryBudget, Mode, RequestBody, RequestRules, ResponseBody,
+    ResponseOptions, Route, Routes,
 };
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
@@ -25,12 +26,12 @@ use tower::{Layer, Service, ServiceExt};
 
 use crate::bodies::{TestBody, full};
 
-pub(crate) type Answered = Result<Response<TestBody>, BodyError>;
-type Script = dyn Fn(usize) -> BoxFuture<'static, Answered> + Send + Sync;
+pub(crate) type UpstreamResult = Result<Response<TestBody>, BodyError>;
+type Script = dyn Fn(usize) -> BoxFuture<'static, UpstreamResult> + Send + Sync;
 
-/// The inner service: notes what it gets, and answers the n-th request (from 0) as its script says.
+/// An inner service that records its requests. The script receives the zero-based call index.
 pub(crate) struct Upstream {
-    seen: Arc<Mutex<Vec<Request<Bytes>>>>,
+    requests: Arc<Mutex<Vec<Request<Bytes>>>>,
     script: Arc<Script>,
     ready: bool,
 }
@@ -38,23 +39,21 @@ pub(crate) struct Upstream {
 impl Upstream {
     pub(crate) fn new<F>(script: impl Fn(usize) -> F + Send + Sync + 'static) -> Self
     where
-        F: Future<Output = Answered> + Send + 'static,
+        F: Future<Output = UpstreamResult> + Send + 'static,
     {
         let script = move |number| script(number).boxed();
-        Self { seen: Arc::default(), script: Arc::new(script), ready: false }
+        Self { requests: Arc::default(), script: Arc::new(script), ready: false }
     }
 
-    /// Answers at once, always alike.
-    pub(crate) fn answering(answer: impl Fn() -> Response<TestBody> + Send + Sync + 'static) -> Self {
-        Self::new(move |_| std::future::ready(Ok(answer())))
+    pub(crate) fn respond_with(respond: impl Fn() -> Response<TestBody> + Send + Sync + 'static) -> Self {
+        Self::new(move |_| std::future::ready(Ok(respond())))
     }
 
-    /// How often it was called.
     pub(crate) fn runs(&self) -> usize {
-        self.seen.lock().len()
+        self.requests.lock().len()
     }
 
-    /// Answers 201 and says how often it was called.
+    /// Responds with 201 and the call count.
     pub(crate) fn counting() -> Self {
         Self::new(|number| async move { Ok(created(format!("run {}", number + 1))) })
     }
@@ -65,16 +64,16 @@ pub(crate) fn created(body: impl Into<Bytes>) -> Response<TestBody> {
 }
 
 impl Clone for Upstream {
-    /// As the tower contract says: a clone of a ready service may not be ready.
+    /// Tower allows a clone of a ready service to be unready.
     fn clone(&self) -> Self {
-        Self { seen: Arc::clone(&self.seen), script: Arc::clone(&self.script), ready: false }
+        Self { requests: Arc::clone(&self.requests), script: Arc::clone(&self.script), ready: false }
     }
 }
 
 impl Service<Request<RequestBody>> for Upstream {
     type Response = Response<TestBody>;
     type Error = BodyError;
-    type Future = BoxFuture<'static, Answered>;
+    type Future = BoxFuture<'static, UpstreamResult>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), BodyError>> {
         self.ready = true;
@@ -83,21 +82,21 @@ impl Service<Request<RequestBody>> for Upstream {
 
     fn call(&mut self, request: Request<RequestBody>) -> Self::Future {
         assert!(std::mem::take(&mut self.ready), "a service must be polled ready before each call");
-        let (seen, script) = (Arc::clone(&self.seen), Arc::clone(&self.script));
+        let (requests, script) = (Arc::clone(&self.requests), Arc::clone(&self.script));
         Box::pin(async move {
             let (head, body) = request.into_parts();
             let body = body.collect().await?.to_bytes();
             let number = {
-                let mut seen = seen.lock();
-                seen.push(Request::from_parts(head, body));
-                seen.len() - 1
+                let mut requests = requests.lock();
+                requests.push(Request::from_parts(head, body));
+                requests.len() - 1
             };
             script(number).await
         })
     }
 }
 
-/// What a world is made of, beside its inner service.
+/// Configuration for a [`Harness`].
 pub(crate) struct Setup {
     pub(crate) routes: Vec<Route>,
     pub(crate) budget: u64,
@@ -113,26 +112,31 @@ impl Default for Setup {
 }
 
 impl Setup {
-    pub(crate) fn guarded(change: impl FnOnce(&mut Guard)) -> Self {
+    pub(crate) fn with_rules(change: impl FnOnce(&mut RequestRules)) -> Self {
         let mut route = orders();
-        change(&mut route.guard);
+        change(&mut route.rules);
         Self { routes: vec![route], ..Self::default() }
     }
 
-    pub(crate) fn governed(change: impl FnOnce(&mut Policy)) -> Self {
-        Self { routes: vec![governed("/orders", change)], ..Self::default() }
+    pub(crate) fn with_policy(change: impl FnOnce(&mut Policy)) -> Self {
+        Self { routes: vec![route_with_policy("/orders", change)], ..Self::default() }
     }
 
-    pub(crate) async fn start(self, upstream: Upstream) -> World {
+    pub(crate) async fn start(self, upstream: Upstream) -> Harness {
         let clock = Arc::new(ManualClock::at(START));
         let memory: Arc<dyn Store> = Arc::new(MemoryStore::new(clock.clone()));
         self.start_on(Arc::new(FaultyStore::new(memory)), clock, upstream).await
     }
 
-    pub(crate) async fn start_on(self, store: Arc<FaultyStore>, clock: Arc<ManualClock>, upstream: Upstream) -> World {
-        let seen = Arc::clone(&upstream.seen);
+    pub(crate) async fn start_on(
+        self,
+        store: Arc<FaultyStore>,
+        clock: Arc<ManualClock>,
+        upstream: Upstream,
+    ) -> Harness {
+        let requests = Arc::clone(&upstream.requests);
         let (layer, metrics) = self.layer(Arc::clone(&store), Arc::clone(&clock)).await;
-        World { service: layer.layer(upstream), seen, store, clock, metrics }
+        Harness { service: layer.layer(upstream), requests, store, clock, metrics }
     }
 
     pub(crate) async fn layer(
@@ -143,55 +147,52 @@ impl Setup {
         let engine = Engine::start(store, clock, self.settings).await.unwrap();
         let recorder = DebuggingRecorder::new();
         let (namespace, routes) = (self.namespace.parse::<Namespace>().unwrap(), Routes::new(self.routes).unwrap());
-        let budget = Budget::new(self.budget);
+        let budget = MemoryBudget::new(self.budget);
         let layer =
             metrics::with_local_recorder(&recorder, || IdempotencyLayer::new(engine, namespace, routes, budget));
         (layer, recorder.snapshotter())
     }
 }
 
-/// A route like the gateway's own on one path.
-pub(crate) fn governed(path: &str, change: impl FnOnce(&mut Policy)) -> Route {
+pub(crate) fn route_with_policy(path: &str, change: impl FnOnce(&mut Policy)) -> Route {
     let mut policy = Policy { route: path.into(), ..Policy::default() };
     change(&mut policy);
     let methods = vec![Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
     Route {
         methods,
         path: Some(path.to_owned()),
-        guard: Guard::default(),
+        rules: RequestRules::default(),
         policy: Arc::new(policy),
-        own_answers: OwnAnswers::default(),
+        response_options: ResponseOptions::default(),
         probe: None,
         transactions: None,
         mode: Mode::Enforce,
-        accepting: oncekey_tower::Accepting::Never,
+        async_mode: oncekey_tower::AsyncMode::Never,
     }
 }
 
 pub(crate) fn orders() -> Route {
-    governed("/orders", |_| {})
+    route_with_policy("/orders", |_| {})
 }
 
-/// A guarded service and everything around it.
-pub(crate) struct World {
+pub(crate) struct Harness {
     pub(crate) service: Idempotency<Upstream>,
-    pub(crate) seen: Arc<Mutex<Vec<Request<Bytes>>>>,
+    pub(crate) requests: Arc<Mutex<Vec<Request<Bytes>>>>,
     pub(crate) store: Arc<FaultyStore>,
     pub(crate) clock: Arc<ManualClock>,
     pub(crate) metrics: Snapshotter,
 }
 
-impl World {
-    pub(crate) async fn of(upstream: Upstream) -> Self {
+impl Harness {
+    pub(crate) async fn new(upstream: Upstream) -> Self {
         Setup::default().start(upstream).await
     }
 
-    /// How often the inner service was called.
     pub(crate) fn runs(&self) -> usize {
-        self.seen.lock().len()
+        self.requests.lock().len()
     }
 
-    /// The answer, its body still to be read.
+    /// Sends a request and returns the response without reading its body.
     pub(crate) async fn head<B>(&self, request: Request<B>) -> Response<ResponseBody>
     where
         B: http_body::Body<Data = Bytes> + Send + 'static,
@@ -200,40 +201,39 @@ impl World {
         self.service.clone().oneshot(request).await.unwrap()
     }
 
-    /// The whole answer.
     pub(crate) async fn send<B>(&self, request: Request<B>) -> Response<Bytes>
     where
         B: http_body::Body<Data = Bytes> + Send + 'static,
         B::Error: Into<BodyError>,
     {
-        whole(self.head(request).await).await
+        collect_body(self.head(request).await).await
     }
 
-    /// Sends a request from a task of its own, which gives the whole answer.
+    /// Runs [`Self::send`] in a new task.
     pub(crate) fn spawn(&self, request: Request<TestBody>) -> JoinHandle<Response<Bytes>> {
-        let answer = self.service.clone().oneshot(request).boxed();
-        spawn(async move { whole(answer.await.unwrap()).await })
+        let response = self.service.clone().oneshot(request).boxed();
+        spawn(async move { collect_body(response.await.unwrap()).await })
     }
 
-    /// Sends a request from a task of its own, which gives the answer with its body still to be read.
+    /// Runs [`Self::head`] in a new task.
     pub(crate) fn spawn_head(&self, request: Request<TestBody>) -> JoinHandle<Response<ResponseBody>> {
-        let answer = self.service.clone().oneshot(request).boxed();
-        spawn(async move { answer.await.unwrap() })
+        let response = self.service.clone().oneshot(request).boxed();
+        spawn(async move { response.await.unwrap() })
     }
 
-    /// The state of the record of a key in account `acc-1`.
+    /// Returns the record state for `key` in account `acc-1`.
     pub(crate) async fn state(&self, key: &str) -> Option<State> {
-        self.store.read(id(key)).await.unwrap().map(|found| found.record.state)
+        self.store.get(id(key)).await.unwrap().map(|snapshot| snapshot.record.state)
     }
 
-    /// The requests counted since the last look, by route and outcome, without the zeros.
-    pub(crate) fn counted(&self) -> Counts {
-        self.counted_both().0
+    /// Returns the nonzero request counts since the last snapshot.
+    pub(crate) fn take_request_counts(&self) -> Counts {
+        self.take_counts().0
     }
 
-    /// The same, and the problems by route and code.
-    pub(crate) fn counted_both(&self) -> (Counts, Counts) {
-        let mut all = counters_of(&self.metrics);
+    /// Returns the nonzero request and problem counts since the last snapshot.
+    pub(crate) fn take_counts(&self) -> (Counts, Counts) {
+        let mut all = take_counters(&self.metrics);
         let mut above_zero = |name| {
             let counts: Counts = all.remove(name).unwrap();
             counts.into_iter().filter(|(_, count)| *count > 0).collect()
@@ -242,17 +242,17 @@ impl World {
     }
 }
 
-/// A counter by its route and its other label.
+/// Counter values by route and by outcome or problem code.
 pub(crate) type Counts = BTreeMap<(String, String), u64>;
 
-/// All that was counted since the last look, by the counter's name.
-pub(crate) fn counters_of(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
+/// Returns the counts since the last snapshot, by counter name.
+pub(crate) fn take_counters(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
     let mut all: BTreeMap<String, Counts> = BTreeMap::new();
     for (key, _, _, value) in metrics.snapshot().into_vec() {
         let (_, key) = key.into_parts();
         let DebugValue::Counter(count) = value else { continue };
         let labels: BTreeMap<_, _> = key.labels().map(|label| (label.key(), label.value())).collect();
-        let other = labels.iter().find(|(name, _)| **name != "route").expect("a second label");
+        let other = labels.iter().find(|(name, _)| **name != "route").expect("counter should have a second label");
         assert_eq!(labels.len(), 2, "{labels:?}");
         let by_label = all.entry(key.name().to_owned()).or_default();
         by_label.insert((labels["route"].to_owned(), (*other.1).to_owned()), count);
@@ -260,63 +260,62 @@ pub(crate) fn counters_of(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
     all
 }
 
-#[expect(clippy::disallowed_methods, reason = "a test's own tasks end with it")]
+#[expect(clippy::disallowed_methods, reason = "test tasks stop with the test runtime")]
 pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     tokio::spawn(task)
 }
 
 /// Calls a service once it is ready.
 pub(crate) async fn call<S: Service<Request<TestBody>>>(service: &mut S, request: Request<TestBody>) -> S::Future {
-    service.ready().await.ok().expect("it gets ready").call(request)
+    service.ready().await.ok().expect("service should become ready").call(request)
 }
 
-/// Lets every task that can go on do so, without time passing.
-pub(crate) async fn settle() {
+/// Yields to other tasks without advancing the clock.
+pub(crate) async fn run_pending_tasks() {
     for _ in 0..100 {
         tokio::task::yield_now().await;
     }
 }
 
-pub(crate) async fn whole(answer: Response<ResponseBody>) -> Response<Bytes> {
-    let (head, body) = answer.into_parts();
-    Response::from_parts(head, body.collect().await.expect("a body without errors").to_bytes())
+pub(crate) async fn collect_body(response: Response<ResponseBody>) -> Response<Bytes> {
+    let (head, body) = response.into_parts();
+    Response::from_parts(head, body.collect().await.expect("body should not fail").to_bytes())
 }
 
-/// `POST /orders` of account `acc-1`.
+/// Starts a `POST /orders` request for account `acc-1`.
 pub(crate) fn post(key: &str) -> http::request::Builder {
     Request::post("/orders").header("Idempotency-Key", key).header("X-Account-Id", "acc-1")
 }
 
-/// The same with the order that most tests make.
+/// A [`post`] request with the default JSON body.
 pub(crate) fn order(key: &str) -> Request<TestBody> {
     post(key).header("Content-Type", "application/json").body(full(r#"{"amount":1200}"#)).unwrap()
 }
 
-/// The operation id of a key in account `acc-1`.
+/// Returns the operation ID for `key` in account `acc-1`.
 pub(crate) fn id(key: &str) -> RecordId {
     let key = Key::from_decoded(key).unwrap();
     Identity::new(Namespace::default(), Scope::new("header:X-Account-Id", "acc-1").unwrap(), key).id()
 }
 
-/// The lines of a field.
-pub(crate) fn lines<'a, B>(answer: &'a Response<B>, name: &str) -> Vec<&'a str> {
-    answer.headers().get_all(name).iter().map(|value| value.to_str().unwrap()).collect()
+pub(crate) fn header_values<'a, B>(response: &'a Response<B>, name: &str) -> Vec<&'a str> {
+    response.headers().get_all(name).iter().map(|value| value.to_str().unwrap()).collect()
 }
 
-pub(crate) fn replayed<B>(answer: &Response<B>) -> bool {
-    match lines(answer, "Idempotent-Replayed")[..] {
+pub(crate) fn replayed<B>(response: &Response<B>) -> bool {
+    match header_values(response, "Idempotent-Replayed")[..] {
         [] => false,
         ["true"] => true,
-        ref other => panic!("Idempotent-Replayed is `true` or absent, not {other:?}"),
+        ref other => panic!("expected Idempotent-Replayed to be `true` or absent, got {other:?}"),
     }
 }
 
-/// The code of a problem; none if the answer is none.
-pub(crate) fn problem<B>(answer: &Response<B>) -> Option<&str> {
-    match lines(answer, "Oncekey-Problem")[..] {
+/// Returns the problem code, if any.
+pub(crate) fn problem<B>(response: &Response<B>) -> Option<&str> {
+    match header_values(response, "Oncekey-Problem")[..] {
         [] => None,
         [code] => Some(code),
-        ref other => panic!("one code, not {other:?}"),
+        ref other => panic!("expected one problem code, got {other:?}"),
     }
 }
 

@@ -1,32 +1,32 @@
-//! The layer over a scripted inner service and the memory store, rule by rule. What an engine does on any store is its
-//! own tests' work; what HTTP looks like on a socket is the program's.
+//! Tests the layer with a scripted inner service and the memory store. The engine tests cover other
+//! stores, and the gateway tests cover wire-level HTTP.
 
-#![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod bodies;
 mod budget;
-mod counting;
-mod encoded;
+mod compression;
+mod declared_outcomes;
+mod duplicates;
+mod fail_open;
 mod frameworks;
 mod grpc;
 mod harness;
 mod keys;
+mod lifecycle;
 mod long_operations;
 mod outcomes;
-mod own_answers;
 mod privacy;
 mod problems;
 mod readiness;
 mod recipes;
 mod replays;
+mod request_metrics;
 mod requests;
+mod response_options;
 mod routes;
 mod scopes;
 mod shadow;
-mod starting;
 mod streams;
 mod trailers;
 mod transactions;
-mod unguarded;
-mod verdicts;
-mod waiting;

@@ -1,10 +1,10 @@
-//! What must never be in a log line, a label or a problem: bodies, credentials, whole keys (P2).
+//! Bodies, credentials and keys never appear in logs, metric labels or problems.
 
 use http::{Request, Response};
 use oncekey_engine::NotExecuted;
 use oncekey_store_test::{Fault, Log, Op};
 
-use crate::bodies::{TestBody, full, pieces};
+use crate::bodies::{TestBody, from_chunks, full};
 use crate::harness::*;
 
 const CANARIES: [&str; 6] =
@@ -22,53 +22,58 @@ fn body() -> TestBody {
     full("BODY-CANARY")
 }
 
-fn assert_clean(what: &str, text: &str) {
+fn assert_clean(location: &str, text: &str) {
     for canary in CANARIES {
-        assert!(!text.contains(canary), "{what} holds {canary}: {text}");
+        assert!(!text.contains(canary), "{location} contains {canary}: {text}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_log_line_problem_or_label_holds_a_secret() {
-    let (log, _listening) = Log::begin();
-    let world = Setup::governed(|policy| policy.recording.max_response = 20)
+async fn logs_problems_and_labels_contain_no_secrets() {
+    let (log, _log_guard) = Log::capture();
+    let harness = Setup::with_policy(|policy| policy.recording.max_response = 20)
         .start(Upstream::new(|number| async move {
-            let answer =
+            let response =
                 |text: &'static str| Response::builder().header("Set-Cookie", "COOKIE-CANARY").body(full(text));
             match number {
-                0 => Ok(answer("ANSWER-CANARY").unwrap()),
+                0 => Ok(response("ANSWER-CANARY").unwrap()),
                 1 => Err(NotExecuted::because("refused").into()),
                 2 => Err("reset".into()),
-                3 => Ok(Response::new(pieces([Ok("ANSWER-CANARY".into()), Err("reset")]))),
-                4 => panic!("the test says so"),
-                _ => Ok(answer("ANSWER-CANARY, and too long to be kept").unwrap()),
+                3 => Ok(Response::new(from_chunks([Ok("ANSWER-CANARY".into()), Err("reset")]))),
+                4 => panic!("injected panic"),
+                _ => Ok(response("ANSWER-CANARY, and too long to be kept").unwrap()),
             }
         }))
         .await;
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for key in ["done", "done", "unsent", "reset", "cut", "panics", "long", "long"] {
-        answers.push(world.send(secret(key).body(body()).unwrap()).await);
+        responses.push(harness.send(secret(key).body(body()).unwrap()).await);
     }
-    answers.push(world.send(secret("done").body(full("BODY-CANARY 2")).unwrap()).await);
-    answers.push(world.send(secret("a b").body(body()).unwrap()).await);
-    answers.push(world.send(secret("x").header("X-Account-Id", "SCOPE-CANARY").body(body()).unwrap()).await);
-    answers.push(world.send(secret("x").body(pieces([Ok("BODY-CANARY".into()), Err("BODY-CANARY")])).unwrap()).await);
+    responses.push(harness.send(secret("done").body(full("BODY-CANARY 2")).unwrap()).await);
+    responses.push(harness.send(secret("a b").body(body()).unwrap()).await);
+    responses.push(harness.send(secret("x").header("X-Account-Id", "SCOPE-CANARY").body(body()).unwrap()).await);
+    responses.push(
+        harness.send(secret("x").body(from_chunks([Ok("BODY-CANARY".into()), Err("BODY-CANARY")])).unwrap()).await,
+    );
     for fault in [Fault::NotApplied, Fault::Corrupt, Fault::RequestLost, Fault::ReplyLost] {
-        world.store.fail_next(Op::Claim, fault);
-        answers.push(world.send(secret("store").body(body()).unwrap()).await);
+        harness.store.fail_next(Op::Claim, fault);
+        responses.push(harness.send(secret("store").body(body()).unwrap()).await);
     }
-    world.store.fail_next(Op::Record, Fault::RequestLost);
-    answers.push(world.send(secret("record").body(body()).unwrap()).await);
+    harness.store.fail_next(Op::RecordOutcome, Fault::RequestLost);
+    responses.push(harness.send(secret("record").body(body()).unwrap()).await);
     let text = log.text();
-    assert!(text.contains("the outcome is unknown") && text.contains("a record can't be read"), "it is logged: {text}");
+    assert!(
+        text.contains("the outcome is unknown") && text.contains("cannot read record"),
+        "missing log messages: {text}"
+    );
     assert_clean("the log", &text);
-    let problems: Vec<_> = answers.iter().filter(|answer| problem(*answer).is_some()).collect();
+    let problems: Vec<_> = responses.iter().filter(|response| problem(*response).is_some()).collect();
     assert!(problems.len() >= 9, "{}", problems.len());
-    for answer in problems {
-        assert_clean("a problem", std::str::from_utf8(answer.body()).unwrap());
-        let mut fields = answer.headers().clone();
-        fields.remove("Idempotency-Key");
-        assert_clean("a problem's head", &format!("{fields:?}"));
+    for response in problems {
+        assert_clean("a problem", std::str::from_utf8(response.body()).unwrap());
+        let mut headers = response.headers().clone();
+        headers.remove("Idempotency-Key");
+        assert_clean("a problem header", &format!("{headers:?}"));
     }
-    assert_clean("a label", &format!("{:?}", world.metrics.snapshot().into_vec()));
+    assert_clean("a label", &format!("{:?}", harness.metrics.snapshot().into_vec()));
 }

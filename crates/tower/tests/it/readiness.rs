@@ -1,4 +1,4 @@
-//! The tower contract: when the inner service is polled ready, and what its not being ready means.
+//! How the layer polls the readiness of the inner service.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -6,17 +6,17 @@ use std::task::{Context, Poll, Waker};
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use oncekey_core::State;
-use oncekey_store::{ManualClock, MemoryStore, Purged, Store};
-use oncekey_store_test::{FaultyStore, START, pass};
+use oncekey_store::{ManualClock, MemoryStore, PurgeResult, Store};
+use oncekey_store_test::{FaultyStore, START, advance_time};
 use oncekey_tower::{BodyError, Idempotency, RequestBody};
 use parking_lot::Mutex;
 use tower::limit::ConcurrencyLimit;
 use tower::{Layer, Service, ServiceExt};
 
-use crate::bodies::{TestBody, fed};
+use crate::bodies::{TestBody, channel_body};
 use crate::harness::*;
 
-async fn guarded<S>(inner: S) -> (Idempotency<S>, Arc<FaultyStore>, Arc<ManualClock>) {
+async fn protect<S>(inner: S) -> (Idempotency<S>, Arc<FaultyStore>, Arc<ManualClock>) {
     let clock = Arc::new(ManualClock::at(START));
     let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
     let (layer, _) = Setup::default().layer(store.clone(), clock.clone()).await;
@@ -24,61 +24,60 @@ async fn guarded<S>(inner: S) -> (Idempotency<S>, Arc<FaultyStore>, Arc<ManualCl
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_service_with_one_place_serves_keyed_requests() {
-    let (mut service, ..) = guarded(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
+async fn works_with_concurrency_limit_of_one() {
+    let (mut service, ..) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
     for run in 1..=3 {
-        let answer = call(&mut service, order(&format!("k-{run}"))).await.await.unwrap();
-        assert_eq!(whole(answer).await.body(), &format!("run {run}"));
+        let response = call(&mut service, order(&format!("k-{run}"))).await.await.unwrap();
+        assert_eq!(collect_body(response).await.body(), &format!("run {run}"));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_that_is_still_being_sent_takes_no_place() {
-    let (mut service, ..) = guarded(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
-    let (_feed, body) = fed();
+async fn upload_holds_no_concurrency_permit() {
+    let (mut service, ..) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
+    let (_sender, body) = channel_body();
     let slow = call(&mut service, post("slow").body(body).unwrap()).await;
-    let slow = spawn(async move { slow.await.map(|answer| answer.status()) });
-    settle().await;
-    let answer = call(&mut service, order("k")).await.await.unwrap();
-    assert_eq!(answer.status(), 201);
+    let slow = spawn(async move { slow.await.map(|response| response.status()) });
+    run_pending_tasks().await;
+    let response = call(&mut service, order("k")).await.await.unwrap();
+    assert_eq!(response.status(), 201);
     assert!(!slow.is_finished());
 }
 
-/// What a service says when it is asked whether it is ready.
 #[derive(Clone, Copy)]
-enum Says {
+enum Readiness {
     Ready,
-    NotYet,
-    Never,
+    Pending,
+    Failed,
 }
 
-/// A service whose readiness the test turns.
+/// A service whose readiness the test controls.
 #[derive(Clone)]
-struct Turned(Arc<Mutex<(Says, Vec<Waker>)>>, Upstream);
+struct ManualService(Arc<Mutex<(Readiness, Vec<Waker>)>>, Upstream);
 
-impl Turned {
+impl ManualService {
     fn new() -> Self {
-        Self(Arc::new(Mutex::new((Says::Ready, Vec::new()))), Upstream::counting())
+        Self(Arc::new(Mutex::new((Readiness::Ready, Vec::new()))), Upstream::counting())
     }
 
-    fn turn(&self, says: Says) {
+    fn set_readiness(&self, readiness: Readiness) {
         let mut state = self.0.lock();
-        state.0 = says;
+        state.0 = readiness;
         state.1.drain(..).for_each(Waker::wake);
     }
 }
 
-impl Service<Request<RequestBody>> for Turned {
+impl Service<Request<RequestBody>> for ManualService {
     type Response = Response<TestBody>;
     type Error = BodyError;
-    type Future = BoxFuture<'static, Answered>;
+    type Future = BoxFuture<'static, UpstreamResult>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), BodyError>> {
         let mut state = self.0.lock();
         match state.0 {
-            Says::Ready => self.1.poll_ready(cx),
-            Says::Never => Poll::Ready(Err("closed".into())),
-            Says::NotYet => {
+            Readiness::Ready => self.1.poll_ready(cx),
+            Readiness::Failed => Poll::Ready(Err("closed".into())),
+            Readiness::Pending => {
                 state.1.push(cx.waker().clone());
                 Poll::Pending
             }
@@ -91,46 +90,46 @@ impl Service<Request<RequestBody>> for Turned {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_service_that_fails_to_get_ready_has_executed_nothing() {
-    let inner = Turned::new();
-    let (mut service, ..) = guarded(inner.clone()).await;
-    let answer = call(&mut service, order("k")).await;
-    inner.turn(Says::Never);
-    assert_eq!(problem(&answer.await.unwrap()), Some("upstream-unreachable"));
+async fn readiness_error_counts_as_not_executed() {
+    let inner = ManualService::new();
+    let (mut service, ..) = protect(inner.clone()).await;
+    let response = call(&mut service, order("k")).await;
+    inner.set_readiness(Readiness::Failed);
+    assert_eq!(problem(&response.await.unwrap()), Some("upstream-unreachable"));
     assert_eq!(
         ServiceExt::<Request<TestBody>>::ready(&mut service).await.err().unwrap().to_string(),
         "closed",
-        "the layer is as ready as its service"
+        "the layer propagates the readiness error"
     );
-    inner.turn(Says::Ready);
+    inner.set_readiness(Readiness::Ready);
     let retry = service.oneshot(order("k")).await.unwrap();
     assert_eq!((retry.status().as_u16(), replayed(&retry)), (201, false));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_service_that_does_not_get_ready_in_time_has_executed_nothing() {
-    let inner = Turned::new();
-    let (mut service, store, _) = guarded(inner.clone()).await;
-    let answer = call(&mut service, order("k")).await;
-    inner.turn(Says::NotYet);
-    assert!(matches!(problem(&answer.await.unwrap()), Some("in-progress" | "upstream-unreachable")));
-    pass(MINUTE).await;
-    assert_eq!(store.read(id("k")).await.unwrap().unwrap().record.state, State::Failed);
-    inner.turn(Says::Ready);
-    let retry = whole(service.oneshot(order("k")).await.unwrap()).await;
+async fn readiness_timeout_counts_as_not_executed() {
+    let inner = ManualService::new();
+    let (mut service, store, _) = protect(inner.clone()).await;
+    let response = call(&mut service, order("k")).await;
+    inner.set_readiness(Readiness::Pending);
+    assert!(matches!(problem(&response.await.unwrap()), Some("in-progress" | "upstream-unreachable")));
+    advance_time(MINUTE).await;
+    assert_eq!(store.get(id("k")).await.unwrap().unwrap().record.state, State::Failed);
+    inner.set_readiness(Readiness::Ready);
+    let retry = collect_body(service.oneshot(order("k")).await.unwrap()).await;
     assert_eq!((retry.body().as_ref(), replayed(&retry)), (&b"run 1"[..], false));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_claim_that_was_lost_while_the_service_was_not_ready_sends_nothing() {
-    let inner = Turned::new();
-    let (mut service, store, clock) = guarded(inner.clone()).await;
-    let answer = spawn(call(&mut service, order("k")).await);
-    inner.turn(Says::NotYet);
-    settle().await;
+async fn claim_lost_during_readiness_wait_prevents_execution() {
+    let inner = ManualService::new();
+    let (mut service, store, clock) = protect(inner.clone()).await;
+    let response = spawn(call(&mut service, order("k")).await);
+    inner.set_readiness(Readiness::Pending);
+    run_pending_tasks().await;
     clock.advance(MINUTE);
-    assert_eq!(store.purge(id("k")).await.unwrap(), Purged::Done);
-    inner.turn(Says::Ready);
-    assert_eq!(problem(&answer.await.unwrap().unwrap()), Some("upstream-unreachable"));
+    assert_eq!(store.purge(id("k")).await.unwrap(), PurgeResult::Done);
+    inner.set_readiness(Readiness::Ready);
+    assert_eq!(problem(&response.await.unwrap().unwrap()), Some("upstream-unreachable"));
     assert_eq!(inner.1.runs(), 0);
 }

@@ -1,4 +1,4 @@
-//! Retries after a release or a reload: compared under the recipe of the record (F9).
+//! After an upgrade or reload, retries are compared using the recipe stored in the record.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -15,8 +15,9 @@ use crate::harness::*;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
-fn request(kind: &str, coding: &str, region: &str, body: &[u8]) -> Request<TestBody> {
-    let request = post("k").header("Content-Type", kind).header("Content-Encoding", coding).header("X-Region", region);
+fn request(content_type: &str, encoding: &str, region: &str, body: &[u8]) -> Request<TestBody> {
+    let request =
+        post("k").header("Content-Type", content_type).header("Content-Encoding", encoding).header("X-Region", region);
     request.body(full(body.to_vec())).unwrap()
 }
 
@@ -30,12 +31,12 @@ fn gzip(body: &str, level: u32) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-/// Two gateways on one store: one as it was, one as it is after the release or the reload.
-async fn worlds(before: Recipe, after: Recipe) -> [World; 2] {
+/// Starts two nodes on one store, with the old and the new recipe.
+async fn start_nodes(before: Recipe, after: Recipe) -> [Harness; 2] {
     let clock = Arc::new(ManualClock::at(START));
     let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
     let start = |recipe: Recipe| {
-        let setup = Setup::guarded(|guard| guard.recipe = recipe);
+        let setup = Setup::with_rules(|rules| rules.recipe = recipe);
         setup.start_on(Arc::clone(&store), Arc::clone(&clock), Upstream::counting())
     };
     [start(before).await, start(after).await]
@@ -46,48 +47,49 @@ fn v1() -> Recipe {
 }
 
 fn ignoring(pointer: &str) -> Recipe {
-    Recipe::default().ignoring(vec![pointer.parse().unwrap()])
+    Recipe::default().with_ignored(vec![pointer.parse().unwrap()])
 }
 
-/// Sends the first before the change; then each retry, with what it should get: a replay, or `key-reused`.
+/// Sends `first` to the old node and the retries to the new one. `true` expects a replay and
+/// `false` expects `key-reused`.
 async fn check(before: Recipe, after: Recipe, first: Request<TestBody>, retries: Vec<(Request<TestBody>, bool)>) {
-    let [old, new] = worlds(before, after).await;
+    let [old, new] = start_nodes(before, after).await;
     assert_eq!(old.send(first).await.status(), 201);
     for (index, (retry, same)) in retries.into_iter().enumerate() {
-        let answer = new.send(retry).await;
+        let response = new.send(retry).await;
         let expected = if same { None } else { Some("key-reused") };
-        assert_eq!((replayed(&answer), problem(&answer)), (same, expected), "retry {index}");
+        assert_eq!((replayed(&response), problem(&response)), (same, expected), "retry {index}");
     }
     assert_eq!(new.runs(), 0);
 }
 
-/// Under `v1` both were bytes. The release before this one knows nothing else about its records.
+/// `v1` fingerprints forms and compressed bodies as raw bytes.
 #[tokio::test(start_paused = true)]
-async fn records_of_the_first_encoding_know_their_retries() {
+async fn v1_records_use_v1_comparison() {
     let form = |body: &str| request(FORM, "identity", "eu", body.as_bytes());
     let retries = vec![(form("b=1&a=2"), true), (form("a=2&b=1"), false), (form("b=1&a=3"), false)];
     check(v1(), Recipe::default(), form("b=1&a=2"), retries).await;
 
     let order = "{\"amount\": 1200}";
-    let packed = |level| request("application/json", "gzip", "eu", &gzip(order, level));
-    let retries = vec![(packed(9), true), (packed(0), false), (json("eu", order), false)];
-    check(v1(), Recipe::default(), packed(9), retries).await;
+    let compressed = |level| request("application/json", "gzip", "eu", &gzip(order, level));
+    let retries = vec![(compressed(9), true), (compressed(0), false), (json("eu", order), false)];
+    check(v1(), Recipe::default(), compressed(9), retries).await;
 
     let retries = vec![(json("eu", "{\"amount\":1.2e3}"), true), (json("eu", "{\"amount\":1}"), false)];
     check(v1(), Recipe::default(), json("eu", order), retries).await;
 }
 
-/// The control: without the record's recipe, none of these would be known again.
+/// Control for the test above: the current recipe does match a reordered form.
 #[tokio::test(start_paused = true)]
-async fn records_of_this_encoding_know_other_spellings() {
+async fn current_records_match_reordered_forms() {
     let form = |body: &str| request(FORM, "identity", "eu", body.as_bytes());
     check(Recipe::default(), Recipe::default(), form("b=1&a=2"), vec![(form("a=2&b=1"), true)]).await;
-    let back = vec![(form("b=1&a=2"), true), (form("a=2&b=1"), true)];
-    check(Recipe::default(), v1(), form("b=1&a=2"), back).await;
+    let after_downgrade = vec![(form("b=1&a=2"), true), (form("a=2&b=1"), true)];
+    check(Recipe::default(), v1(), form("b=1&a=2"), after_downgrade).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_goes_by_what_was_ignored_when_it_was_made() {
+async fn record_keeps_its_ignore_list() {
     let body = |amount: u32, at: u32| json("eu", &format!("{{\"amount\":{amount},\"at\":{at}}}"));
     for after in [Recipe::default(), ignoring("/amount")] {
         let retries = vec![(body(1, 1), true), (body(1, 2), true), (body(2, 1), false)];
@@ -98,17 +100,22 @@ async fn a_record_goes_by_what_was_ignored_when_it_was_made() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_goes_by_the_headers_that_counted_when_it_was_made() {
-    let counted = Recipe::new(&[HeaderName::from_static("x-region")]).unwrap();
+async fn record_keeps_its_header_list() {
+    let with_region = Recipe::new(&[HeaderName::from_static("x-region")]).unwrap();
     let retries = vec![(json("eu", "{}"), true), (json("us", "{}"), true)];
-    check(Recipe::default(), counted.clone(), json("eu", "{}"), retries).await;
+    check(Recipe::default(), with_region.clone(), json("eu", "{}"), retries).await;
     let retries = vec![(json("eu", "{}"), true), (json("us", "{}"), false)];
-    check(counted, Recipe::default(), json("eu", "{}"), retries).await;
+    check(with_region, Recipe::default(), json("eu", "{}"), retries).await;
 }
 
-/// What ignoring applies to is the decoded body.
 #[tokio::test(start_paused = true)]
-async fn ignoring_looks_through_codings() {
-    let packed = |at: u32| request("application/json", "gzip", "eu", &gzip(&format!("{{\"a\":1,\"at\":{at}}}"), 6));
-    check(ignoring("/at"), ignoring("/at"), packed(1), vec![(packed(2), true), (json("eu", "{\"a\":1}"), true)]).await;
+async fn ignore_applies_to_decoded_body() {
+    let compressed = |at: u32| request("application/json", "gzip", "eu", &gzip(&format!("{{\"a\":1,\"at\":{at}}}"), 6));
+    check(
+        ignoring("/at"),
+        ignoring("/at"),
+        compressed(1),
+        vec![(compressed(2), true), (json("eu", "{\"a\":1}"), true)],
+    )
+    .await;
 }

@@ -1,29 +1,30 @@
-//! The program as its README shows it, and killed again and again, on each database: an order is placed once, whatever happens.
+//! README scenarios and crash tests for each database.
 
-#![expect(clippy::unwrap_used, reason = "a test's helper panics like the test itself")]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
-mod kills;
+mod crashes;
+mod database;
 mod readme;
-mod site;
 
-use oncekey_testkit::{Answer, Call, Client};
+use oncekey_testkit::{Client, TestRequest, TestResponse};
 
 const TEA: &str = r#"{"items":[{"sku":"tea","qty":2}],"amount":12.50,"currency":"EUR"}"#;
 
-fn order(account: &str, key: &str) -> Call {
-    Call::post("/orders").scope(account).key(key).json(TEA)
+fn order(account: &str, key: &str) -> TestRequest {
+    TestRequest::post("/orders").scope(account).key(key).json(TEA)
 }
 
-/// Sends a request, and again while it is told that another is still executing, which takes a second to be said.
-async fn settled(client: &Client, call: &Call) -> Answer {
+/// Repeats a request while it returns 202. No backoff is needed, because the server waits a second
+/// before each 202.
+async fn send_until_final(client: &Client, call: &TestRequest) -> TestResponse {
     loop {
-        let answer = client.call(call).await.unwrap();
-        if answer.status != 202 {
-            return answer;
+        let response = client.call(call).await.unwrap();
+        if response.status != 202 {
+            return response;
         }
     }
 }
 
-fn id(answer: &Answer) -> String {
-    answer.json()["order_id"].as_str().unwrap().to_owned()
+fn id(response: &TestResponse) -> String {
+    response.json()["order_id"].as_str().unwrap().to_owned()
 }

@@ -1,5 +1,5 @@
-//! A payment provider to try the example against: it honours idempotency keys of its own, and misbehaves if the card says so.
-//! It forgets everything at its end. With the argument `ignore-keys` it charges at each call.
+//! An in-memory fake payment provider that supports idempotency keys. Special card names trigger
+//! failures. With the `ignore-keys` argument, every call creates a charge.
 
 use std::collections::HashMap;
 use std::io;
@@ -15,14 +15,14 @@ use serde_json::{Value, json};
 #[derive(Clone, Default)]
 struct Provider {
     ignores_keys: bool,
-    book: Arc<Mutex<Book>>,
+    ledger: Arc<Mutex<Ledger>>,
 }
 
-/// What was charged, and which answer belongs to which key.
+/// All charges, plus the response and call count for each key.
 #[derive(Default)]
-struct Book {
+struct Ledger {
     charges: Vec<Value>,
-    answers: HashMap<String, Value>,
+    responses: HashMap<String, Value>,
     calls: HashMap<String, u32>,
 }
 
@@ -37,12 +37,12 @@ async fn main() -> io::Result<()> {
     axum::serve(listener, app).await
 }
 
-async fn charge(State(provider): State<Provider>, head: HeaderMap, Json(order): Json<Value>) -> Response {
-    let key = head.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default().to_owned();
+async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order): Json<Value>) -> Response {
+    let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default().to_owned();
     let card = order["card"].as_str().unwrap_or_default().to_owned();
     let is_first = {
-        let mut book = provider.book.lock().unwrap_or_else(PoisonError::into_inner);
-        let calls = book.calls.entry(key.clone()).or_default();
+        let mut ledger = provider.ledger.lock().unwrap_or_else(PoisonError::into_inner);
+        let calls = ledger.calls.entry(key.clone()).or_default();
         *calls += 1;
         *calls == 1
     };
@@ -52,33 +52,33 @@ async fn charge(State(provider): State<Provider>, head: HeaderMap, Json(order): 
     if card == "declined" {
         return StatusCode::PAYMENT_REQUIRED.into_response();
     }
-    let answer =
-        provider.book.lock().unwrap_or_else(PoisonError::into_inner).charge(&key, order, provider.ignores_keys);
-    // Charged, and the answer is late, or never comes.
+    let response =
+        provider.ledger.lock().unwrap_or_else(PoisonError::into_inner).charge(&key, order, provider.ignores_keys);
+    // Delay or withhold the response after charging.
     match card.as_str() {
         "brisk" => tokio::time::sleep(Duration::from_millis(20)).await,
         "hangs" if is_first => std::future::pending().await,
         _ => {}
     }
-    (StatusCode::CREATED, Json(answer)).into_response()
+    (StatusCode::CREATED, Json(response)).into_response()
 }
 
-impl Book {
+impl Ledger {
     fn charge(&mut self, key: &str, mut order: Value, ignores_keys: bool) -> Value {
-        if let Some(answer) = self.answers.get(key)
+        if let Some(response) = self.responses.get(key)
             && !ignores_keys
         {
-            return answer.clone();
+            return response.clone();
         }
-        let answer = json!({ "id": format!("ch_{}", self.charges.len() + 1) });
-        order["id"] = answer["id"].clone();
+        let response = json!({ "id": format!("ch_{}", self.charges.len() + 1) });
+        order["id"] = response["id"].clone();
         self.charges.push(order);
-        self.answers.insert(key.to_owned(), answer.clone());
-        answer
+        self.responses.insert(key.to_owned(), response.clone());
+        response
     }
 }
 
-/// All that was charged.
+/// Lists all charges.
 async fn charges(State(provider): State<Provider>) -> Json<Value> {
-    Json(json!(provider.book.lock().unwrap_or_else(PoisonError::into_inner).charges))
+    Json(json!(provider.ledger.lock().unwrap_or_else(PoisonError::into_inner).charges))
 }

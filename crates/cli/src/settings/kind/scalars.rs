@@ -1,153 +1,155 @@
-//! Reads single values.
+//! Parsers for scalar values.
 
 use std::time::Duration;
 
 use http::HeaderName;
 
-use super::Wrong;
+use super::ValueError;
 use super::lists::{RESERVED_HEADERS, header};
 use crate::settings::quantity;
+use crate::settings::raw::RawValue;
 use crate::settings::suggestion::suggest;
 use crate::settings::value::Value;
-use crate::settings::written::Written;
 
-pub(super) fn wrong_type(written: &Written, wanted: &str) -> Wrong {
-    Wrong::from(format!("it must be {wanted}, not {}", written.what()))
+pub(super) fn wrong_type(raw: &RawValue, expected: &str) -> ValueError {
+    ValueError::from(format!("expected {expected}, not {}", raw.type_name()))
 }
 
-pub(super) fn text(written: &Written) -> Result<&str, Wrong> {
-    match written {
-        Written::Text(text) => Ok(text),
-        other => Err(wrong_type(other, "a text")),
+pub(super) fn text(raw: &RawValue) -> Result<&str, ValueError> {
+    match raw {
+        RawValue::Text(text) => Ok(text),
+        other => Err(wrong_type(other, "a string")),
     }
 }
 
-pub(super) fn number(written: &Written) -> Result<u64, Wrong> {
-    match written {
-        Written::Number(number) => u64::try_from(*number).map_err(|_| Wrong::from(format!("{number} is out of range"))),
+pub(super) fn number(raw: &RawValue) -> Result<u64, ValueError> {
+    match raw {
+        RawValue::Number(number) => {
+            u64::try_from(*number).map_err(|_| ValueError::from(format!("{number} is out of range")))
+        }
         other => Err(wrong_type(other, "a whole number")),
     }
 }
 
-/// Reads by `FromStr`; its error says what is wrong without repeating the text, which may hold a credential.
-pub(super) fn parsed<T, E>(written: &Written) -> Result<T, Wrong>
+/// Parses with `FromStr`. The error must not repeat the input, which may contain a credential.
+pub(super) fn from_str<T, E>(raw: &RawValue) -> Result<T, ValueError>
 where
     T: std::str::FromStr<Err = E>,
     E: std::fmt::Display,
 {
-    text(written)?.parse().map_err(|error: E| Wrong::from(error.to_string()))
+    text(raw)?.parse().map_err(|error: E| ValueError::from(error.to_string()))
 }
 
-pub(super) fn duration(written: &Written, least: &str, most: &str) -> Result<Duration, Wrong> {
-    let bound = |text| quantity::duration(text).expect("a test reads every bound of the table");
-    if let Written::Number(number) = written {
+pub(super) fn duration(raw: &RawValue, min: &str, max: &str) -> Result<Duration, ValueError> {
+    let limit = |text| quantity::duration(text).expect("limits in the settings table are valid");
+    if let RawValue::Number(number) = raw {
         return Err(format!("{number} needs a unit, like \"{number}s\" or \"{number}ms\"").into());
     }
-    let text = text(written).map_err(|_| wrong_type(written, "a text like \"30s\""))?;
+    let text = text(raw).map_err(|_| wrong_type(raw, "a string like \"30s\""))?;
     let duration = quantity::duration(text)?;
-    if duration < bound(least) || duration > bound(most) {
+    if duration < limit(min) || duration > limit(max) {
         return Err(format!("{text} is out of range").into());
     }
     Ok(duration)
 }
 
-pub(super) fn whole_seconds(duration: Duration) -> Result<Duration, Wrong> {
+pub(super) fn whole_seconds(duration: Duration) -> Result<Duration, ValueError> {
     match duration.subsec_nanos() {
         0 => Ok(duration),
-        _ => Err("a fraction of a second can't be sent in Retry-After".to_owned().into()),
+        _ => Err("Retry-After does not support fractional seconds".to_owned().into()),
     }
 }
 
-pub(super) fn size(written: &Written, least: &str, most: &str) -> Result<u64, Wrong> {
-    let bound = |text| quantity::size(text).expect("a test reads every bound of the table");
-    let bytes = match written {
-        Written::Number(_) => number(written)?,
-        Written::Text(text) => quantity::size(text)?,
-        other => return Err(wrong_type(other, "a text like \"1MiB\" or a number of bytes")),
+pub(super) fn size(raw: &RawValue, min: &str, max: &str) -> Result<u64, ValueError> {
+    let limit = |text| quantity::size(text).expect("limits in the settings table are valid");
+    let bytes = match raw {
+        RawValue::Number(_) => number(raw)?,
+        RawValue::Text(text) => quantity::size(text)?,
+        other => return Err(wrong_type(other, "a string like \"1MiB\" or a number of bytes")),
     };
-    within(bytes, bound(least), bound(most))
+    in_range(bytes, limit(min), limit(max))
 }
 
-pub(super) fn within(number: u64, least: u64, most: u64) -> Result<u64, Wrong> {
-    if (least..=most).contains(&number) { Ok(number) } else { Err(format!("{number} is out of range").into()) }
+pub(super) fn in_range(number: u64, min: u64, max: u64) -> Result<u64, ValueError> {
+    if (min..=max).contains(&number) { Ok(number) } else { Err(format!("{number} is out of range").into()) }
 }
 
-pub(super) fn one_of(number: u64, numbers: &[u64]) -> Result<u64, Wrong> {
-    if numbers.contains(&number) { Ok(number) } else { Err(format!("{number} is none of them").into()) }
+pub(super) fn one_of(number: u64, numbers: &[u64]) -> Result<u64, ValueError> {
+    if numbers.contains(&number) { Ok(number) } else { Err(format!("{number} is not a valid value").into()) }
 }
 
-pub(super) fn word(written: &Written, words: &'static [&'static str]) -> Result<Value, Wrong> {
-    let text = text(written)?;
+pub(super) fn keyword(raw: &RawValue, words: &'static [&'static str]) -> Result<Value, ValueError> {
+    let text = text(raw)?;
     match words.iter().find(|word| **word == text) {
-        Some(word) => Ok(Value::Word(word)),
-        None => Err(format!("`{text}` is none of them{}", suggest(text, words.iter().copied())).into()),
+        Some(word) => Ok(Value::Keyword(word)),
+        None => Err(format!("`{text}` is not a valid value{}", suggest(text, words.iter().copied())).into()),
     }
 }
 
-pub(super) fn address(text: &str) -> Result<Value, Wrong> {
+pub(super) fn address(text: &str) -> Result<Value, ValueError> {
     text.parse().map(Value::Address).map_err(|_| {
-        let what = match text.rsplit_once(':') {
+        let message = match text.rsplit_once(':') {
             Some(("", port)) if port.parse::<u16>().is_ok() => {
-                format!("`{text}` names no address; every address is 0.0.0.0:{port}")
+                format!("`{text}` has no IP address; to listen on all interfaces, use 0.0.0.0:{port}")
             }
             Some((host, _)) if host.starts_with(|c: char| c.is_ascii_alphabetic()) => {
-                format!("`{text}` names a host; an address is needed")
+                format!("`{text}` uses a host name instead of an IP address")
             }
-            _ => format!("`{text}` is no address with a port"),
+            _ => format!("`{text}` is not a valid IP address and port"),
         };
-        Wrong::from(what)
+        ValueError::from(message)
     })
 }
 
-/// What the router can't tell by itself: spellings that would match nothing.
-pub(super) fn path(text: &str) -> Result<String, Wrong> {
+/// Parses a route pattern, rejecting mistakes that the router would accept but never match.
+pub(super) fn path(text: &str) -> Result<String, ValueError> {
     let outside_braces = text.split(['{', '}']).step_by(2).collect::<String>();
     if !text.starts_with('/') {
-        Err(format!("`{text}` doesn't begin with `/`").into())
+        Err(format!("`{text}` must start with `/`").into())
     } else if text.contains(['?', '#']) {
-        Err(format!("`{text}` holds a query; every query is guarded").into())
+        Err(format!("`{text}` contains a query or fragment; routes match on the path only").into())
     } else if outside_braces.contains('*') {
-        Err(format!("`{text}` holds a bare `*`, which would be taken as a character; the tail is {{*rest}}").into())
+        Err(format!("`{text}` contains a literal `*`; use {{*rest}} to match the rest of the path").into())
     } else if text.split('/').any(|segment| segment.starts_with(':')) {
-        Err(format!("`{text}` holds a `:name`, which would be taken as it stands; a segment is {{name}}").into())
+        Err(format!("`{text}` contains a literal `:name`; use {{name}} to match a segment").into())
     } else {
         Ok(text.to_owned())
     }
 }
 
-/// What paths begin with.
-pub(super) fn folder(text: &str) -> Result<String, Wrong> {
+/// Parses a URL path prefix.
+pub(super) fn path_prefix(text: &str) -> Result<String, ValueError> {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic() && !b"?#{}%\\".contains(&byte));
     if text.len() > 1 && text.starts_with('/') && !text.ends_with('/') && !text.contains("//") && is_plain {
         Ok(text.to_owned())
     } else {
-        Err(format!("`{text}` is none").into())
+        Err(format!("`{text}` is not a valid path prefix").into())
     }
 }
 
-/// The header of the key.
-pub(super) fn key_header(text: &str) -> Result<HeaderName, Wrong> {
+/// Parses the name of the idempotency key header.
+pub(super) fn key_header(text: &str) -> Result<HeaderName, ValueError> {
     let name = header(text)?;
     if RESERVED_HEADERS.contains(&name.as_str()) {
-        Err(format!("`{text}` has a meaning of its own").into())
+        Err(format!("`{text}` is a reserved header").into())
     } else {
         Ok(name)
     }
 }
 
-/// The path of a file; whether it is there is asked by who needs it.
-pub(super) fn file(text: &str) -> Result<String, Wrong> {
+/// Parses a file path without checking that the file exists.
+pub(super) fn file(text: &str) -> Result<String, ValueError> {
     match text {
-        "" => Err("it is empty".to_owned().into()),
-        _ if text.contains('\0') => Err("no file has such a name".to_owned().into()),
+        "" => Err("the value is empty".to_owned().into()),
+        _ if text.contains('\0') => Err("invalid file name".to_owned().into()),
         _ => Ok(text.to_owned()),
     }
 }
 
-/// The name that a certificate is checked for.
-pub(super) fn server_name(text: &str) -> Result<String, Wrong> {
+/// Parses a TLS server name.
+pub(super) fn server_name(text: &str) -> Result<String, ValueError> {
     match rustls::pki_types::ServerName::try_from(text) {
         Ok(_) => Ok(text.to_owned()),
-        Err(_) => Err(format!("`{text}` is no name of a server").into()),
+        Err(_) => Err(format!("`{text}` is not a valid server name").into()),
     }
 }

@@ -1,16 +1,16 @@
-//! Flags beat the environment, the environment beats the file, the file beats what is built in.
+//! Precedence of flags, the environment, the file and the defaults.
 
-use super::{of, of_file};
-use crate::settings::{Environment, Flag, Loaded};
+use super::{load_file, load_with};
+use crate::settings::{Environment, Flag, LoadedConfig};
 
-fn lines_about<'a>(shown: &'a str, name: &str) -> Vec<&'a str> {
-    shown.lines().filter(|line| line.starts_with(&format!("{name} = "))).collect()
+fn setting_lines<'a>(output: &'a str, name: &str) -> Vec<&'a str> {
+    output.lines().filter(|line| line.starts_with(&format!("{name} = "))).collect()
 }
 
-fn only_line(loaded: &Loaded, name: &str) -> String {
-    let shown = loaded.show();
-    let lines = lines_about(&shown, name);
-    assert_eq!(lines.len(), 1, "{shown}");
+fn only_line(loaded: &LoadedConfig, name: &str) -> String {
+    let output = loaded.to_toml();
+    let lines = setting_lines(&output, name);
+    assert_eq!(lines.len(), 1, "{output}");
     lines[0].split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -19,48 +19,50 @@ fn flag(name: &'static str, setting: &'static str, text: &str) -> Vec<Flag> {
 }
 
 #[test]
-fn each_source_beats_the_one_before_and_is_named_as_the_origin() {
+fn sources_apply_in_order_and_report_origin() {
     let file = "\nupstream = \"http://file\"\n";
     let environment = || Environment::from([("ONCEKEY_UPSTREAM", "http://environment")]);
-    let built_in = of_file("").expect("right");
+    let built_in = load_file("").expect("valid config");
     assert_eq!(only_line(&built_in, "upstream"), "upstream = \"http://127.0.0.1:3000\" # default");
-    let from_file = of_file(file).expect("right");
+    let from_file = load_file(file).expect("valid config");
     assert_eq!(only_line(&from_file, "upstream"), "upstream = \"http://file\" # file oncekey.toml:2");
-    let from_environment = of(file, environment(), Vec::new()).expect("right");
+    let from_environment = load_with(file, environment(), Vec::new()).expect("valid config");
     assert_eq!(
         only_line(&from_environment, "upstream"),
         "upstream = \"http://environment\" # environment ONCEKEY_UPSTREAM"
     );
-    let from_flag = of(file, environment(), flag("--upstream", "upstream", "http://flag")).expect("right");
+    let from_flag =
+        load_with(file, environment(), flag("--upstream", "upstream", "http://flag")).expect("valid config");
     assert_eq!(only_line(&from_flag, "upstream"), "upstream = \"http://flag\" # flag --upstream");
     assert_eq!(from_flag.config.upstream.url.to_string(), "http://flag");
 }
 
 #[test]
-fn the_environment_sets_what_routes_start_from_and_not_what_a_route_says_itself() {
+fn environment_does_not_override_route_values() {
     let file = "[defaults]\nwait = \"2s\"\n[[route]]\npath = \"/a\"\n[[route]]\npath = \"/b\"\nwait = \"3s\"\n";
-    let loaded = of(file, Environment::from([("ONCEKEY_WAIT", "4s")]), Vec::new()).expect("right");
-    let waits: Vec<_> = loaded.config.routes.iter().map(|guarded| guarded.route.policy.timing.wait.as_secs()).collect();
+    let loaded = load_with(file, Environment::from([("ONCEKEY_WAIT", "4s")]), Vec::new()).expect("valid config");
+    let waits: Vec<_> =
+        loaded.config.routes.iter().map(|route_config| route_config.route.policy.timing.wait.as_secs()).collect();
     assert_eq!(waits, [4, 3]);
 }
 
 #[test]
-fn a_wrong_flag_is_refused_by_its_name() {
-    let refused = of("", Environment::default(), flag("--listen", "listen", "8080")).expect_err("wrong");
+fn flag_error_names_flag() {
+    let error = load_with("", Environment::default(), flag("--listen", "listen", "8080")).expect_err("invalid config");
     assert_eq!(
-        refused,
-        "flag --listen: listen: `8080` is no address with a port; allowed: IP:PORT, like 127.0.0.1:8080 or [::1]:8080"
+        error,
+        "flag --listen: listen: `8080` is not a valid IP address and port; allowed: IP:PORT, like 127.0.0.1:8080 or [::1]:8080"
     );
 }
 
 #[test]
-fn lists_in_the_environment_stand_between_commas_or_in_brackets() {
+fn list_variables_accept_commas_or_brackets() {
     let environment = Environment::from([
         ("ONCEKEY_SCOPE", "header:X-Merchant, static:all"),
         ("ONCEKEY_RETRY_STATUS", "[429, \"5xx\"]"),
         ("ONCEKEY_UNKNOWN_STATUS", ""),
     ]);
-    let loaded = of("", environment, Vec::new()).expect("right");
+    let loaded = load_with("", environment, Vec::new()).expect("valid config");
     assert_eq!(
         only_line(&loaded, "scope"),
         "scope = [\"header:X-Merchant\", \"static:all\"] # environment ONCEKEY_SCOPE"
@@ -71,34 +73,35 @@ fn lists_in_the_environment_stand_between_commas_or_in_brackets() {
 }
 
 #[test]
-fn a_variable_that_is_nearly_a_settings_is_refused_and_a_stranger_warned_about() {
-    let refused = of("", Environment::from([("ONCEKEY_LISTN", "127.0.0.1:1")]), Vec::new()).expect_err("a typo");
-    assert_eq!(refused, "environment ONCEKEY_LISTN: no such setting; did you mean `ONCEKEY_LISTEN`?");
+fn misspelled_variable_fails_and_unrelated_one_warns() {
+    let error = load_with("", Environment::from([("ONCEKEY_LISTN", "127.0.0.1:1")]), Vec::new()).expect_err("a typo");
+    assert_eq!(error, "environment ONCEKEY_LISTN: no such setting; did you mean `ONCEKEY_LISTEN`?");
     let environment = Environment::from([("ONCEKEY_SERVICE_HOST", "10.0.0.1"), ("ONCEKEY_PORT", "tcp://10.0.0.1:80")]);
-    let warnings = of("", environment, Vec::new()).expect("strangers are let be").warnings;
+    let warnings = load_with("", environment, Vec::new()).expect("unrelated variables are allowed").warnings;
     let warnings: Vec<_> = warnings.iter().map(ToString::to_string).collect();
     assert_eq!(
         warnings,
         [
-            "environment ONCEKEY_PORT: sets nothing; no setting has this name",
-            "environment ONCEKEY_SERVICE_HOST: sets nothing; no setting has this name"
+            "environment ONCEKEY_PORT: ignored; no setting has this name",
+            "environment ONCEKEY_SERVICE_HOST: ignored; no setting has this name"
         ]
     );
 }
 
 #[test]
-fn a_variable_that_a_reference_names_is_the_users_own() {
+fn referenced_variable_is_not_reported() {
     let file = "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKE\"\n";
-    let loaded = of(file, Environment::from([("ONCEKEY_ADMIN_TOKE", "s3cret")]), Vec::new()).expect("right");
+    let loaded =
+        load_with(file, Environment::from([("ONCEKEY_ADMIN_TOKE", "s3cret")]), Vec::new()).expect("valid config");
     assert!(loaded.warnings.is_empty());
 }
 
 #[test]
-fn the_tokens_own_variable_may_hold_the_token_and_it_is_never_shown() {
+fn token_in_variable_is_never_printed() {
     for file in ["", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n", "[admin]\ntoken = \"file:/nowhere\"\n"] {
         let environment = Environment::from([("ONCEKEY_ADMIN_TOKEN", "s3cret")]);
-        let loaded = of(file, environment.clone(), Vec::new()).expect("right");
-        assert!(loaded.admin_tokens(&environment).expect("it is there").act.is_some());
+        let loaded = load_with(file, environment.clone(), Vec::new()).expect("valid config");
+        assert!(loaded.admin_tokens(&environment).expect("token is readable").read_write.is_some());
         assert_eq!(
             only_line(&loaded, "token"),
             "token = \"env:ONCEKEY_ADMIN_TOKEN\" # environment ONCEKEY_ADMIN_TOKEN"
@@ -108,26 +111,26 @@ fn the_tokens_own_variable_may_hold_the_token_and_it_is_never_shown() {
 }
 
 #[test]
-fn a_token_that_is_named_and_not_there_is_refused() {
+fn missing_or_invalid_token_is_rejected() {
     let file = "[admin]\ntoken = \"env:TOKEN\"\n";
     let token = |environment: Environment| {
-        let loaded = of(file, environment.clone(), Vec::new()).expect("right");
-        loaded.admin_tokens(&environment).map(drop).map_err(|refused| refused.to_string())
+        let loaded = load_with(file, environment.clone(), Vec::new()).expect("valid config");
+        loaded.admin_tokens(&environment).map(drop).map_err(|error| error.to_string())
     };
-    let place = "oncekey.toml:2:9: admin.token: ";
-    assert_eq!(token(Environment::default()), Err(format!("{place}TOKEN is not set")));
-    assert_eq!(token(Environment::from([("TOKEN", "")])), Err(format!("{place}env:TOKEN is empty")));
-    let unfit = token(Environment::from([("TOKEN", "two words")]));
-    assert_eq!(unfit, Err(format!("{place}env:TOKEN must hold 1 to 4096 visible ASCII characters")));
+    let prefix = "oncekey.toml:2:9: admin.token: ";
+    assert_eq!(token(Environment::default()), Err(format!("{prefix}TOKEN is not set")));
+    assert_eq!(token(Environment::from([("TOKEN", "")])), Err(format!("{prefix}env:TOKEN is empty")));
+    let invalid = token(Environment::from([("TOKEN", "two words")]));
+    assert_eq!(invalid, Err(format!("{prefix}env:TOKEN must contain 1 to 4096 visible ASCII characters")));
     assert!(token(Environment::from([("TOKEN", "s3cret")])).is_ok());
 }
 
 #[test]
-fn a_token_can_be_kept_in_a_file() {
-    let kept = tempfile::NamedTempFile::new().expect("a file");
-    std::fs::write(kept.path(), "s3cret\n").expect("written");
-    let file = format!("[admin]\ntoken = \"file:{}\"\n", kept.path().display());
-    let loaded = of_file(&file).expect("right");
-    let tokens = loaded.admin_tokens(&Environment::default()).expect("it is there");
-    assert!(tokens.act.is_some() && tokens.read.is_none());
+fn token_is_read_from_file() {
+    let token_file = tempfile::NamedTempFile::new().expect("file is accessible");
+    std::fs::write(token_file.path(), "s3cret\n").expect("write succeeds");
+    let file = format!("[admin]\ntoken = \"file:{}\"\n", token_file.path().display());
+    let loaded = load_file(&file).expect("valid config");
+    let tokens = loaded.admin_tokens(&Environment::default()).expect("token is readable");
+    assert!(tokens.read_write.is_some() && tokens.read_only.is_none());
 }

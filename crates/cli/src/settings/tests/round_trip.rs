@@ -1,14 +1,14 @@
-//! What `check-config` prints is a configuration that says the same.
+//! The output of `check-config` parses back to the same configuration.
 
-use super::{of, of_file};
+use super::{load_file, load_with};
 use crate::settings::table::{Level, SETTINGS, Setting};
 use crate::settings::{Environment, Flag};
 
-/// The example of the documentation, as far as this version has it.
+/// The example file from the documentation.
 const EXAMPLE: &str = include_str!("../../../../../docs/oncekey.example.toml");
 
-/// A file in which little is as it is built in.
-const UNUSUAL: &str = r#"
+/// A file that overrides many defaults.
+const CUSTOMIZED: &str = r#"
 listen = "[::1]:18080"
 store = 'sqlite:C:\data "x".db'
 lease = "1m30s"
@@ -62,35 +62,38 @@ probe_settle = "20m"
 forward_key_as = ["Idempotence-Key"]
 "#;
 
-/// The printed form without its comments.
-fn said(shown: &str) -> Vec<String> {
-    shown.lines().map(|line| line.rsplit_once("  # ").map_or(line, |(said, _)| said).trim_end().to_owned()).collect()
+fn strip_comments(output: &str) -> Vec<String> {
+    output
+        .lines()
+        .map(|line| line.rsplit_once("  # ").map_or(line, |(setting, _)| setting).trim_end().to_owned())
+        .collect()
 }
 
 #[test]
-fn what_is_printed_parses_back_to_the_same() {
-    for text in ["", EXAMPLE, UNUSUAL] {
-        let first = of_file(text).expect(text);
-        let shown = first.show();
-        let second = of_file(&shown).expect(&shown);
-        assert_eq!(said(&first.show()), said(&second.show()));
+fn printed_config_round_trips() {
+    for text in ["", EXAMPLE, CUSTOMIZED] {
+        let first = load_file(text).expect(text);
+        let output = first.to_toml();
+        let second = load_file(&output).expect(&output);
+        assert_eq!(strip_comments(&first.to_toml()), strip_comments(&second.to_toml()));
         assert_eq!(format!("{:?}", first.config), format!("{:?}", second.config));
     }
 }
 
 #[test]
-fn what_flags_and_the_environment_say_is_printed_as_a_file_would_say_it() {
+fn overrides_round_trip() {
     let flags = vec![Flag { name: "--admin", setting: "admin.listen", text: "127.0.0.1:1".to_owned() }];
     let environment = Environment::from([("ONCEKEY_STREAM", "true"), ("ONCEKEY_UNKNOWN_STATUS", "504,4xx")]);
-    let first = of("", environment, flags).expect("right");
-    let second = of_file(&first.show()).expect("right");
+    let first = load_with("", environment, flags).expect("valid config");
+    let second = load_file(&first.to_toml()).expect("valid config");
     assert_eq!(format!("{:?}", first.config), format!("{:?}", second.config));
 }
 
 #[test]
-fn the_example_states_what_is_built_in_and_one_route() {
-    let example = of_file(EXAMPLE).expect("right");
-    let built_in = of_file("[[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n").expect("right");
+fn example_matches_defaults_plus_one_route() {
+    let example = load_file(EXAMPLE).expect("valid config");
+    let built_in =
+        load_file("[[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n").expect("valid config");
     let without_token = |config: &crate::config::Config| {
         let mut config = config.clone();
         config.admin.token = None;
@@ -101,26 +104,27 @@ fn the_example_states_what_is_built_in_and_one_route() {
 }
 
 #[test]
-fn every_setting_is_printed_also_what_nobody_set() {
-    let shown = of_file("").expect("right").show();
-    let printed = shown.lines().filter(|line| line.contains(" = ") || line.contains(" is not set ")).count();
-    let printable = |setting: &&Setting| setting.level != Level::OneRoute;
-    assert_eq!(printed, SETTINGS.iter().filter(printable).count(), "{shown}");
+fn unset_settings_are_printed() {
+    let output = load_file("").expect("valid config").to_toml();
+    let printed = output.lines().filter(|line| line.contains(" = ") || line.contains(" is not set ")).count();
+    let printable = |setting: &&Setting| setting.level != Level::RouteOnly;
+    assert_eq!(printed, SETTINGS.iter().filter(printable).count(), "{output}");
 }
 
 #[test]
-fn every_line_says_where_its_value_came_from() {
-    let shown = of_file(UNUSUAL).expect("right").show();
-    for line in shown.lines().filter(|line| line.contains(" = ")) {
+fn every_line_shows_its_source() {
+    let output = load_file(CUSTOMIZED).expect("valid config").to_toml();
+    for line in output.lines().filter(|line| line.contains(" = ")) {
         let origin = line.rsplit_once("  # ").expect(line).1;
         assert!(origin == "default" || origin.starts_with("file oncekey.toml:"), "{line}");
     }
-    assert!(shown.contains("\n[[route]]  # file oncekey.toml:"), "{shown}");
+    assert!(output.contains("\n[[route]]  # file oncekey.toml:"), "{output}");
 }
 
 #[test]
-fn the_password_of_a_store_is_never_shown() {
-    let shown = of_file("store = \"postgres://me:s3cret@db,other:5433/x?password=s3cret\"").expect("right").show();
-    assert!(shown.contains("store = \"postgres://db:5432,other:5433/x\""), "{shown}");
-    assert!(!shown.contains("s3cret") && !shown.contains("me:"), "{shown}");
+fn store_password_is_never_printed() {
+    let output =
+        load_file("store = \"postgres://me:s3cret@db,other:5433/x?password=s3cret\"").expect("valid config").to_toml();
+    assert!(output.contains("store = \"postgres://db:5432,other:5433/x\""), "{output}");
+    assert!(!output.contains("s3cret") && !output.contains("me:"), "{output}");
 }

@@ -1,46 +1,46 @@
-//! Files that change while they are in use.
+//! Reloading of changed TLS files.
 
-use oncekey_store_test::pass;
+use oncekey_store_test::advance_time;
 use tokio::sync::watch;
 
 use super::*;
 use crate::tls::Tls;
-use crate::tls::live::Checked;
+use crate::tls::reload::ReloadResult;
 
-/// What the listener shows to a new client.
-fn shown(tls: &ListenerTls) -> usize {
+/// Identifies the active configuration by its address.
+fn config_id(tls: &ListenerTls) -> usize {
     std::sync::Arc::as_ptr(&tls.0.current()) as usize
 }
 
 #[test]
-fn what_is_new_is_used_and_what_is_wrong_is_refused_once() {
-    let files = Files::new();
+fn reloads_valid_files_and_rejects_invalid_ones_once() {
+    let files = TlsFiles::new();
     let (tls, _) = ListenerTls::load(&files.listener()).unwrap();
-    let first = shown(&tls);
-    assert_eq!(tls.check(), Checked::Unchanged);
+    let first = config_id(&tls);
+    assert_eq!(tls.reload(), ReloadResult::Unchanged);
 
     // The certificate is replaced before its key.
     let next = files.authority.issue(&["localhost"]);
     files.write("server.pem", &next.cert);
-    assert_eq!([tls.check(), tls.check()], [Checked::Refused, Checked::Unchanged]);
-    assert_eq!(shown(&tls), first);
+    assert_eq!([tls.reload(), tls.reload()], [ReloadResult::Rejected, ReloadResult::Unchanged]);
+    assert_eq!(config_id(&tls), first);
     files.write("server.key", &next.key);
-    assert_eq!(tls.check(), Checked::Renewed);
-    let second = shown(&tls);
+    assert_eq!(tls.reload(), ReloadResult::Reloaded);
+    let second = config_id(&tls);
     assert_ne!(second, first);
 
-    // A file that is gone for a moment.
+    // The key is temporarily missing.
     std::fs::remove_file(files.path("server.key")).unwrap();
-    assert_eq!([tls.check(), tls.check()], [Checked::Refused, Checked::Unchanged]);
-    assert_eq!(shown(&tls), second);
+    assert_eq!([tls.reload(), tls.reload()], [ReloadResult::Rejected, ReloadResult::Unchanged]);
+    assert_eq!(config_id(&tls), second);
     files.write("server.key", &next.key);
-    assert_eq!(tls.check(), Checked::Renewed);
+    assert_eq!(tls.reload(), ReloadResult::Reloaded);
 }
 
 #[test]
-fn the_authorities_of_clients_and_the_upstreams_files_are_renewed_too() {
-    let files = Files::new();
-    files.put("client", &files.authority.issue(&["gateway"]));
+fn reloads_client_ca_and_upstream_files() {
+    let files = TlsFiles::new();
+    files.write_cert("client", &files.authority.issue(&["gateway"]));
     let listener = TlsConfig { client_ca: Some(files.path("ca.pem")), ..files.listener() };
     let (listener, _) = ListenerTls::load(&listener).unwrap();
     let upstream = UpstreamTlsConfig {
@@ -50,46 +50,46 @@ fn the_authorities_of_clients_and_the_upstreams_files_are_renewed_too() {
     };
     let (upstream, _) = UpstreamTls::load(&upstream).unwrap();
     let tls = Tls { listener: Some(listener.into()), upstream: Some(upstream.into()) };
-    assert_eq!(tls.check(), [Checked::Unchanged, Checked::Unchanged]);
-    files.put("client", &files.authority.issue(&["gateway"]));
-    assert_eq!(tls.check(), [Checked::Unchanged, Checked::Renewed]);
-    files.write("ca.pem", Authority::new("next").pem());
-    assert_eq!(tls.check(), [Checked::Renewed, Checked::Renewed]);
+    assert_eq!(tls.reload(), [ReloadResult::Unchanged, ReloadResult::Unchanged]);
+    files.write_cert("client", &files.authority.issue(&["gateway"]));
+    assert_eq!(tls.reload(), [ReloadResult::Unchanged, ReloadResult::Reloaded]);
+    files.write("ca.pem", TestCa::new("next").pem());
+    assert_eq!(tls.reload(), [ReloadResult::Reloaded, ReloadResult::Reloaded]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn files_are_looked_at_each_minute() {
-    let files = Files::new();
+async fn polls_files_for_changes() {
+    let files = TlsFiles::new();
     let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
     let listener = std::sync::Arc::new(listener);
-    let first = shown(&listener);
-    files.put("server", &files.authority.issue(&["localhost"]));
+    let first = config_id(&listener);
+    files.write_cert("server", &files.authority.issue(&["localhost"]));
     let tls = watch::Sender::new(Tls { listener: Some(listener.clone()), upstream: None });
     let renewed = async {
-        while shown(&listener) == first {
-            pass(std::time::Duration::from_secs(1)).await;
+        while config_id(&listener) == first {
+            advance_time(std::time::Duration::from_secs(1)).await;
         }
     };
     tokio::select! {
-        () = crate::tls::keep_up_to_date(tls.subscribe()) => panic!("it goes on"),
+        () = crate::tls::watch_files(tls.subscribe()) => panic!("file watcher exited"),
         () = renewed => {}
     }
 }
 
 #[test]
-fn what_a_reload_read_goes_on_in_the_listener_that_runs() {
-    let files = Files::new();
+fn config_reload_updates_running_listener() {
+    let files = TlsFiles::new();
     let load = || Some(std::sync::Arc::new(ListenerTls::load(&files.listener()).unwrap().0));
     let mut running = Tls { listener: load(), upstream: None };
     let listener = running.listener.clone().unwrap();
-    let first = shown(&listener);
-    files.put("server", &files.authority.issue(&["localhost"]));
+    let first = config_id(&listener);
+    files.write_cert("server", &files.authority.issue(&["localhost"]));
     let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
-    running.take_over(Tls { listener: load(), upstream: Some(upstream.into()) });
-    assert_ne!(shown(&listener), first);
-    assert_eq!(running.check(), [Checked::Unchanged, Checked::Unchanged]);
+    running.update_from(Tls { listener: load(), upstream: Some(upstream.into()) });
+    assert_ne!(config_id(&listener), first);
+    assert_eq!(running.reload(), [ReloadResult::Unchanged, ReloadResult::Unchanged]);
     assert!(running.upstream.is_some());
-    // To speak TLS no more takes a restart.
-    running.take_over(Tls::default());
+    // Disabling TLS on the listener requires a restart.
+    running.update_from(Tls::default());
     assert!(running.listener.is_some() && running.upstream.is_none());
 }

@@ -1,7 +1,7 @@
-//! One HTTP/2 connection: how many streams it carries, since when it is idle, when its peer was last heard (E12).
+//! An HTTP/2 connection with stream accounting and liveness tracking (protocol rule E12).
 //!
-//! Owns its driver and its PINGs, which are few: gRPC servers take more than one in five minutes for an attack and close the
-//! connection, with all that runs on it. Leaves the choice among connections to `pool`.
+//! PINGs are deliberately rare. gRPC servers treat more than one every five minutes as abuse and
+//! close the connection with all its streams.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -17,113 +17,115 @@ use tokio::sync::{Notify, oneshot};
 use tokio_util::task::TaskTracker;
 
 use crate::upstream::KeepAlive;
-use crate::upstream::secure::Bytestream;
+use crate::upstream::negotiate::IoStream;
 
-/// The most streams that one connection carries, whatever its peer allows: a lost connection takes all of them along.
+/// Caps streams even if the peer allows more, since a lost connection fails all of them.
 const MAX_STREAMS: u32 = 100;
-/// What a stream may have received that nobody has read yet, in bytes.
+/// Maximum unread data per stream, in bytes.
 const STREAM_WINDOW: u32 = 64 * 1024;
-/// Room for all streams: those that nobody reads must not keep the others from being read.
+/// Sized for all streams so that unread streams cannot block the others.
 const CONNECTION_WINDOW: u32 = MAX_STREAMS * STREAM_WINDOW;
-/// What `h2` lets small unread frames cost beside their bytes, at about 256 bytes each, before it takes them for an attack and
-/// closes the connection: enough for many event streams that nobody reads for a while.
-const SMALL_FRAMES: usize = 16 * 1024 * 1024;
-/// The longest head or trailers of an answer, in bytes as HTTP/2 counts them. Longer ones leave the outcome unknown (E7).
-const HEADER_LIST: u32 = 64 * 1024;
-/// What a stream has handed over for sending and its peer hasn't taken yet, in bytes.
+/// `h2` charges about 256 bytes for each small unread frame and closes the connection when this
+/// budget is spent. The value allows many event streams to go unread for a while.
+const DATA_FRAME_BUDGET: usize = 16 * 1024 * 1024;
+/// Maximum size of response headers or trailers, in bytes as HTTP/2 counts them. Exceeding it
+/// leaves the outcome unknown.
+const MAX_HEADER_LIST_SIZE: u32 = 64 * 1024;
+/// Maximum unsent data per stream, in bytes.
 const SEND_BUFFER: usize = 64 * 1024;
 
 pub(in crate::upstream) struct Connection {
-    requests: SendRequest<Bytes>,
+    sender: SendRequest<Bytes>,
     clock: Arc<dyn Clock>,
     usage: Mutex<Usage>,
 }
 
 struct Usage {
     streams: usize,
-    /// Since when there are no streams.
-    since: Duration,
-    /// When the peer was last heard: by a part of an answer, or by a PING's.
-    heard: Duration,
+    /// When the last stream ended.
+    idle_since: Duration,
+    /// When a response frame or PING acknowledgement last showed that the peer is alive.
+    last_seen: Duration,
 }
 
-/// Whether a connection takes one more stream.
+/// Whether a connection can accept another stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Vacancy {
-    /// It does.
-    Free,
-    /// Not now: it is full, or its peer wasn't heard for a while.
+pub(super) enum Availability {
+    Available,
+    /// The connection is full, or its peer has been silent for too long.
     Busy,
-    /// Never again.
-    Gone,
+    /// The connection has closed or expired and must not be used again.
+    Closed,
 }
 
 impl Connection {
-    /// Opens a connection and waits until its peer has answered a PING: proof, before anything of a request is sent, that it
-    /// speaks HTTP/2 at all, and since its settings come first, they are known from here on. Without a limit of its own;
-    /// dropped, it closes what was opened.
+    /// Performs the handshake and waits for a PING acknowledgement. This confirms that the peer
+    /// supports HTTP/2 and that its settings have arrived before any request is sent.
+    ///
+    /// The caller must apply a timeout. Dropping the future closes the connection.
     pub(in crate::upstream) async fn open(
-        stream: Box<dyn Bytestream>,
+        stream: Box<dyn IoStream>,
         clock: Arc<dyn Clock>,
         keep_alive: KeepAlive,
         tasks: &TaskTracker,
     ) -> Result<Arc<Self>, NotExecuted> {
         let failed = |error| NotExecuted::because(format!("the connection to the upstream failed: {error}"));
-        let (requests, mut connection) = builder().handshake(stream).await.map_err(failed)?;
-        let pings = connection.ping_pong().expect("it is taken once");
+        let (sender, mut connection) = builder().handshake(stream).await.map_err(failed)?;
+        let pings = connection.ping_pong().expect("ping_pong is called only once");
         let now = clock.elapsed();
-        let usage = Mutex::new(Usage { streams: 0, since: now, heard: now });
-        let opened = Arc::new(Self { requests, clock, usage });
-        let mut pulse = Pulse { pings, keep_alive, of: Arc::downgrade(&opened) };
-        let (answers, answered) = oneshot::channel();
+        let usage = Mutex::new(Usage { streams: 0, idle_since: now, last_seen: now });
+        let opened = Arc::new(Self { sender, clock, usage });
+        let mut pinger = Pinger { pings, keep_alive, connection: Arc::downgrade(&opened) };
+        let (ready_tx, ready_rx) = oneshot::channel();
         tasks.spawn(async move {
-            // Its errors reach the streams. Dropped because its peer is dead, it ends them.
+            // The streams receive connection errors. Dropping the connection after a failed PING
+            // also fails them.
             tokio::select! {
                 _ = connection => {}
-                () = pulse.stopped(answers) => {}
+                () = pinger.run(ready_tx) => {}
             }
         });
-        answered.await.map_err(|_| NotExecuted::because("the upstream doesn't answer in HTTP/2"))?;
+        ready_rx.await.map_err(|_| NotExecuted::because("the upstream did not complete the HTTP/2 handshake"))?;
         Ok(opened)
     }
 
-    /// Whether it takes one more stream. Without streams it is idle, and the upstream may close it at any moment from some
-    /// time on (E12). With streams the upstream won't, but it may be gone without a word.
-    pub(super) fn vacancy(&self, idle: Duration) -> Vacancy {
+    /// Checks whether the connection can accept another stream. After `idle_timeout`, the upstream
+    /// may be about to close an idle connection, and a busy but silent one may be dead.
+    pub(super) fn availability(&self, idle_timeout: Duration) -> Availability {
         let now = self.clock.elapsed();
         let usage = self.usage.lock();
-        let longer = |since: Duration| now.saturating_sub(since) >= idle;
-        if !self.is_open() || (usage.streams == 0 && longer(usage.since)) {
-            Vacancy::Gone
-        } else if usage.streams >= self.max_streams() || (usage.streams > 0 && longer(usage.heard)) {
-            Vacancy::Busy
+        let expired = |since: Duration| now.saturating_sub(since) >= idle_timeout;
+        if !self.is_open() || (usage.streams == 0 && expired(usage.idle_since)) {
+            Availability::Closed
+        } else if usage.streams >= self.max_streams() || (usage.streams > 0 && expired(usage.last_seen)) {
+            Availability::Busy
         } else {
-            Vacancy::Free
+            Availability::Available
         }
     }
 
-    /// A place for one more stream, if there is one.
-    pub(super) fn reserve(self: &Arc<Self>, freed: &Arc<Notify>) -> Option<Place> {
+    /// Reserves a stream, or returns `None` at the stream limit.
+    pub(super) fn reserve(self: &Arc<Self>, freed: &Arc<Notify>) -> Option<StreamPermit> {
         let mut usage = self.usage.lock();
         if usage.streams >= self.max_streams() {
             return None;
         }
         usage.streams += 1;
-        Some(Place { connection: Arc::clone(self), freed: Arc::clone(freed) })
+        Some(StreamPermit { connection: Arc::clone(self), freed: Arc::clone(freed) })
     }
 
-    fn heard(&self, at: Duration) {
+    fn mark_alive(&self, at: Duration) {
         let mut usage = self.usage.lock();
-        usage.heard = usage.heard.max(at);
+        usage.last_seen = usage.last_seen.max(at);
     }
 
-    /// False after GOAWAY, an error or the end of the connection.
+    /// Returns `false` after GOAWAY, an error or EOF.
     fn is_open(&self) -> bool {
-        self.requests.clone().ready().now_or_never().is_some_and(|ready| ready.is_ok())
+        self.sender.clone().ready().now_or_never().is_some_and(|ready| ready.is_ok())
     }
 
     fn max_streams(&self) -> usize {
-        self.requests.current_max_send_streams().min(MAX_STREAMS as usize)
+        self.sender.current_max_send_streams().min(MAX_STREAMS as usize)
     }
 }
 
@@ -133,79 +135,78 @@ fn builder() -> Builder {
         .enable_push(false)
         .initial_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
-        .data_frame_budget(SMALL_FRAMES)
-        .max_header_list_size(HEADER_LIST)
+        .data_frame_budget(DATA_FRAME_BUDGET)
+        .max_header_list_size(MAX_HEADER_LIST_SIZE)
         .max_send_buffer_size(SEND_BUFFER);
     builder
 }
 
-/// A stream's place on a connection, free again once it is dropped.
-pub(in crate::upstream) struct Place {
+/// A permit for one stream, released on drop.
+pub(in crate::upstream) struct StreamPermit {
     connection: Arc<Connection>,
     freed: Arc<Notify>,
 }
 
-impl Place {
-    /// A handle to send one request by.
-    pub(super) fn requests(&self) -> SendRequest<Bytes> {
-        self.connection.requests.clone()
+impl StreamPermit {
+    pub(super) fn sender(&self) -> SendRequest<Bytes> {
+        self.connection.sender.clone()
     }
 
-    /// Notes that something of an answer has arrived.
-    pub(super) fn heard(&self) {
-        self.connection.heard(self.connection.clock.elapsed());
+    /// Records that part of a response has arrived.
+    pub(super) fn mark_alive(&self) {
+        self.connection.mark_alive(self.connection.clock.elapsed());
     }
 }
 
-impl Drop for Place {
+impl Drop for StreamPermit {
     fn drop(&mut self) {
         let mut usage = self.connection.usage.lock();
         usage.streams -= 1;
         if usage.streams == 0 {
-            usage.since = self.connection.clock.elapsed();
+            usage.idle_since = self.connection.clock.elapsed();
         }
         drop(usage);
         self.freed.notify_one();
     }
 }
 
-/// The PINGs of a connection: one at its beginning, then those that keep it alive while it carries streams.
-struct Pulse {
+/// Sends the initial PING, then keep-alive PINGs while the connection has streams.
+struct Pinger {
     pings: PingPong,
     keep_alive: KeepAlive,
-    of: Weak<Connection>,
+    connection: Weak<Connection>,
 }
 
-impl Pulse {
-    /// Tells when the first PING was answered; resolves once one wasn't.
-    async fn stopped(&mut self, first: oneshot::Sender<()>) {
-        // Whoever opens the connection knows for how long to wait.
-        if self.pings.ping(Ping::opaque()).await.is_err() || first.send(()).is_err() {
+impl Pinger {
+    /// Signals `ready` after the first acknowledgement. Returns when a PING fails.
+    async fn run(&mut self, ready: oneshot::Sender<()>) {
+        // The caller's connect timeout covers the first PING.
+        if self.pings.ping(Ping::opaque()).await.is_err() || ready.send(()).is_err() {
             return;
         }
         loop {
-            tokio::time::sleep(self.keep_alive.every).await;
-            let Some(connection) = self.of.upgrade() else { continue };
+            tokio::time::sleep(self.keep_alive.interval).await;
+            let Some(connection) = self.connection.upgrade() else { continue };
             if connection.usage.lock().streams == 0 {
                 continue;
             }
-            // By the time of the question: the answer may lie unread through a pause.
-            let asked = connection.clock.elapsed();
-            if !self.beat().await {
+            // Use the send time, since a process pause can delay reading the acknowledgement.
+            let sent_at = connection.clock.elapsed();
+            if !self.ping().await {
                 return;
             }
-            connection.heard(asked);
+            connection.mark_alive(sent_at);
         }
     }
 
-    /// Waits in two halves: after a pause of the process the first one is over at once, and what has arrived meanwhile is
-    /// read during the second.
-    async fn beat(&mut self) -> bool {
-        let half = self.keep_alive.answered_within / 2;
+    /// Sends a PING and waits in two halves. After a process pause the first half expires
+    /// immediately, and the second gives time to read an acknowledgement that has already arrived.
+    async fn ping(&mut self) -> bool {
+        let half = self.keep_alive.timeout / 2;
         let mut pong = std::pin::pin!(self.pings.ping(Ping::opaque()));
         for _ in 0..2 {
-            if let Ok(answered) = tokio::time::timeout(half, &mut pong).await {
-                return answered.is_ok();
+            if let Ok(result) = tokio::time::timeout(half, &mut pong).await {
+                return result.is_ok();
             }
         }
         false

@@ -1,7 +1,6 @@
-//! The HTTP/2 connections to the upstream, and which takes the next stream (E12).
+//! The HTTP/2 connection pool (protocol rule E12).
 //!
-//! Owns their number and their end. Leaves opening them to its caller, one at a time: else each of the first hundred requests
-//! would open one of its own.
+//! Callers open connections one at a time. Otherwise every request in a burst would open its own.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -12,109 +11,109 @@ use tokio::sync::{MutexGuard, Notify};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::TaskTracker;
 
-use super::connection::{Connection, Place, Vacancy};
+use super::connection::{Availability, Connection, StreamPermit};
 
-/// How often, at most, connections are looked at that nobody asks for any more.
-const REAPED_EVERY: Duration = Duration::from_millis(100);
+const MIN_REAP_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(in crate::upstream) struct Pool {
-    idle: Duration,
-    /// The most connections; past them a request waits for a stream to end.
+    idle_timeout: Duration,
+    /// Maximum number of connections. At the limit, requests wait for a free stream.
     max: usize,
-    kept: Mutex<Kept>,
-    /// Told each time a stream has ended.
+    state: Mutex<State>,
+    /// Notified whenever a stream ends.
     freed: Arc<Notify>,
-    opening: tokio::sync::Mutex<()>,
+    connect_lock: tokio::sync::Mutex<()>,
     tasks: TaskTracker,
 }
 
 #[derive(Default)]
-struct Kept {
+struct State {
     connections: Vec<Arc<Connection>>,
-    /// Whether a task drops those that are gone.
-    reaped: bool,
+    reaper_running: bool,
 }
 
-/// What there is for a request.
-pub(in crate::upstream) enum Look {
-    Place(Place),
-    /// No connection takes one now, and there may be no more of them.
+/// The result of trying to reserve a stream.
+pub(in crate::upstream) enum Checkout {
+    Acquired(StreamPermit),
+    /// No stream is available and the pool is at its connection limit.
     Full,
-    /// A connection may be opened.
-    Room,
+    /// No stream is available, but the caller may open a connection.
+    CanConnect,
 }
 
 impl Pool {
-    pub(in crate::upstream) fn new(idle: Duration, max: usize) -> Self {
+    pub(in crate::upstream) fn new(idle_timeout: Duration, max: usize) -> Self {
         Self {
-            idle,
+            idle_timeout,
             max,
-            kept: Mutex::default(),
+            state: Mutex::default(),
             freed: Arc::default(),
-            opening: tokio::sync::Mutex::default(),
+            connect_lock: tokio::sync::Mutex::default(),
             tasks: TaskTracker::new(),
         }
     }
 
-    /// A place on a connection that is known to live, or `None` if one should be opened.
-    pub(in crate::upstream) async fn take(&self, deadline: Instant) -> Result<Option<Place>, NotExecuted> {
+    /// Waits for a stream on a live connection. Returns `None` if the caller should open a connection.
+    pub(in crate::upstream) async fn acquire(&self, deadline: Instant) -> Result<Option<StreamPermit>, NotExecuted> {
         loop {
-            match self.look() {
-                Look::Place(place) => return Ok(Some(place)),
-                Look::Room => return Ok(None),
-                Look::Full => {
-                    let late = |_| NotExecuted::because("no stream to the upstream became free in time");
-                    timeout_at(deadline, self.freed.notified()).await.map_err(late)?;
+            match self.try_acquire() {
+                Checkout::Acquired(permit) => return Ok(Some(permit)),
+                Checkout::CanConnect => return Ok(None),
+                Checkout::Full => {
+                    let timed_out = |_| NotExecuted::because("timed out waiting for a free upstream stream");
+                    timeout_at(deadline, self.freed.notified()).await.map_err(timed_out)?;
                 }
             }
         }
     }
 
-    /// Looks without waiting; forgets the connections that are gone, which close when their streams have ended.
-    pub(in crate::upstream) fn look(&self) -> Look {
-        let mut kept = self.kept.lock();
-        self.drop_gone(&mut kept);
-        let free = |connection: &&Arc<Connection>| connection.vacancy(self.idle) == Vacancy::Free;
-        let place = kept.connections.iter().filter(free).find_map(|connection| connection.reserve(&self.freed));
-        match place {
-            Some(place) => Look::Place(place),
-            None if kept.connections.len() >= self.max => Look::Full,
-            None => Look::Room,
+    /// Tries to reserve a stream without waiting. Also removes unusable connections, which close
+    /// after their last stream ends.
+    pub(in crate::upstream) fn try_acquire(&self) -> Checkout {
+        let mut state = self.state.lock();
+        self.remove_closed(&mut state);
+        let free =
+            |connection: &&Arc<Connection>| connection.availability(self.idle_timeout) == Availability::Available;
+        let permit = state.connections.iter().filter(free).find_map(|connection| connection.reserve(&self.freed));
+        match permit {
+            Some(permit) => Checkout::Acquired(permit),
+            None if state.connections.len() >= self.max => Checkout::Full,
+            None => Checkout::CanConnect,
         }
     }
 
-    /// The right to open a connection, which one request has at a time.
-    pub(in crate::upstream) async fn to_open(&self, deadline: Instant) -> Result<MutexGuard<'_, ()>, NotExecuted> {
-        let late = |_| NotExecuted::because("the upstream wasn't reached in time");
-        timeout_at(deadline, self.opening.lock()).await.map_err(late)
+    /// Acquires the lock that serializes connection attempts.
+    pub(in crate::upstream) async fn lock_connect(&self, deadline: Instant) -> Result<MutexGuard<'_, ()>, NotExecuted> {
+        let timed_out = |_| NotExecuted::because("timed out connecting to the upstream");
+        timeout_at(deadline, self.connect_lock.lock()).await.map_err(timed_out)
     }
 
-    /// Keeps a new connection, and returns its first place. `None`: its peer takes no streams.
-    pub(in crate::upstream) fn add(self: &Arc<Self>, connection: Arc<Connection>) -> Option<Place> {
-        let place = connection.reserve(&self.freed);
-        let mut kept = self.kept.lock();
-        kept.connections.push(connection);
-        if !kept.reaped {
-            kept.reaped = true;
-            self.tasks.spawn(reap(Arc::downgrade(self), self.idle.max(REAPED_EVERY)));
+    /// Adds a connection and reserves its first stream. Returns `None` if the peer allows no streams.
+    pub(in crate::upstream) fn add(self: &Arc<Self>, connection: Arc<Connection>) -> Option<StreamPermit> {
+        let permit = connection.reserve(&self.freed);
+        let mut state = self.state.lock();
+        state.connections.push(connection);
+        if !state.reaper_running {
+            state.reaper_running = true;
+            self.tasks.spawn(reap(Arc::downgrade(self), self.idle_timeout.max(MIN_REAP_INTERVAL)));
         }
-        place
+        permit
     }
 
-    fn drop_gone(&self, kept: &mut Kept) {
-        kept.connections.retain(|connection| connection.vacancy(self.idle) != Vacancy::Gone);
+    fn remove_closed(&self, state: &mut State) {
+        state.connections.retain(|connection| connection.availability(self.idle_timeout) != Availability::Closed);
     }
 }
 
-/// Closes idle connections also where no request comes any more, until none is left.
-async fn reap(pool: Weak<Pool>, every: Duration) {
+/// Closes idle connections even when there is no traffic. Exits when the pool is empty.
+async fn reap(pool: Weak<Pool>, interval: Duration) {
     loop {
-        tokio::time::sleep(every).await;
+        tokio::time::sleep(interval).await;
         let Some(pool) = pool.upgrade() else { return };
-        let mut kept = pool.kept.lock();
-        pool.drop_gone(&mut kept);
-        if kept.connections.is_empty() {
-            kept.reaped = false;
+        let mut state = pool.state.lock();
+        pool.remove_closed(&mut state);
+        if state.connections.is_empty() {
+            state.reaper_running = false;
             return;
         }
     }

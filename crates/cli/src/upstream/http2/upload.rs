@@ -1,4 +1,4 @@
-//! The body of a request on its way up, as fast as the peer takes it.
+//! Sends request bodies with HTTP/2 flow control.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -9,17 +9,18 @@ use http_body::Body;
 use http_body_util::BodyExt;
 use oncekey_tower::RequestBody;
 
-use super::connection::Place;
+use super::connection::StreamPermit;
 
-/// Sends the body with its trailers; ends early when the peer resets the stream, which the answer tells. A body that breaks
-/// off resets the stream. Dropped, it resets the stream too, once the answer isn't awaited any more.
-pub(super) async fn send(mut stream: SendStream<Bytes>, mut body: RequestBody, place: Arc<Place>) {
-    let _ = pieces(&mut stream, &mut body).await;
-    // Only now has the stream ended on this side.
-    drop(place);
+/// Sends the body and its trailers. Stops if the peer resets the stream, which the response future reports.
+///
+/// A body error resets the stream, as does dropping both this future and the response.
+pub(super) async fn send(mut stream: SendStream<Bytes>, mut body: RequestBody, permit: Arc<StreamPermit>) {
+    let _ = send_frames(&mut stream, &mut body).await;
+    // The stream counts against the limit until the upload ends.
+    drop(permit);
 }
 
-async fn pieces(stream: &mut SendStream<Bytes>, body: &mut RequestBody) -> Result<(), h2::Error> {
+async fn send_frames(stream: &mut SendStream<Bytes>, body: &mut RequestBody) -> Result<(), h2::Error> {
     loop {
         let frame = tokio::select! {
             biased;
@@ -35,8 +36,8 @@ async fn pieces(stream: &mut SendStream<Bytes>, body: &mut RequestBody) -> Resul
             }
         };
         match frame.into_data() {
-            Ok(data) if body.is_end_stream() => return piece(stream, data, true).await,
-            Ok(data) => piece(stream, data, false).await?,
+            Ok(data) if body.is_end_stream() => return send_chunk(stream, data, true).await,
+            Ok(data) => send_chunk(stream, data, false).await?,
             Err(frame) => {
                 let Ok(trailers) = frame.into_trailers() else { continue };
                 return stream.send_trailers(trailers);
@@ -45,8 +46,8 @@ async fn pieces(stream: &mut SendStream<Bytes>, body: &mut RequestBody) -> Resul
     }
 }
 
-/// Sends a piece within the peer's window.
-async fn piece(stream: &mut SendStream<Bytes>, mut data: Bytes, last: bool) -> Result<(), h2::Error> {
+/// Sends `data` as the peer's window allows.
+async fn send_chunk(stream: &mut SendStream<Bytes>, mut data: Bytes, last: bool) -> Result<(), h2::Error> {
     if data.is_empty() && last {
         return stream.send_data(data, true);
     }
@@ -56,13 +57,13 @@ async fn piece(stream: &mut SendStream<Bytes>, mut data: Bytes, last: bool) -> R
             match poll_fn(|cx| stream.poll_capacity(cx)).await {
                 Some(Ok(_)) => {}
                 Some(Err(error)) => return Err(error),
-                // The stream is closed for sending; the answer tells why.
+                // The send side is closed. The response future reports the cause.
                 None => return Ok(()),
             }
         }
-        let now = data.split_to(data.len().min(stream.capacity()));
+        let chunk = data.split_to(data.len().min(stream.capacity()));
         let end = last && data.is_empty();
-        stream.send_data(now, end)?;
+        stream.send_data(chunk, end)?;
     }
     Ok(())
 }

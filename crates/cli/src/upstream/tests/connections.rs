@@ -1,4 +1,4 @@
-//! Connections: what failed before anything was sent, which connection serves again, and that nothing is sent twice.
+//! HTTP/1 connection failures, reuse and retries.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -9,19 +9,19 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::upstream::lines::{Answered, Line};
-use crate::upstream::secure::Offer;
+use crate::upstream::negotiate::ProtocolOffer;
+use crate::upstream::transport::{RawResponse, ReadyConnection};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
-/// An upstream that counts its connections.
-async fn counted<T>(serve: impl Fn(Peer) -> T + Send + 'static) -> (SocketAddr, Arc<AtomicUsize>)
+/// Starts an upstream that counts its connections.
+async fn count_connections<T>(serve: impl Fn(Peer) -> T + Send + 'static) -> (SocketAddr, Arc<AtomicUsize>)
 where
     T: Future<Output = ()> + Send + 'static,
 {
     let connections = Arc::new(AtomicUsize::new(0));
     let count = Arc::clone(&connections);
-    let address = upstream(move |_, peer| {
+    let address = spawn_upstream(move |_, peer| {
         count.fetch_add(1, Ordering::Relaxed);
         serve(peer)
     })
@@ -29,155 +29,157 @@ where
     (address, connections)
 }
 
-/// Answers each request.
-async fn answer_all(mut peer: Peer, answer: &'static str) {
+async fn respond_to_all(mut peer: Peer, response: &'static str) {
     while peer.try_message().await.is_some() {
-        peer.send(answer).await;
+        peer.send(response).await;
     }
 }
 
 #[tokio::test]
-async fn a_refused_connection_is_proof_that_nothing_was_executed() {
-    let error = Subject::at(free_address().unwrap()).post().await.err().unwrap();
+async fn refused_connection_is_not_executed() {
+    let error = Fixture::new(free_address().unwrap()).post().await.err().unwrap();
     assert!(NotExecuted::find(&error).is_some(), "{error:?}");
 }
 
 #[tokio::test]
-async fn a_name_that_does_not_resolve_is_proof_that_nothing_was_executed() {
-    assert!(is_not_sent(Subject::of("no-such-host.invalid:80").post().await));
+async fn dns_failure_is_not_executed() {
+    assert!(is_not_sent(Fixture::from_authority("no-such-host.invalid:80").post().await));
 }
 
 #[tokio::test]
-async fn a_connect_timeout_is_proof_that_nothing_was_executed() {
+async fn connect_timeout_is_not_executed() {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let full = socket.listen(1).unwrap();
     let address = full.local_addr().unwrap();
-    // Fills the queue of connections that nobody accepts; the system lets the next ones wait.
+    // Fill the accept backlog so that further connection attempts hang.
     let mut queued = Vec::new();
     while let Ok(stream) = tokio::time::timeout(Duration::from_millis(100), TcpStream::connect(address)).await {
         queued.push(stream.unwrap());
     }
-    assert!(is_not_sent(Subject::at(address).post_in_vain().await));
+    assert!(is_not_sent(Fixture::new(address).post_with_short_timeout().await));
 }
 
 #[tokio::test]
-async fn each_address_of_a_name_is_tried() {
+async fn tries_every_resolved_address() {
     // `localhost` is ::1 and 127.0.0.1 on most machines; only the latter listens here.
-    let (address, _) = counted(|peer| answer_all(peer, OK)).await;
-    let answer = Subject::of(&format!("localhost:{}", address.port())).post().await.unwrap();
-    assert_eq!(whole(answer).await.unwrap(), "ok");
+    let (address, _) = count_connections(|peer| respond_to_all(peer, OK)).await;
+    let response = Fixture::from_authority(&format!("localhost:{}", address.port())).post().await.unwrap();
+    assert_eq!(read_body(response).await.unwrap(), "ok");
 }
 
 #[tokio::test]
-async fn a_reset_before_anything_is_read_is_an_error_and_tried_twice_at_most() {
-    let (address, connections) = counted(|peer| async move { peer.reset() }).await;
-    assert!(Subject::at(address).post().await.is_err());
+async fn immediate_reset_is_retried_at_most_once() {
+    let (address, connections) = count_connections(|peer| async move { peer.reset() }).await;
+    assert!(Fixture::new(address).post().await.is_err());
     assert!(connections.load(Ordering::Relaxed) <= 2);
 }
 
-/// The request arrives once, and what comes then is no answer.
-async fn assert_broken(then: impl Fn(Peer) -> BoxFuture<'static, ()> + Send + Sync + 'static) {
+/// Asserts that running `action` after reading the request leaves the outcome unknown and causes no retry.
+async fn assert_interrupted(action: impl Fn(Peer) -> BoxFuture<'static, ()> + Send + Sync + 'static) {
     let received = Arc::new(AtomicUsize::new(0));
-    let then = Arc::new(then);
+    let action = Arc::new(action);
     let count = Arc::clone(&received);
-    let (address, _) = counted(move |mut peer| {
-        let (count, then) = (Arc::clone(&count), Arc::clone(&then));
+    let (address, _) = count_connections(move |mut peer| {
+        let (count, action) = (Arc::clone(&count), Arc::clone(&action));
         async move {
             peer.message().await;
             count.fetch_add(1, Ordering::Relaxed);
-            then(peer).await;
+            action(peer).await;
         }
     })
     .await;
-    assert!(is_broken(Subject::at(address).post().await));
-    assert_eq!(received.load(Ordering::Relaxed), 1, "never a second time");
+    assert!(is_interrupted(Fixture::new(address).post().await));
+    assert_eq!(received.load(Ordering::Relaxed), 1, "request must not be resent");
 }
 
 #[tokio::test]
-async fn a_reset_after_the_request_was_read_is_broken() {
-    assert_broken(|peer| async move { peer.reset() }.boxed()).await;
+async fn reset_after_request_is_unknown() {
+    assert_interrupted(|peer| async move { peer.reset() }.boxed()).await;
 }
 
 #[tokio::test]
-async fn a_close_without_an_answer_is_broken() {
-    assert_broken(|peer| async move { drop(peer) }.boxed()).await;
+async fn close_without_response_is_unknown() {
+    assert_interrupted(|peer| async move { drop(peer) }.boxed()).await;
 }
 
 #[tokio::test]
-async fn a_head_cut_short_is_broken() {
-    assert_broken(|mut peer| async move { peer.send("HTTP/1.1 201 Created\r\nContent-Le").await }.boxed()).await;
+async fn truncated_head_is_unknown() {
+    assert_interrupted(|mut peer| async move { peer.send("HTTP/1.1 201 Created\r\nContent-Le").await }.boxed()).await;
 }
 
 #[tokio::test]
-async fn an_interim_answer_and_then_nothing_is_broken() {
-    assert_broken(|mut peer| async move { peer.send("HTTP/1.1 100 Continue\r\n\r\n").await }.boxed()).await;
+async fn close_after_informational_response_is_unknown() {
+    assert_interrupted(|mut peer| async move { peer.send("HTTP/1.1 100 Continue\r\n\r\n").await }.boxed()).await;
 }
 
 #[tokio::test]
-async fn what_is_no_http_is_broken() {
-    assert_broken(|mut peer| async move { peer.send("220 mail.example ESMTP\r\n").await }.boxed()).await;
+async fn non_http_response_is_unknown() {
+    assert_interrupted(|mut peer| async move { peer.send("220 mail.example ESMTP\r\n").await }.boxed()).await;
 }
 
 #[tokio::test]
-async fn an_unguarded_request_does_not_wait_for_ever() {
-    let (address, _) = counted(|mut peer| async move { drop(peer.rest().await) }).await;
-    let mut options = UpstreamOptions::at(address.to_string().parse().unwrap());
+async fn unprotected_request_times_out() {
+    let (address, _) = count_connections(|mut peer| async move { drop(peer.read_to_end().await) }).await;
+    let mut options = UpstreamOptions::new(address.to_string().parse().unwrap());
     options.head_timeout = Duration::from_millis(50);
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
     let hanging = Upstream::new(options, clock, Drain::new());
-    assert!(is_broken(within(hanging.oneshot(unguarded(Method::GET, RequestBody::whole(Bytes::new())))).await));
+    assert!(is_interrupted(
+        with_timeout(hanging.oneshot(unprotected(Method::GET, RequestBody::whole(Bytes::new())))).await
+    ));
 }
 
 #[tokio::test]
-async fn a_connection_serves_again_once_its_answer_is_read() {
-    let (address, connections) = counted(|peer| answer_all(peer, OK)).await;
-    let subject = Subject::at(address);
+async fn reuses_connection_after_body_is_read() {
+    let (address, connections) = count_connections(|peer| respond_to_all(peer, OK)).await;
+    let fixture = Fixture::new(address);
     for _ in 0..5 {
-        whole(subject.post().await.unwrap()).await.unwrap();
+        read_body(fixture.post().await.unwrap()).await.unwrap();
     }
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
-async fn an_answer_without_a_body_frees_its_connection_at_once() {
-    let (address, connections) = counted(|peer| answer_all(peer, "HTTP/1.1 204 No Content\r\n\r\n")).await;
-    let subject = Subject::at(address);
+async fn bodyless_response_releases_connection() {
+    let (address, connections) =
+        count_connections(|peer| respond_to_all(peer, "HTTP/1.1 204 No Content\r\n\r\n")).await;
+    let fixture = Fixture::new(address);
     for _ in 0..3 {
-        drop(subject.post().await.unwrap());
+        drop(fixture.post().await.unwrap());
     }
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
-/// What it announced may follow, and would be read as the answer to someone else's request.
+/// The declared body could be mistaken for the response to another client's request.
 #[tokio::test]
-async fn a_connection_whose_204_announced_a_body_is_not_used_again() {
+async fn status_204_with_declared_body_closes_connection() {
     for framing in ["Content-Length: 2", "Transfer-Encoding: chunked"] {
-        let answer: &'static str = format!("HTTP/1.1 204 No Content\r\n{framing}\r\n\r\n").leak();
-        let (address, connections) = counted(move |peer| answer_all(peer, answer)).await;
-        let subject = Subject::at(address);
+        let response: &'static str = format!("HTTP/1.1 204 No Content\r\n{framing}\r\n\r\n").leak();
+        let (address, connections) = count_connections(move |peer| respond_to_all(peer, response)).await;
+        let fixture = Fixture::new(address);
         for _ in 0..3 {
-            drop(subject.post().await.unwrap());
+            drop(fixture.post().await.unwrap());
         }
         assert_eq!(connections.load(Ordering::Relaxed), 3, "{framing}");
     }
 }
 
 #[tokio::test]
-async fn a_connection_idle_for_too_long_is_not_used_again() {
-    let (address, connections) = counted(|peer| answer_all(peer, OK)).await;
-    let subject = Subject::at(address);
+async fn expired_idle_connection_is_not_reused() {
+    let (address, connections) = count_connections(|peer| respond_to_all(peer, OK)).await;
+    let fixture = Fixture::new(address);
     for (idle, opened) in [(0, 1), (999, 1), (1000, 2), (5000, 3)] {
-        subject.clock.advance(Duration::from_millis(idle));
-        whole(subject.post().await.unwrap()).await.unwrap();
+        fixture.clock.advance(Duration::from_millis(idle));
+        read_body(fixture.post().await.unwrap()).await.unwrap();
         assert_eq!(connections.load(Ordering::Relaxed), opened, "after {idle} ms");
     }
 }
 
 #[tokio::test]
-async fn an_idle_connection_that_the_upstream_closed_is_not_used() {
-    let (closed, mut closings) = mpsc::unbounded_channel();
-    let (address, _) = counted(move |mut peer| {
+async fn closed_idle_connection_is_not_reused() {
+    let (closed, mut closed_rx) = mpsc::unbounded_channel();
+    let (address, _) = count_connections(move |mut peer| {
         let closed = closed.clone();
         async move {
             peer.message().await;
@@ -187,124 +189,132 @@ async fn an_idle_connection_that_the_upstream_closed_is_not_used() {
         }
     })
     .await;
-    let subject = Subject::at(address);
+    let fixture = Fixture::new(address);
     for _ in 0..50 {
-        whole(subject.post().await.expect("an answer")).await.unwrap();
-        within(closings.recv()).await.unwrap();
-        // The system has closed it; that the event loop has heard so is what this waits for.
-        within(subject.upstream.0.lines.pool.all_closed()).await;
+        read_body(fixture.post().await.expect("request should succeed")).await.unwrap();
+        with_timeout(closed_rx.recv()).await.unwrap();
+        // Wait for the runtime to notice the close.
+        with_timeout(fixture.upstream.0.transport.pool.wait_for_all_closed()).await;
     }
 }
 
 #[tokio::test]
-async fn an_answer_dropped_before_its_end_closes_the_connection() {
-    let (seen, mut ends) = mpsc::unbounded_channel();
-    let (address, _) = counted(move |mut peer| {
-        let seen = seen.clone();
+async fn dropping_body_closes_connection() {
+    let (sender, mut ends) = mpsc::unbounded_channel();
+    let (address, _) = count_connections(move |mut peer| {
+        let sender = sender.clone();
         async move {
             peer.message().await;
             peer.send("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf").await;
-            seen.send(peer.rest().await.is_ok_and(|more| more.is_empty())).unwrap();
+            sender.send(peer.read_to_end().await.is_ok_and(|more| more.is_empty())).unwrap();
         }
     })
     .await;
-    drop(Subject::at(address).post().await.unwrap());
-    assert!(within(ends.recv()).await.unwrap());
+    drop(Fixture::new(address).post().await.unwrap());
+    assert!(with_timeout(ends.recv()).await.unwrap());
 }
 
 #[tokio::test]
-async fn an_exchange_given_up_closes_the_connection() {
-    let (seen, mut told) = mpsc::unbounded_channel();
-    let (address, _) = counted(move |mut peer| {
-        let seen = seen.clone();
+async fn cancelling_request_closes_connection() {
+    let (sender, mut events) = mpsc::unbounded_channel();
+    let (address, _) = count_connections(move |mut peer| {
+        let sender = sender.clone();
         async move {
             peer.message().await;
-            seen.send("read").unwrap();
-            peer.rest().await.unwrap();
-            seen.send("ended").unwrap();
+            sender.send("read").unwrap();
+            peer.read_to_end().await.unwrap();
+            sender.send("ended").unwrap();
         }
     })
     .await;
-    let subject = Subject::at(address);
-    let mut exchange = Box::pin(subject.post());
+    let fixture = Fixture::new(address);
+    let mut exchange = Box::pin(fixture.post());
     tokio::select! {
-        _ = &mut exchange => panic!("there is no answer"),
-        read = told.recv() => assert_eq!(read, Some("read")),
+        _ = &mut exchange => panic!("unexpected response"),
+        read = events.recv() => assert_eq!(read, Some("read")),
     }
     drop(exchange);
-    assert_eq!(within(told.recv()).await, Some("ended"));
+    assert_eq!(with_timeout(events.recv()).await, Some("ended"));
 }
 
 #[tokio::test]
-async fn a_connection_that_still_sends_a_body_does_not_serve_again() {
-    let (address, connections) = counted(|mut peer| async move {
-        // Answers by the head alone, and goes on reading.
+async fn uploading_connection_is_not_reused() {
+    let (address, connections) = count_connections(|mut peer| async move {
+        // Respond before reading the body.
         peer.head().await;
         peer.send(OK).await;
-        let _ = peer.rest().await;
+        let _ = peer.read_to_end().await;
     })
     .await;
-    let subject = Subject::at(address);
+    let fixture = Fixture::new(address);
     let (unfinished, body) = channel_body();
-    let upload = subject.send(unguarded(Method::POST, body)).await.unwrap();
-    whole(upload).await.unwrap();
-    whole(subject.post().await.unwrap()).await.unwrap();
+    let upload = fixture.send(unprotected(Method::POST, body)).await.unwrap();
+    read_body(upload).await.unwrap();
+    read_body(fixture.post().await.unwrap()).await.unwrap();
     assert_eq!(connections.load(Ordering::Relaxed), 2);
     drop(unfinished);
 }
 
 #[tokio::test]
-async fn an_attempt_that_may_not_begin_sends_nothing_and_keeps_the_connection() {
-    let (address, connections) = counted(|peer| answer_all(peer, OK)).await;
-    let subject = Subject::at(address);
-    whole(subject.post().await.unwrap()).await.unwrap();
-    let late = running().await;
-    late.clock.advance(Duration::from_mins(1));
-    late.store.purge(late.attempt.id).await.unwrap();
-    assert!(is_not_sent(subject.send(keyed(late.attempt)).await));
-    whole(subject.post().await.unwrap()).await.unwrap();
+async fn lost_claim_sends_nothing_and_keeps_connection() {
+    let (address, connections) = count_connections(|peer| respond_to_all(peer, OK)).await;
+    let fixture = Fixture::new(address);
+    read_body(fixture.post().await.unwrap()).await.unwrap();
+    let expired = start_execution().await;
+    expired.clock.advance(Duration::from_mins(1));
+    expired.store.purge(expired.attempt.id).await.unwrap();
+    assert!(is_not_sent(fixture.send(keyed(expired.attempt)).await));
+    read_body(fixture.post().await.unwrap()).await.unwrap();
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
-async fn a_request_handed_back_unsent_goes_on_a_new_connection() {
-    let (address, connections) = counted(|peer| answer_all(peer, OK)).await;
-    let subject = Subject::at(address);
-    let shared = &subject.upstream.0;
-    let attempt = running().await.attempt;
+async fn unsent_request_retries_on_new_connection() {
+    let (address, connections) = count_connections(|peer| respond_to_all(peer, OK)).await;
+    let fixture = Fixture::new(address);
+    let shared = &fixture.upstream.0;
+    let attempt = start_execution().await.attempt;
     let closed = closed_sender().await;
-    let sent = within(shared.send(Some(Line::One(closed)), keyed(attempt.clone()), Some(&attempt), Offer::One)).await;
-    assert!(matches!(sent, Ok(Answered::One(response, _)) if response.status() == 200));
+    let sent = with_timeout(shared.send(
+        Some(ReadyConnection::Http1(closed)),
+        keyed(attempt.clone()),
+        Some(&attempt),
+        ProtocolOffer::Http1,
+    ))
+    .await;
+    assert!(matches!(sent, Ok(RawResponse::Http1(response, _)) if response.status() == 200));
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
-async fn a_request_handed_back_unsent_and_no_new_connection_is_proof_that_nothing_was_executed() {
-    let subject = Subject::at(free_address().unwrap());
-    let attempt = running().await.attempt;
-    let closed = Some(Line::One(closed_sender().await));
-    let sent = within(subject.upstream.0.send(closed, keyed(attempt.clone()), Some(&attempt), Offer::One)).await;
+async fn unsent_request_with_failed_reconnect_is_not_executed() {
+    let fixture = Fixture::new(free_address().unwrap());
+    let attempt = start_execution().await.attempt;
+    let closed = Some(ReadyConnection::Http1(closed_sender().await));
+    let sent =
+        with_timeout(fixture.upstream.0.send(closed, keyed(attempt.clone()), Some(&attempt), ProtocolOffer::Http1))
+            .await;
     assert!(is_not_sent(sent));
 }
 
-/// The sending half of a connection that its upstream has closed since it was taken.
+/// Returns a connection that the upstream closed after it was taken from the pool.
 async fn closed_sender() -> crate::upstream::pool::Sender {
-    let (close, closing) = mpsc::unbounded_channel::<()>();
-    let closing = Arc::new(tokio::sync::Mutex::new(closing));
-    let address = upstream(move |_, mut peer| {
-        let closing = Arc::clone(&closing);
+    let (close, close_rx) = mpsc::unbounded_channel::<()>();
+    let close_rx = Arc::new(tokio::sync::Mutex::new(close_rx));
+    let address = spawn_upstream(move |_, mut peer| {
+        let close_rx = Arc::clone(&close_rx);
         async move {
             peer.message().await;
             peer.send(OK).await;
-            closing.lock().await.recv().await;
+            close_rx.lock().await.recv().await;
         }
     })
     .await;
-    let subject = Subject::at(address);
-    whole(subject.post().await.unwrap()).await.unwrap();
-    let sender = subject.upstream.0.lines.pool.take().unwrap();
+    let fixture = Fixture::new(address);
+    read_body(fixture.post().await.unwrap()).await.unwrap();
+    let sender = fixture.upstream.0.transport.pool.take().unwrap();
     close.send(()).unwrap();
-    within(async {
+    with_timeout(async {
         while !sender.is_closed() {
             tokio::task::yield_now().await;
         }

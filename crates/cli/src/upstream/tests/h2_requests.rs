@@ -1,4 +1,4 @@
-//! HTTP/2: what the upstream gets to read.
+//! Requests as an HTTP/2 upstream receives them.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use tokio::sync::mpsc;
@@ -6,21 +6,21 @@ use tokio::sync::mpsc;
 use super::*;
 use crate::scripted::frames::WINDOW;
 
-struct Received {
+struct ReceivedRequest {
     head: http::request::Parts,
     body: Vec<u8>,
     trailers: Option<HeaderMap>,
 }
 
-/// Sends a request to a real server and returns what arrives.
-async fn arrives(request: Request<RequestBody>) -> Received {
-    let (seen, mut messages) = mpsc::unbounded_channel();
-    let address = upstream(move |_, peer| {
-        let seen = seen.clone();
+/// Sends a request and returns it as an `h2` server received it.
+async fn forward(request: Request<RequestBody>) -> ReceivedRequest {
+    let (sender, mut messages) = mpsc::unbounded_channel();
+    let address = spawn_upstream(move |_, peer| {
+        let sender = sender.clone();
         async move {
             let mut connection = h2::server::handshake(peer.into_stream()).await.unwrap();
             while let Some(Ok((request, mut respond))) = connection.accept().await {
-                let seen = seen.clone();
+                let sender = sender.clone();
                 TaskTracker::new().spawn(async move {
                     let (head, mut stream) = request.into_parts();
                     let mut body = Vec::new();
@@ -30,28 +30,28 @@ async fn arrives(request: Request<RequestBody>) -> Received {
                         body.extend_from_slice(&data);
                     }
                     let trailers = stream.trailers().await.unwrap();
-                    seen.send(Received { head, body, trailers }).unwrap();
+                    sender.send(ReceivedRequest { head, body, trailers }).unwrap();
                     respond.send_response(Response::new(()), true).unwrap();
                 });
             }
         }
     })
     .await;
-    Subject::two(address).send(request).await.unwrap();
-    within(messages.recv()).await.unwrap()
+    Fixture::http2(address).send(request).await.unwrap();
+    with_timeout(messages.recv()).await.unwrap()
 }
 
-fn with(mut request: Request<RequestBody>, fields: &[(&'static str, &'static str)]) -> Request<RequestBody> {
-    for (name, value) in fields {
+fn with_headers(mut request: Request<RequestBody>, headers: &[(&'static str, &'static str)]) -> Request<RequestBody> {
+    for (name, value) in headers {
         request.headers_mut().append(HeaderName::from_static(name), HeaderValue::from_static(value));
     }
     request
 }
 
 #[tokio::test]
-async fn a_keyed_request_has_the_form_of_http_2() {
-    let request = with(
-        keyed(running().await.attempt),
+async fn converts_keyed_request_to_http2() {
+    let request = with_headers(
+        keyed(start_execution().await.attempt),
         &[
             ("connection", "keep-alive, x-hop"),
             ("x-hop", "1"),
@@ -63,7 +63,7 @@ async fn a_keyed_request_has_the_form_of_http_2() {
             ("expect", "100-continue"),
         ],
     );
-    let Received { head, body, .. } = arrives(request).await;
+    let ReceivedRequest { head, body, .. } = forward(request).await;
     assert_eq!(head.uri, "http://shop.example/orders?a=1");
     let mut names: Vec<&str> = head.headers.keys().map(HeaderName::as_str).collect();
     names.sort_unstable();
@@ -79,7 +79,7 @@ async fn a_keyed_request_has_the_form_of_http_2() {
 }
 
 #[tokio::test]
-async fn a_body_of_unknown_size_goes_with_its_trailers() {
+async fn forwards_streaming_body_with_trailers() {
     let (chunks, body) = channel_body();
     chunks.send(Ok(Frame::data(Bytes::from_static(b"stre")))).await.unwrap();
     chunks.send(Ok(Frame::data(Bytes::new()))).await.unwrap();
@@ -87,17 +87,17 @@ async fn a_body_of_unknown_size_goes_with_its_trailers() {
     let trailers = [("x-sum".parse().unwrap(), "9".parse().unwrap())].into_iter().collect();
     chunks.send(Ok(Frame::trailers(trailers))).await.unwrap();
     drop(chunks);
-    let received = arrives(with(unguarded(Method::POST, body), &[("trailer", "x-sum")])).await;
+    let received = forward(with_headers(unprotected(Method::POST, body), &[("trailer", "x-sum")])).await;
     assert!(!received.head.headers.contains_key("content-length"));
-    assert!(!received.head.headers.contains_key("te"), "nobody asked for trailers");
+    assert!(!received.head.headers.contains_key("te"), "client did not request trailers");
     assert_eq!(received.body, b"streamed");
     assert_eq!(received.trailers.unwrap()["x-sum"], "9");
 }
 
 #[tokio::test]
-async fn an_empty_body_is_no_frame_of_its_own() {
+async fn empty_body_has_content_length_only_for_post() {
     for method in [Method::GET, Method::DELETE, Method::POST] {
-        let received = arrives(unguarded(method.clone(), RequestBody::whole(Bytes::new()))).await;
+        let received = forward(unprotected(method.clone(), RequestBody::whole(Bytes::new()))).await;
         assert_eq!(received.head.method, method);
         assert_eq!(received.head.headers.contains_key("content-length"), method == Method::POST);
         assert!(received.body.is_empty());
@@ -105,83 +105,83 @@ async fn an_empty_body_is_no_frame_of_its_own() {
 }
 
 #[tokio::test]
-async fn options_of_the_whole_server_pass() {
-    let mut request = unguarded(Method::OPTIONS, RequestBody::whole(Bytes::new()));
+async fn forwards_options_asterisk() {
+    let mut request = unprotected(Method::OPTIONS, RequestBody::whole(Bytes::new()));
     *request.uri_mut() = "*".parse().unwrap();
-    assert_eq!(arrives(request).await.head.uri.path(), "*");
+    assert_eq!(forward(request).await.head.uri.path(), "*");
 }
 
 #[tokio::test]
-async fn a_request_without_a_host_gets_the_upstreams() {
-    let mut request = unguarded(Method::GET, RequestBody::whole(Bytes::new()));
+async fn missing_host_defaults_to_upstream() {
+    let mut request = unprotected(Method::GET, RequestBody::whole(Bytes::new()));
     request.headers_mut().remove("host");
     *request.version_mut() = http::Version::HTTP_10;
-    let received = arrives(request).await;
+    let received = forward(request).await;
     assert!(received.head.uri.authority().unwrap().as_str().starts_with("127.0.0.1:"));
     assert_eq!(received.head.headers["via"], "1.0 oncekey");
 }
 
 #[tokio::test]
-async fn what_http_2_can_not_say_is_not_sent() {
-    let refused = |request| async move {
-        let address = upstream(|_, peer| async move {
-            assert!(Frames::begin(peer, &[]).await.try_request().await.is_none(), "nothing is sent");
+async fn unrepresentable_request_is_not_sent() {
+    let is_rejected = |request| async move {
+        let address = spawn_upstream(|_, peer| async move {
+            assert!(Http2Peer::accept(peer, &[]).await.try_request().await.is_none(), "request must not be sent");
         })
         .await;
-        is_not_sent(Subject::two(address).send(request).await)
+        is_not_sent(Fixture::http2(address).send(request).await)
     };
-    let connect = unguarded(Method::CONNECT, RequestBody::whole(Bytes::new()));
-    assert!(refused(connect).await);
-    let mut host = unguarded(Method::GET, RequestBody::whole(Bytes::new()));
+    let connect = unprotected(Method::CONNECT, RequestBody::whole(Bytes::new()));
+    assert!(is_rejected(connect).await);
+    let mut host = unprotected(Method::GET, RequestBody::whole(Bytes::new()));
     host.headers_mut().insert("host", HeaderValue::from_static("a b"));
-    assert!(refused(host).await);
+    assert!(is_rejected(host).await);
 }
 
 #[tokio::test]
-async fn a_body_goes_as_fast_as_the_window_opens() {
-    let (seen, mut bodies) = mpsc::unbounded_channel();
-    let address = upstream(move |_, peer| {
-        let seen = seen.clone();
+async fn upload_respects_flow_control() {
+    let (sender, mut bodies) = mpsc::unbounded_channel();
+    let address = spawn_upstream(move |_, peer| {
+        let sender = sender.clone();
         async move {
-            let mut frames = Frames::begin(peer, &[(WINDOW, 3)]).await;
+            let mut frames = Http2Peer::accept(peer, &[(WINDOW, 3)]).await;
             let mut frame = frames.next().await.unwrap();
             let stream = frame.stream;
-            let mut pieces = Vec::new();
-            while !frame.ends() {
+            let mut chunks = Vec::new();
+            while !frame.is_end_stream() {
                 frame = frames.next().await.unwrap();
-                pieces.push(String::from_utf8(frame.payload.clone()).unwrap());
+                chunks.push(String::from_utf8(frame.payload.clone()).unwrap());
                 frames.send(8, 0, stream, &3_u32.to_be_bytes()).await;
             }
-            seen.send(pieces).unwrap();
+            sender.send(chunks).unwrap();
             frames.ok(stream).await;
-            frames.rest().await;
+            frames.read_to_end().await;
         }
     })
     .await;
-    assert_eq!(whole(Subject::two(address).post().await.unwrap()).await.unwrap(), "ok");
-    assert_eq!(within(bodies.recv()).await.unwrap(), ["an ", "ord", "er"]);
+    assert_eq!(read_body(Fixture::http2(address).post().await.unwrap()).await.unwrap(), "ok");
+    assert_eq!(with_timeout(bodies.recv()).await.unwrap(), ["an ", "ord", "er"]);
 }
 
 #[tokio::test]
-async fn a_body_that_breaks_off_resets_its_stream_and_is_broken() {
-    let (seen, mut ends) = mpsc::unbounded_channel();
-    let address = upstream(move |_, peer| {
-        let seen = seen.clone();
+async fn body_error_resets_stream() {
+    let (sender, mut ends) = mpsc::unbounded_channel();
+    let address = spawn_upstream(move |_, peer| {
+        let sender = sender.clone();
         async move {
-            let mut frames = Frames::begin(peer, &[]).await;
+            let mut frames = Http2Peer::accept(peer, &[]).await;
             let mut frame = frames.next().await.unwrap();
             while frame.kind != crate::scripted::frames::RST_STREAM {
-                assert!(!frame.ends(), "half a body isn't a whole one");
+                assert!(!frame.is_end_stream(), "truncated body must not have END_STREAM");
                 frame = frames.next().await.unwrap();
             }
-            seen.send(frame.code()).unwrap();
-            frames.rest().await;
+            sender.send(frame.code()).unwrap();
+            frames.read_to_end().await;
         }
     })
     .await;
     let (chunks, body) = channel_body();
     chunks.send(Ok(Frame::data(Bytes::from_static(b"half")))).await.unwrap();
     chunks.send(Err(std::io::Error::other("the client hung up"))).await.unwrap();
-    assert!(is_broken(Subject::two(address).send(unguarded(Method::POST, body)).await));
-    assert_eq!(within(ends.recv()).await.unwrap(), u32::from(h2::Reason::CANCEL));
+    assert!(is_interrupted(Fixture::http2(address).send(unprotected(Method::POST, body)).await));
+    assert_eq!(with_timeout(ends.recv()).await.unwrap(), u32::from(h2::Reason::CANCEL));
 }

@@ -1,22 +1,22 @@
-//! HTTP/2: how many streams a connection carries, and who waits for one.
+//! HTTP/2 multiplexing and stream limits.
 
 use std::sync::atomic::Ordering;
 
 use tokio::sync::mpsc;
 
-use super::h2_connections::counted;
+use super::h2_connections::count_connections;
 use super::*;
 use crate::scripted::frames::{HEADERS, MAX_STREAMS};
 
-/// Answers nothing before `together` requests have come, then all of them.
-async fn answer_together(peer: Peer, together: usize, settings: &'static [(u16, u32)]) {
-    let mut frames = Frames::begin(peer, settings).await;
+/// Waits for `batch_size` requests, then responds to all of them.
+async fn respond_in_batches(peer: Peer, batch_size: usize, settings: &'static [(u16, u32)]) {
+    let mut frames = Http2Peer::accept(peer, settings).await;
     let mut streams = Vec::new();
     while let Some(frame) = frames.next().await {
         if frame.kind == HEADERS {
             streams.push(frame.stream);
         }
-        if streams.len() == together {
+        if streams.len() == batch_size {
             for stream in streams.drain(..) {
                 frames.ok(stream).await;
             }
@@ -25,137 +25,138 @@ async fn answer_together(peer: Peer, together: usize, settings: &'static [(u16, 
 }
 
 #[tokio::test]
-async fn one_connection_carries_many_exchanges_at_a_time() {
-    let (subject, connections) = counted(|_| {}, |_, peer| answer_together(peer, 20, &[])).await;
-    let answers = futures_util::future::join_all((0..20).map(|_| subject.post())).await;
-    for answer in answers {
-        assert_eq!(whole(answer.unwrap()).await.unwrap(), "ok");
+async fn multiplexes_requests_on_one_connection() {
+    let (fixture, connections) = count_connections(|_| {}, |_, peer| respond_in_batches(peer, 20, &[])).await;
+    let responses = futures_util::future::join_all((0..20).map(|_| fixture.post())).await;
+    for response in responses {
+        assert_eq!(read_body(response.unwrap()).await.unwrap(), "ok");
     }
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
-async fn answers_that_nobody_reads_do_not_hold_up_the_others_on_their_connection() {
-    // Large frames, and small ones, which cost more than their bytes.
-    for (size, piece) in [(1024 * 1024, 16 * 1024), (32 * 1024, 16)] {
-        let (subject, connections) = counted(
+async fn unread_responses_do_not_block_other_streams() {
+    // Include small frames, which count against the data frame budget.
+    for (size, frame_size) in [(1024 * 1024, 16 * 1024), (32 * 1024, 16)] {
+        let (fixture, connections) = count_connections(
             |_| {},
             move |_, peer| async move {
                 let mut connection = h2::server::handshake(peer.into_stream()).await.unwrap();
                 while let Some(Ok((_, mut respond))) = connection.accept().await {
                     let mut stream = respond.send_response(Response::new(()), false).unwrap();
-                    for _ in 0..size / piece {
-                        stream.send_data(Bytes::from(vec![7; piece]), false).unwrap();
+                    for _ in 0..size / frame_size {
+                        stream.send_data(Bytes::from(vec![7; frame_size]), false).unwrap();
                     }
                     stream.send_data(Bytes::new(), true).unwrap();
                 }
             },
         )
         .await;
-        let get = || subject.send(unguarded(Method::GET, RequestBody::whole(Bytes::new())));
+        let get = || fixture.send(unprotected(Method::GET, RequestBody::whole(Bytes::new())));
         let mut unread = Vec::new();
         for _ in 0..20 {
             unread.push(get().await.unwrap());
         }
-        assert_eq!(whole(get().await.unwrap()).await.unwrap().len(), size);
-        for late in unread {
-            assert_eq!(whole(late).await.unwrap().len(), size);
+        assert_eq!(read_body(get().await.unwrap()).await.unwrap().len(), size);
+        for response in unread {
+            assert_eq!(read_body(response).await.unwrap().len(), size);
         }
         assert_eq!(connections.load(Ordering::Relaxed), 1);
     }
 }
 
 #[tokio::test]
-async fn a_connection_takes_no_more_streams_than_its_peer_allows() {
-    let (subject, connections) = counted(|_| {}, |_, peer| answer_together(peer, 2, &[(MAX_STREAMS, 2)])).await;
-    let answers = futures_util::future::join_all((0..6).map(|_| subject.post())).await;
-    for answer in answers {
-        assert_eq!(whole(answer.unwrap()).await.unwrap(), "ok");
+async fn respects_peer_stream_limit() {
+    let (fixture, connections) =
+        count_connections(|_| {}, |_, peer| respond_in_batches(peer, 2, &[(MAX_STREAMS, 2)])).await;
+    let responses = futures_util::future::join_all((0..6).map(|_| fixture.post())).await;
+    for response in responses {
+        assert_eq!(read_body(response.unwrap()).await.unwrap(), "ok");
     }
     assert_eq!(connections.load(Ordering::Relaxed), 3);
 }
 
-/// Its one connection takes one stream, and its first request is answered when told.
-async fn with_one_stream() -> (Subject, mpsc::UnboundedReceiver<u32>, mpsc::UnboundedSender<()>) {
-    let (answer, answering) = mpsc::unbounded_channel::<()>();
-    let answering = Arc::new(tokio::sync::Mutex::new(answering));
-    let (told, requests) = mpsc::unbounded_channel();
-    let (subject, _) = counted(
+/// Allows one connection with one stream. Each response waits for a message on the returned sender.
+async fn with_one_stream() -> (Fixture, mpsc::UnboundedReceiver<u32>, mpsc::UnboundedSender<()>) {
+    let (release, release_rx) = mpsc::unbounded_channel::<()>();
+    let release_rx = Arc::new(tokio::sync::Mutex::new(release_rx));
+    let (sender, requests) = mpsc::unbounded_channel();
+    let (fixture, _) = count_connections(
         |options| options.max_connections = 1,
         move |number, peer| {
-            let (answering, told) = (Arc::clone(&answering), told.clone());
+            let (release_rx, sender) = (Arc::clone(&release_rx), sender.clone());
             async move {
-                assert_eq!(number, 0, "one connection is all there may be");
-                let mut frames = Frames::begin(peer, &[(MAX_STREAMS, 1)]).await;
+                assert_eq!(number, 0, "connection limit exceeded");
+                let mut frames = Http2Peer::accept(peer, &[(MAX_STREAMS, 1)]).await;
                 while let Some((stream, _)) = frames.try_request().await {
-                    told.send(stream).unwrap();
-                    answering.lock().await.recv().await;
+                    sender.send(stream).unwrap();
+                    release_rx.lock().await.recv().await;
                     frames.ok(stream).await;
                 }
             }
         },
     )
     .await;
-    (subject, requests, answer)
+    (fixture, requests, release)
 }
 
 #[tokio::test]
-async fn where_no_more_connections_may_be_opened_a_request_waits_for_a_stream() {
-    let (subject, mut requests, answer) = with_one_stream().await;
-    let mut first = Box::pin(subject.post());
+async fn waits_for_stream_at_connection_limit() {
+    let (fixture, mut requests, release) = with_one_stream().await;
+    let mut first = Box::pin(fixture.post());
     tokio::select! {
-        _ = &mut first => panic!("it isn't answered yet"),
+        _ = &mut first => panic!("unexpected response"),
         stream = requests.recv() => assert_eq!(stream, Some(1)),
     }
-    let mut second = Box::pin(subject.post());
+    let mut second = Box::pin(fixture.post());
     assert!(futures_util::poll!(&mut second).is_pending());
     for _ in 0..2 {
-        answer.send(()).unwrap();
+        release.send(()).unwrap();
     }
-    assert_eq!(whole(first.await.unwrap()).await.unwrap(), "ok");
-    assert_eq!(whole(second.await.unwrap()).await.unwrap(), "ok");
+    assert_eq!(read_body(first.await.unwrap()).await.unwrap(), "ok");
+    assert_eq!(read_body(second.await.unwrap()).await.unwrap(), "ok");
 }
 
 #[tokio::test]
-async fn a_request_does_not_wait_for_a_stream_longer_than_for_a_connection() {
-    let (subject, mut requests, _answer) = with_one_stream().await;
-    let mut first = Box::pin(subject.post());
+async fn connect_timeout_limits_wait_for_stream() {
+    let (fixture, mut requests, _release) = with_one_stream().await;
+    let mut first = Box::pin(fixture.post());
     tokio::select! {
-        _ = &mut first => panic!("it isn't answered"),
+        _ = &mut first => panic!("unexpected response"),
         stream = requests.recv() => assert_eq!(stream, Some(1)),
     }
-    assert!(is_not_sent(subject.post_in_vain().await));
+    assert!(is_not_sent(fixture.post_with_short_timeout().await));
 }
 
-/// The check comes when the stream is there, not before the wait for it (E10).
+/// The claim must be checked after the wait, just before sending.
 #[tokio::test]
-async fn a_request_whose_claim_lapses_while_it_waits_for_a_stream_is_not_sent() {
-    let (subject, mut requests, answer) = with_one_stream().await;
-    let mut first = Box::pin(subject.post());
+async fn claim_lost_while_waiting_for_stream_sends_nothing() {
+    let (fixture, mut requests, release) = with_one_stream().await;
+    let mut first = Box::pin(fixture.post());
     tokio::select! {
-        _ = &mut first => panic!("it isn't answered yet"),
+        _ = &mut first => panic!("unexpected response"),
         stream = requests.recv() => assert_eq!(stream, Some(1)),
     }
-    let late = running().await;
-    let mut second = Box::pin(subject.send(keyed(late.attempt.clone())));
+    let expired = start_execution().await;
+    let mut second = Box::pin(fixture.send(keyed(expired.attempt.clone())));
     assert!(futures_util::poll!(&mut second).is_pending());
-    late.clock.advance(Duration::from_mins(1));
-    late.store.purge(late.attempt.id).await.unwrap();
-    answer.send(()).unwrap();
-    assert_eq!(whole(first.await.unwrap()).await.unwrap(), "ok");
+    expired.clock.advance(Duration::from_mins(1));
+    expired.store.purge(expired.attempt.id).await.unwrap();
+    release.send(()).unwrap();
+    assert_eq!(read_body(first.await.unwrap()).await.unwrap(), "ok");
     assert!(is_not_sent(second.await));
-    assert!(requests.try_recv().is_err(), "nothing was sent");
+    assert!(requests.try_recv().is_err(), "request must not be sent");
 }
 
 #[tokio::test]
-async fn a_peer_that_takes_no_streams_gets_nothing() {
-    let (subject, _) = counted(
+async fn zero_stream_limit_sends_nothing() {
+    let (fixture, _) = count_connections(
         |_| {},
         |_, peer| async move {
-            let mut frames = Frames::begin(peer, &[(MAX_STREAMS, 0)]).await;
-            assert!(frames.try_request().await.is_none(), "it takes no streams");
+            let mut frames = Http2Peer::accept(peer, &[(MAX_STREAMS, 0)]).await;
+            assert!(frames.try_request().await.is_none(), "request must not be sent");
         },
     )
     .await;
-    assert!(is_not_sent(subject.post().await));
+    assert!(is_not_sent(fixture.post().await));
 }

@@ -1,4 +1,4 @@
-//! What the clients of a scenario were answered, and the judge over it: clients, upstream and records must tell one story.
+//! Records client responses and checks them against upstream executions and stored records.
 
 mod tests;
 
@@ -8,205 +8,214 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use http::{HeaderMap, StatusCode};
-use oncekey_testkit::{Answer, Call, Client, CountingUpstream, Http2Client, RawAnswer};
+use oncekey_testkit::{Client, CountingUpstream, Http2Client, RawResponse, TestRequest, TestResponse};
 use parking_lot::Mutex;
 
-use super::site::{RecordRow, Records};
+use super::fixture::{RecordRow, Records};
 
-/// The scope of every request here.
+/// The scope of every request in the fault tests.
 pub(super) const SCOPE: &str = "acc-1";
 
-/// The body of every request here: a retry is the same operation.
+/// The body of every request, so that retries have the same fingerprint.
 pub(super) const BODY: &str = r#"{"amount":1200}"#;
 
-/// All that the clients of one scenario saw.
+/// The responses that clients received in one scenario.
 #[derive(Default)]
 pub(super) struct History {
-    seen: Mutex<BTreeMap<String, Vec<Noted>>>,
-    /// Counts requests and answers, in the order in which they were sent and seen.
-    moments: AtomicU64,
-    /// How often a key may be executed beyond once, where policy says so.
-    again: u32,
+    events: Mutex<BTreeMap<String, Vec<Event>>>,
+    /// Logical clock that orders requests and responses.
+    clock: AtomicU64,
+    /// Additional executions per key that the policy allows.
+    extra_executions: u32,
 }
 
-/// How often the upstream executed a key, and with how many effects.
+/// Upstream executions and side effects for one key.
 #[derive(Clone, Copy, Debug)]
-struct Ran {
+struct Counts {
     executions: u32,
     effects: u32,
-    /// How many executions there may be; there may never be more than one effect.
-    most: u32,
+    /// Limits executions only. More than one effect is always a violation.
+    max_executions: u32,
 }
 
-/// What a client saw: an answer, or the end of its connection without one.
-type Seen = Option<Answer>;
+/// A response, or `None` if the connection closed without one.
+type Observation = Option<TestResponse>;
 
-/// What a client saw, and where in the story of its key it belongs.
-struct Noted {
-    moment: u64,
-    seen: Seen,
+/// An observation with its logical time.
+struct Event {
+    time: u64,
+    observation: Observation,
 }
 
-/// The request for a key; `script` are header fields for the upstream, which are no part of the operation.
-pub(super) fn request(key: &str, script: &[(&str, &str)]) -> Call {
-    let call = Call::post("/orders").scope(SCOPE).key(key).json(BODY);
+/// Builds a request. The `script` headers control the upstream and are not fingerprinted.
+pub(super) fn request(key: &str, script: &[(&str, &str)]) -> TestRequest {
+    let call = TestRequest::post("/orders").scope(SCOPE).key(key).json(BODY);
     script.iter().fold(call, |call, (name, value)| call.header(name, value))
 }
 
 impl History {
-    /// A history in which a key may be executed this often.
-    pub(super) fn allowing(executions: u32) -> Self {
-        Self { again: executions - 1, ..Self::default() }
+    /// Creates a history that allows up to `executions` executions per key.
+    pub(super) fn with_max_executions(executions: u32) -> Self {
+        Self { extra_executions: executions - 1, ..Self::default() }
     }
 
-    /// Sends the request for a key on a connection of its own, and notes what comes of it.
-    pub(super) async fn send(&self, to: SocketAddr, key: &str, script: &[(&str, &str)]) -> Option<Answer> {
-        self.send_on(&Client::new(to), key, script).await
+    /// Sends a request on a new connection and records the result.
+    pub(super) async fn send(&self, address: SocketAddr, key: &str, script: &[(&str, &str)]) -> Option<TestResponse> {
+        self.send_on(&Client::new(address), key, script).await
     }
 
-    /// Sends the request for a key on a client's connection, and notes what comes of it.
-    pub(super) async fn send_on(&self, client: &Client, key: &str, script: &[(&str, &str)]) -> Option<Answer> {
-        let asked = self.moment();
-        let answer = client.call(&request(key, script)).await.ok();
-        self.note(key, asked, answer.clone());
-        answer
+    /// Sends a request on the client's connection and records the result.
+    pub(super) async fn send_on(&self, client: &Client, key: &str, script: &[(&str, &str)]) -> Option<TestResponse> {
+        let sent_at = self.tick();
+        let response = client.call(&request(key, script)).await.ok();
+        self.record(key, sent_at, response.clone());
+        response
     }
 
-    /// Sends the request for a key as a stream of a client's connection, and notes what comes of it.
+    /// Sends a request on a new HTTP/2 stream and records the result.
     pub(super) async fn send_on_stream(
         &self,
         client: &Http2Client,
         key: &str,
         script: &[(&str, &str)],
-    ) -> Option<Answer> {
-        let asked = self.moment();
-        let answer = client.call(&request(key, script)).await.ok();
-        self.note(key, asked, answer.clone());
-        answer
+    ) -> Option<TestResponse> {
+        let sent_at = self.tick();
+        let response = client.call(&request(key, script)).await.ok();
+        self.record(key, sent_at, response.clone());
+        response
     }
 
-    /// Notes an answer that was read byte by byte.
-    pub(super) fn saw(&self, key: &str, answer: &RawAnswer) {
-        let (asked, mut headers) = (self.moment(), HeaderMap::new());
-        for (name, value) in &answer.headers {
-            let name = http::HeaderName::from_bytes(name.as_bytes()).expect("a field name");
-            headers.append(name, value.parse().expect("a field value"));
+    /// Records a response read by a raw client.
+    pub(super) fn record_raw(&self, key: &str, response: &RawResponse) {
+        let (sent_at, mut headers) = (self.tick(), HeaderMap::new());
+        for (name, value) in &response.headers {
+            let name = http::HeaderName::from_bytes(name.as_bytes()).expect("header name");
+            headers.append(name, value.parse().expect("header value"));
         }
-        let status = StatusCode::from_u16(answer.status).expect("a status");
-        let body = answer.body.clone().into();
-        self.note(key, asked, Some(Answer { status, headers, body, trailers: HeaderMap::new() }));
+        let status = StatusCode::from_u16(response.status).expect("status");
+        let body = response.body.clone().into();
+        self.record(key, sent_at, Some(TestResponse { status, headers, body, trailers: HeaderMap::new() }));
     }
 
-    /// Notes that a client left without an answer.
-    pub(super) fn left(&self, key: &str) {
-        self.note(key, self.moment(), None);
+    /// Records that a client disconnected without a response.
+    pub(super) fn record_disconnect(&self, key: &str) {
+        self.record(key, self.tick(), None);
     }
 
-    fn moment(&self) -> u64 {
-        self.moments.fetch_add(1, Ordering::Relaxed)
+    fn tick(&self) -> u64 {
+        self.clock.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// That nobody knows the outcome may have been true when the client asked, and not any more when it was told: two clients who
-    /// ask at a time are told in any order.
-    fn note(&self, key: &str, asked: u64, seen: Seen) {
-        let is_problem = seen.as_ref().is_some_and(|answer| answer.problem().is_some());
-        let moment = if is_problem { asked } else { self.moment() };
-        self.seen.lock().entry(key.to_owned()).or_default().push(Noted { moment, seen });
+    /// Problems are ordered by send time. An `outcome-unknown` that was correct when its request
+    /// was sent may arrive after a concurrent client has received the outcome.
+    fn record(&self, key: &str, sent_at: u64, observation: Observation) {
+        let is_problem = observation.as_ref().is_some_and(|response| response.problem().is_some());
+        let time = if is_problem { sent_at } else { self.tick() };
+        self.events.lock().entry(key.to_owned()).or_default().push(Event { time, observation });
     }
 
-    /// Judges all keys. The scenario must be over: each key was retried until its answer was final.
-    pub(super) fn check(&self, upstream: &CountingUpstream, records: &Records) -> Result<Tally, String> {
-        let mut seen = self.seen.lock();
-        let strangers: Vec<_> = upstream.arrivals().iter().map(|arrival| arrival.key.clone()).collect();
-        if let Some(stranger) = strangers.iter().find(|key| !seen.contains_key(*key)) {
-            return Err(format!("the upstream executed {stranger:?}, which nobody asked for"));
+    /// Checks all keys. Each must have been retried until its response was final.
+    pub(super) fn check(&self, upstream: &CountingUpstream, records: &Records) -> Result<Stats, String> {
+        let mut events = self.events.lock();
+        let executed_keys: Vec<_> = upstream.requests().iter().map(|arrival| arrival.key.clone()).collect();
+        if let Some(unexpected) = executed_keys.iter().find(|key| !events.contains_key(*key)) {
+            return Err(format!("the upstream executed {unexpected:?}, which no client sent"));
         }
-        let mut tally = Tally { keys: seen.len(), executions: upstream.total(), ..Tally::default() };
-        for (key, noted) in &mut *seen {
-            noted.sort_by_key(|noted| noted.moment);
-            let seen: Vec<_> = noted.iter().map(|noted| noted.seen.clone()).collect();
+        let mut stats = Stats { keys: events.len(), executions: upstream.total(), ..Stats::default() };
+        for (key, key_events) in &mut *events {
+            key_events.sort_by_key(|event| event.time);
+            let observations: Vec<_> = key_events.iter().map(|event| event.observation.clone()).collect();
             let (executions, effects) = (upstream.executions(SCOPE, key), upstream.effects(SCOPE, key));
-            let ran = Ran { executions, effects, most: self.again + 1 };
+            let counts = Counts { executions, effects, max_executions: self.extra_executions + 1 };
             let record = records.0.get(key).ok_or_else(|| format!("{key}: no record"))?;
-            judge(&seen, ran, record, &mut tally).map_err(|why| format!("{key}: {why}"))?;
+            check_key(&observations, counts, record, &mut stats).map_err(|error| format!("{key}: {error}"))?;
         }
-        Ok(tally)
+        Ok(stats)
     }
 }
 
-/// Judges one key.
-fn judge(seen: &[Seen], ran: Ran, record: &RecordRow, tally: &mut Tally) -> Result<(), String> {
-    if ran.effects > 1 {
-        return Err(format!("took effect {} times, executed {} times", ran.effects, ran.executions));
+fn check_key(
+    observations: &[Observation],
+    counts: Counts,
+    record: &RecordRow,
+    stats: &mut Stats,
+) -> Result<(), String> {
+    if counts.effects > 1 {
+        return Err(format!("took effect {} times, executed {} times", counts.effects, counts.executions));
     }
-    if ran.executions > ran.most {
-        return Err(format!("executed {} times", ran.executions));
+    if counts.executions > counts.max_executions {
+        return Err(format!("executed {} times", counts.executions));
     }
-    let mut first: Option<Lasting> = None;
-    let mut firsts = 0;
-    for seen in seen {
-        let Some(answer) = seen else {
-            tally.unanswered += 1;
+    let mut first: Option<ReplayedParts> = None;
+    let mut originals = 0;
+    for observation in observations {
+        let Some(response) = observation else {
+            stats.no_response += 1;
             continue;
         };
-        if let Some(problem) = answer.problem() {
+        if let Some(problem) = response.problem() {
             if let ("outcome-unknown", Some(_)) = (problem, &first) {
-                return Err("the answer was given, and then called unknown".to_owned());
+                return Err("reported unknown after a response was sent".to_owned());
             }
-            tally.problem(problem)?;
+            stats.count_problem(problem)?;
             continue;
         }
-        if answer.status != StatusCode::CREATED {
-            return Err(format!("an answer that the upstream never gave: {answer:?}"));
+        if response.status != StatusCode::CREATED {
+            return Err(format!("response did not come from the upstream: {response:?}"));
         }
-        firsts += u32::from(!answer.is_replay());
-        tally.replays += usize::from(answer.is_replay());
-        let lasting = Lasting::of(answer);
-        if first.get_or_insert_with(|| lasting.clone()) != &lasting {
-            return Err(format!("the answer changed: first {first:?}, then {lasting:?}"));
+        originals += u32::from(!response.is_replay());
+        stats.replays += usize::from(response.is_replay());
+        let parts = ReplayedParts::new(response);
+        if first.get_or_insert_with(|| parts.clone()) != &parts {
+            return Err(format!("response changed: first {first:?}, then {parts:?}"));
         }
     }
-    if firsts > 1 {
-        return Err(format!("{firsts} answers claim to be the first"));
+    if originals > 1 {
+        return Err(format!("{originals} responses are not marked as replays"));
     }
-    judge_end(seen.last(), ran.executions, record, first.is_some())?;
-    tally.end(&record.state)
+    check_final_state(observations.last(), counts.executions, record, first.is_some())?;
+    stats.count_state(&record.state)
 }
 
-/// Judges the record against the last answer.
-fn judge_end(last: Option<&Seen>, executions: u32, record: &RecordRow, answered: bool) -> Result<(), String> {
-    let Some(Some(last)) = last else { return Err("its last retry was not answered".to_owned()) };
-    let tells = match (record.state.as_str(), last.problem()) {
+/// Checks that the record agrees with the last response.
+fn check_final_state(
+    last: Option<&Observation>,
+    executions: u32,
+    record: &RecordRow,
+    responded: bool,
+) -> Result<(), String> {
+    let Some(Some(last)) = last else { return Err("the last retry got no response".to_owned()) };
+    let consistent = match (record.state.as_str(), last.problem()) {
         ("completed", None) => executions >= 1 && last.is_replay() && record.response_status == Some(201),
-        ("unknown", Some("outcome-unknown")) => !answered,
-        ("failed", Some("upstream-unreachable")) => executions == 0 && !answered,
+        ("unknown", Some("outcome-unknown")) => !responded,
+        ("failed", Some("upstream-unreachable")) => executions == 0 && !responded,
         _ => false,
     };
-    if tells {
+    if consistent {
         return Ok(());
     }
-    Err(format!("{record:?} after {executions} executions, answered: {answered}, and the last answer was {last:?}"))
+    Err(format!("{record:?} after {executions} executions, responded: {responded}, last response: {last:?}"))
 }
 
-/// What must be the same in a first answer and all its replays (R1): everything but what R2 adds and R3 leaves out.
+/// The parts that must be identical in the original response and all its replays.
 #[derive(Clone, Debug, PartialEq)]
-struct Lasting {
-    fields: BTreeSet<(String, Vec<u8>)>,
+struct ReplayedParts {
+    headers: BTreeSet<(String, Vec<u8>)>,
     body: bytes::Bytes,
 }
 
-impl Lasting {
-    fn of(answer: &Answer) -> Self {
-        let passing = ["date", "idempotent-replayed", "connection"];
-        let fields = answer.headers.iter().filter(|(name, _)| !passing.contains(&name.as_str()));
-        let fields = fields.map(|(name, value)| (name.to_string(), value.as_bytes().to_vec()));
-        Self { fields: fields.collect(), body: answer.body.clone() }
+impl ReplayedParts {
+    fn new(response: &TestResponse) -> Self {
+        let ignored = ["date", "idempotent-replayed", "connection"];
+        let headers = response.headers.iter().filter(|(name, _)| !ignored.contains(&name.as_str()));
+        let headers = headers.map(|(name, value)| (name.to_string(), value.as_bytes().to_vec()));
+        Self { headers: headers.collect(), body: response.body.clone() }
     }
 }
 
-/// The sums over scenarios that were found right.
+/// Totals for histories that passed the check.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tally {
+pub(super) struct Stats {
     pub(super) keys: usize,
     pub(super) executions: u32,
     pub(super) completed: usize,
@@ -214,35 +223,35 @@ pub(super) struct Tally {
     pub(super) unknown: usize,
     pub(super) replays: usize,
     pub(super) in_progress: usize,
-    pub(super) called_unknown: usize,
+    pub(super) unknown_responses: usize,
     pub(super) unavailable: usize,
     pub(super) not_executed: usize,
-    pub(super) unanswered: usize,
+    pub(super) no_response: usize,
 }
 
-impl Tally {
-    fn problem(&mut self, code: &str) -> Result<(), String> {
+impl Stats {
+    fn count_problem(&mut self, code: &str) -> Result<(), String> {
         match code {
             "in-progress" => self.in_progress += 1,
-            "outcome-unknown" => self.called_unknown += 1,
+            "outcome-unknown" => self.unknown_responses += 1,
             "store-unavailable" => self.unavailable += 1,
             "upstream-unreachable" => self.not_executed += 1,
-            other => return Err(format!("a problem that nothing here calls for: {other}")),
+            other => return Err(format!("unexpected problem: {other}")),
         }
         Ok(())
     }
 
-    fn end(&mut self, state: &str) -> Result<(), String> {
+    fn count_state(&mut self, state: &str) -> Result<(), String> {
         match state {
             "completed" => self.completed += 1,
             "failed" => self.failed += 1,
             "unknown" => self.unknown += 1,
-            other => return Err(format!("it ended {other}")),
+            other => return Err(format!("unexpected final state: {other}")),
         }
         Ok(())
     }
 
-    /// For scenarios in which nothing may be left unknown.
+    /// Returns an error unless every operation completed.
     pub(super) fn all_completed(self) -> Result<Self, String> {
         if self.completed == self.keys { Ok(self) } else { Err(format!("some did not complete: {self}")) }
     }
@@ -255,20 +264,20 @@ impl Tally {
         self.unknown += other.unknown;
         self.replays += other.replays;
         self.in_progress += other.in_progress;
-        self.called_unknown += other.called_unknown;
+        self.unknown_responses += other.unknown_responses;
         self.unavailable += other.unavailable;
         self.not_executed += other.not_executed;
-        self.unanswered += other.unanswered;
+        self.no_response += other.no_response;
     }
 }
 
-impl fmt::Display for Tally {
+impl fmt::Display for Stats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { keys, executions, completed, failed, unknown, replays, unanswered, .. } = self;
+        let Self { keys, executions, completed, failed, unknown, replays, no_response, .. } = self;
         write!(
             f,
             "{keys} keys, {executions} executions: {completed} completed, {failed} failed, {unknown} unknown; \
-             {replays} replays, {unanswered} requests without an answer"
+             {replays} replays, {no_response} requests without a response"
         )
     }
 }
@@ -276,21 +285,21 @@ impl fmt::Display for Tally {
 /// Like [`assert_caught`], for a negative control whose fault hits the vulnerable moment by chance.
 ///
 /// Repeats the scenario until it reports a violation. Never repeat a scenario that must pass.
-pub(super) async fn assert_eventually_caught(scenario: impl AsyncFn() -> Result<Tally, String>, of: &str) {
+pub(super) async fn assert_eventually_caught(scenario: impl AsyncFn() -> Result<Stats, String>, expected: &str) {
     const ATTEMPTS: u32 = 5;
     for attempt in 1..=ATTEMPTS {
         let result = scenario().await;
         if result.is_err() || attempt == ATTEMPTS {
-            return assert_caught(result, of);
+            return assert_caught(result, expected);
         }
     }
 }
 
-/// Asserts that a broken scenario was found guilty of what it broke.
+/// Asserts that a negative control reported a violation containing `expected`.
 #[track_caller]
-pub(super) fn assert_caught(judged: Result<Tally, String>, of: &str) {
-    match judged {
-        Err(why) => assert!(why.contains(of), "caught, but of something else than `{of}`: {why}"),
-        Ok(tally) => panic!("a gateway that breaks the rule passes: {tally}"),
+pub(super) fn assert_caught(result: Result<Stats, String>, expected: &str) {
+    match result {
+        Err(error) => assert!(error.contains(expected), "expected violation `{expected}`, got: {error}"),
+        Ok(stats) => panic!("negative control reported no violation: {stats}"),
     }
 }

@@ -1,5 +1,5 @@
-//! kill -9 at every step of an execution, and at no particular moment. Every key is then retried on a new process until
-//! its answer is final (E1–E4, E7).
+//! SIGKILL at each step of an execution and at arbitrary times. Every key is then retried on a new
+//! process until its response is final.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -9,39 +9,38 @@ use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Http2Client, by_tier};
 
-use super::history::{History, SCOPE, Tally, assert_caught, assert_eventually_caught};
-use super::site::{Gateway, Records, Site};
+use super::fixture::{Fixture, Gateway, Records};
+use super::history::{History, SCOPE, Stats, assert_caught, assert_eventually_caught};
 use crate::server::database;
 
-/// Kills per moment on SQLite. Eight rounds interrupt each key with both sequential and concurrent requests.
+/// Kills per kill point on SQLite. Eight rounds interrupt each key with both sequential and
+/// concurrent requests.
 fn round_count() -> usize {
     by_tier(2 * KEYS, 48)
 }
 
 /// Rounds that run concurrently. Each spends most of its time waiting for a lease to expire.
-const AT_ONCE: usize = 12;
+const CONCURRENT_ROUNDS: usize = 12;
 
-/// Operations of a round; each is asked for twice at the same time.
+/// Keys per round. Each is sent twice concurrently.
 const KEYS: usize = 4;
 
-/// Operations of a round that is killed under load.
 const KEYS_UNDER_LOAD: usize = 16;
 
 /// When the gateway is killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Moment {
-    /// At a place in the program.
+enum KillPoint {
+    /// At the named fault point.
     At(&'static str),
-    /// While the upstream holds a request back.
+    /// While the upstream is processing the request.
     Sent,
-    /// In the middle of many requests.
+    /// At an arbitrary time under load.
     Load,
 }
 
-impl Moment {
-    /// How the operation ends that was at this moment when its owner died, and how often it was executed, once everything
-    /// was retried.
-    fn leaves(self) -> (&'static str, u32) {
+impl KillPoint {
+    /// Returns the interrupted operation's state and execution count after all retries.
+    fn expected_outcome(self) -> (&'static str, u32) {
         match self {
             Self::At("before_claim" | "before_reply") | Self::Load => ("completed", 1),
             Self::At("after_claim") => ("unknown", 0),
@@ -50,311 +49,316 @@ impl Moment {
     }
 }
 
-/// What the two gateways of a round break.
+/// The rules that each gateway breaks in a negative control.
 #[derive(Clone, Copy, Default)]
-struct Broken {
+struct BrokenRules {
     victim: &'static str,
     successor: &'static str,
 }
 
-/// A kill in the middle of requests.
+/// One batch of requests interrupted by a kill.
 struct Round {
-    moment: Moment,
+    point: KillPoint,
     keys: Vec<String>,
-    /// Which of the operations, in the order of their arrival, is killed.
+    /// Index of the interrupted operation, in arrival order.
     victim: usize,
-    /// One operation after the other, so that it is known which one is killed; else all at the same time.
-    in_turn: bool,
-    /// All requests to the victim are streams of one HTTP/2 connection.
-    on_streams: bool,
-    site: Site,
+    /// Sends keys one at a time, so that the interrupted key is known.
+    sequential: bool,
+    /// Sends all requests to the victim over one HTTP/2 connection.
+    http2: bool,
+    fixture: Fixture,
     history: History,
 }
 
 impl Round {
-    fn new(moment: Moment, number: usize, site: Site) -> Self {
-        let count = if moment == Moment::Load { KEYS_UNDER_LOAD } else { KEYS };
+    fn new(point: KillPoint, number: usize, fixture: Fixture) -> Self {
+        let count = if point == KillPoint::Load { KEYS_UNDER_LOAD } else { KEYS };
         Self {
-            moment,
+            point,
             keys: (0..count).map(|key| format!("{number}-{key}")).collect(),
             victim: number / 2 % count,
-            in_turn: number % 2 == 1 && moment != Moment::Load,
-            on_streams: false,
-            site,
+            sequential: number % 2 == 1 && point != KillPoint::Load,
+            http2: false,
+            fixture,
             history: History::default(),
         }
     }
 
-    /// Requests, a kill, a new process on the same file, retries until every answer is final, and the verdict.
-    async fn run(self, number: usize, broken: Broken) -> Result<Tally, String> {
-        let mut plan = self.site.gateway().breaking(broken.victim);
-        if let Moment::At(place) = self.moment {
-            plan = plan.fault(&format!("{place}@{}=kill", self.victim + 1));
+    /// Kills the gateway during requests, retries them on a new process and checks the history.
+    async fn run(self, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
+        let mut builder = self.fixture.gateway().break_rules(broken_rules.victim);
+        if let KillPoint::At(name) = self.point {
+            builder = builder.fault(&format!("{name}@{}=kill", self.victim + 1));
         }
-        let mut victim = plan.start().await;
-        tokio::join!(self.ask(victim.front), self.kill(&mut victim, number));
+        let mut victim = builder.start().await;
+        tokio::join!(self.send_requests(victim.address), self.kill(&mut victim, number));
         drop(victim);
 
         // Only the lease of the killed gateway needs to expire.
-        let successor = self.site.gateway().set("lease", "1m").breaking(broken.successor).start().await;
+        let successor = self.fixture.gateway().set("lease", "1m").break_rules(broken_rules.successor).start().await;
         for _ in 0..2 {
-            join_all(self.keys.iter().map(|key| self.history.send(successor.front, key, &[]))).await;
+            join_all(self.keys.iter().map(|key| self.history.send(successor.address, key, &[]))).await;
         }
         let records = successor.records().await;
-        let tally = self.history.check(&self.site.upstream, &records)?;
-        if self.in_turn {
+        let stats = self.history.check(&self.fixture.upstream, &records)?;
+        if self.sequential {
             self.check_states(&records)?;
         }
-        Ok(tally)
+        Ok(stats)
     }
 
-    /// Everything is asked for twice.
-    async fn ask(&self, front: SocketAddr) {
-        let client = if self.on_streams { Some(Http2Client::connect(front).await.expect("connected")) } else { None };
+    /// Sends each key twice.
+    async fn send_requests(&self, address: SocketAddr) {
+        let client = if self.http2 { Some(Http2Client::connect(address).await.expect("connect")) } else { None };
         let send = async |key, script| match &client {
             Some(client) => self.history.send_on_stream(client, key, script).await,
-            None => self.history.send(front, key, script).await,
+            None => self.history.send(address, key, script).await,
         };
         let send = &send;
-        let twice = |index: usize| {
+        let send_twice = |index: usize| {
             let key = &self.keys[index];
-            let script: &[_] = match self.moment {
-                Moment::Sent if index == self.victim || !self.in_turn => &[("x-test-gate", "shut")],
-                Moment::Sent | Moment::At(_) => &[],
-                Moment::Load => &[("x-test-delay-ms", "3")],
+            let script: &[_] = match self.point {
+                KillPoint::Sent if index == self.victim || !self.sequential => &[("x-test-gate", "shut")],
+                KillPoint::Sent | KillPoint::At(_) => &[],
+                KillPoint::Load => &[("x-test-delay-ms", "3")],
             };
             async move { tokio::join!(send(key, script), send(key, script)) }
         };
-        if self.in_turn {
+        if self.sequential {
             for index in 0..self.keys.len() {
-                twice(index).await;
+                send_twice(index).await;
             }
         } else {
-            join_all((0..self.keys.len()).map(twice)).await;
+            join_all((0..self.keys.len()).map(send_twice)).await;
         }
     }
 
     async fn kill(&self, victim: &mut Gateway, number: usize) {
-        let arrival = u32::try_from(self.victim + 1).expect("small");
-        match self.moment {
-            Moment::At(_) => return victim.killed().await,
-            Moment::Sent => self.site.upstream.arrived(arrival).await,
-            Moment::Load => {
-                self.site.upstream.arrived(arrival).await;
-                // Any moment will do, so a rhythm of its own is laid over that of the requests.
+        let arrival = u32::try_from(self.victim + 1).expect("value should fit");
+        match self.point {
+            KillPoint::At(_) => return victim.wait_for_kill().await,
+            KillPoint::Sent => self.fixture.upstream.wait_for_requests(arrival).await,
+            KillPoint::Load => {
+                self.fixture.upstream.wait_for_requests(arrival).await;
+                // Vary the delay by round to hit different steps.
                 tokio::time::sleep(Duration::from_micros(number as u64 * 7919 % 4000)).await;
             }
         }
-        victim.process.kill9().await.expect("the gateway lives until it is killed");
+        victim.process.kill9().await.expect("SIGKILL");
     }
 
-    /// The state of each key, where it is known which one was killed.
+    /// Checks each key's state. Requires a sequential round.
     fn check_states(&self, records: &Records) -> Result<(), String> {
         for (index, key) in self.keys.iter().enumerate() {
-            let expected = if index == self.victim { self.moment.leaves() } else { ("completed", 1) };
-            let found = (records.state(key), self.site.upstream.executions(SCOPE, key));
-            if found != expected {
-                return Err(format!("{key}: {found:?} instead of {expected:?}; killed was {}", self.victim));
+            let expected = if index == self.victim { self.point.expected_outcome() } else { ("completed", 1) };
+            let actual = (records.state(key), self.fixture.upstream.executions(SCOPE, key));
+            if actual != expected {
+                return Err(format!(
+                    "{key}: expected {expected:?}, got {actual:?}; interrupted index: {}",
+                    self.victim
+                ));
             }
         }
         Ok(())
     }
 }
 
-async fn round(moment: Moment, number: usize, broken: Broken) -> Result<Tally, String> {
-    Round::new(moment, number, Site::new().await).run(number, broken).await
+async fn run_round(point: KillPoint, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
+    Round::new(point, number, Fixture::new().await).run(number, broken_rules).await
 }
 
-/// A round with HTTP/2 on both sides.
-async fn round_on_streams(moment: Moment, number: usize, broken: Broken) -> Result<Tally, String> {
-    let round = Round::new(moment, number, Site::speaking_http2().await);
-    Round { on_streams: true, ..round }.run(number, broken).await
+/// Runs a round with HTTP/2 on both sides.
+async fn run_http2_round(point: KillPoint, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
+    let round = Round::new(point, number, Fixture::http2().await);
+    Round { http2: true, ..round }.run(number, broken_rules).await
 }
 
-/// Runs `count` rounds for each moment, several at a time. Panics if a round finds a violation.
+/// Runs `count` rounds per kill point, several at a time. Panics on a violation.
 async fn run_rounds(
-    moments: &[Moment],
+    points: &[KillPoint],
     count: usize,
-    round: impl AsyncFn(Moment, usize, Broken) -> Result<Tally, String>,
-) -> Vec<Tally> {
+    round: impl AsyncFn(KillPoint, usize, BrokenRules) -> Result<Stats, String>,
+) -> Vec<Stats> {
     // Rounds 0 and 1 interrupt the first key. Short runs start later, so that a key completes before the kill.
     let first = by_tier(2, 0);
-    let cases = moments.iter().flat_map(|moment| (first..first + count).map(|number| (*moment, number)));
-    let run = async |(moment, number)| {
-        round(moment, number, Broken::default()).await.unwrap_or_else(|why| panic!("{moment:?}, round {number}: {why}"))
+    let cases = points.iter().flat_map(|point| (first..first + count).map(|number| (*point, number)));
+    let run = async |(point, number)| {
+        round(point, number, BrokenRules::default())
+            .await
+            .unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
     };
-    stream::iter(cases).map(&run).buffer_unordered(AT_ONCE).collect().await
+    stream::iter(cases).map(&run).buffer_unordered(CONCURRENT_ROUNDS).collect().await
 }
 
-/// Runs the rounds for one moment on SQLite and returns their sum.
-async fn rounds(moment: Moment) -> Tally {
-    let mut sum = Tally::default();
-    for tally in run_rounds(&[moment], round_count(), round).await {
-        sum.add(&tally);
+/// Runs the rounds for one kill point on SQLite and returns their totals.
+async fn run_sqlite_rounds(point: KillPoint) -> Stats {
+    let mut sum = Stats::default();
+    for stats in run_rounds(&[point], round_count(), run_round).await {
+        sum.add(&stats);
     }
-    eprintln!("{} kills, {moment:?}: {sum}", round_count());
+    eprintln!("{} kills, {point:?}: {sum}", round_count());
     assert_eq!(sum.completed + sum.unknown, sum.keys, "{sum:?}");
     assert_eq!((sum.unavailable, sum.not_executed), (0, 0), "{sum:?}");
     sum
 }
 
 #[tokio::test]
-async fn a_gateway_killed_before_the_claim_leaves_the_operation_to_the_retry() {
-    let sum = rounds(Moment::At("before_claim")).await;
+async fn kill_before_claim_lets_retry_execute() {
+    let sum = run_sqlite_rounds(KillPoint::At("before_claim")).await;
     assert!(sum.completed >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
-async fn a_claim_whose_owner_was_killed_is_unknown_and_never_executed() {
-    let sum = rounds(Moment::At("after_claim")).await;
+async fn kill_after_claim_leaves_outcome_unknown() {
+    let sum = run_sqlite_rounds(KillPoint::At("after_claim")).await;
     assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
-async fn a_request_that_was_sent_when_its_owner_was_killed_is_unknown_and_never_sent_again() {
-    let sum = rounds(Moment::Sent).await;
+async fn kill_after_send_leaves_outcome_unknown() {
+    let sum = run_sqlite_rounds(KillPoint::Sent).await;
     assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
-async fn an_answer_that_came_but_was_not_recorded_is_unknown_and_was_given_to_nobody() {
-    let sum = rounds(Moment::At("before_record")).await;
+async fn kill_before_record_leaves_outcome_unknown() {
+    let sum = run_sqlite_rounds(KillPoint::At("before_record")).await;
     assert!(sum.unknown >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
-async fn an_answer_that_was_recorded_but_not_given_is_replayed() {
-    let sum = rounds(Moment::At("before_reply")).await;
-    assert!(sum.completed >= round_count() && sum.unanswered >= round_count(), "{sum:?}");
+async fn kill_before_reply_lets_retry_replay() {
+    let sum = run_sqlite_rounds(KillPoint::At("before_reply")).await;
+    assert!(sum.completed >= round_count() && sum.no_response >= round_count(), "{sum:?}");
 }
 
 #[tokio::test]
-async fn a_gateway_killed_under_load_executes_nothing_twice() {
-    rounds(Moment::Load).await;
+async fn kill_under_load_causes_no_duplicates() {
+    run_sqlite_rounds(KillPoint::Load).await;
 }
 
 /// Concurrent requests share one connection to the upstream here.
 #[tokio::test]
-async fn a_gateway_killed_over_http_2_executes_nothing_twice() {
-    run_rounds(&[Moment::Sent, Moment::Load, Moment::At("before_record")], by_tier(4, 6), round_on_streams).await;
+async fn kill_over_http2_causes_no_duplicates() {
+    run_rounds(&[KillPoint::Sent, KillPoint::Load, KillPoint::At("before_record")], by_tier(4, 6), run_http2_round)
+        .await;
 }
 
 #[tokio::test]
-async fn control_a_lapsed_claim_that_is_executed_again_over_http_2_is_caught() {
-    let broken = Broken { successor: "execute_lapsed", ..Broken::default() };
-    assert_caught(round_on_streams(Moment::Sent, 0, broken).await, "executed 2 times");
+async fn control_executing_expired_claim_over_http2() {
+    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
+    assert_caught(run_http2_round(KillPoint::Sent, 0, broken_rules).await, "executed 2 times");
 }
 
 #[tokio::test]
-async fn control_a_lapsed_claim_that_is_executed_again_is_caught() {
-    let broken = Broken { successor: "execute_lapsed", ..Broken::default() };
-    let cases = [(Moment::Sent, 0), (Moment::Sent, 1), (Moment::At("before_record"), 0)];
+async fn control_executing_expired_claim() {
+    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
+    let cases = [(KillPoint::Sent, 0), (KillPoint::Sent, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
-        join_all(cases.map(|(moment, number)| round(moment, number, broken))),
-        assert_eventually_caught(async || round(Moment::Load, 0, broken).await, "executed 2 times"),
+        join_all(cases.map(|(point, number)| run_round(point, number, broken_rules))),
+        assert_eventually_caught(async || run_round(KillPoint::Load, 0, broken_rules).await, "executed 2 times"),
     );
     for result in results {
         assert_caught(result, "executed 2 times");
     }
 }
 
-/// The same moments on PostgreSQL.
 #[tokio::test]
-async fn a_gateway_killed_on_postgresql_executes_nothing_twice() {
-    kills_on_stores(by_tier(2, 4), async || POSTGRES_15.url(&database().await)).await;
+async fn kill_on_postgres_causes_no_duplicates() {
+    assert_survives_kills(by_tier(2, 4), async || POSTGRES_15.url(&database().await)).await;
 }
 
 #[tokio::test]
-async fn control_a_lapsed_claim_that_is_executed_again_on_postgresql_is_caught() {
-    control_on_store(POSTGRES_15.url(&database().await)).await;
+async fn control_executing_expired_claim_on_postgres() {
+    assert_reexecution_caught(POSTGRES_15.url(&database().await)).await;
 }
 
-/// Kills at every moment on a store that is made anew for each round.
-pub(super) async fn kills_on_stores(rounds: usize, store: impl AsyncFn() -> String) {
-    let places = ["before_claim", "after_claim", "before_record", "before_reply"];
-    let moments: Vec<_> = places.map(Moment::At).into_iter().chain([Moment::Sent, Moment::Load]).collect();
-    let round = async |moment, number, broken| {
-        Round::new(moment, number, Site::on_store(store().await).await).run(number, broken).await
+/// Runs every kill point, calling `store` for a fresh store in each round.
+pub(super) async fn assert_survives_kills(rounds: usize, store: impl AsyncFn() -> String) {
+    let names = ["before_claim", "after_claim", "before_record", "before_reply"];
+    let points: Vec<_> = names.map(KillPoint::At).into_iter().chain([KillPoint::Sent, KillPoint::Load]).collect();
+    let round = async |point, number, broken_rules| {
+        Round::new(point, number, Fixture::on_store(store().await).await).run(number, broken_rules).await
     };
-    for tally in run_rounds(&moments, rounds, round).await {
-        assert_eq!((tally.completed + tally.unknown, tally.unavailable), (tally.keys, 0), "{tally:?}");
+    for stats in run_rounds(&points, rounds, round).await {
+        assert_eq!((stats.completed + stats.unknown, stats.unavailable), (stats.keys, 0), "{stats:?}");
     }
 }
 
-/// A kill whose successor executes again what lapsed.
-pub(super) async fn control_on_store(store: String) {
-    let broken = Broken { successor: "execute_lapsed", ..Broken::default() };
-    let judged = Round::new(Moment::Sent, 0, Site::on_store(store).await).run(0, broken).await;
-    assert_caught(judged, "executed 2 times");
+/// Runs a negative control in which the killed gateway's successor executes expired claims.
+pub(super) async fn assert_reexecution_caught(store: String) {
+    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
+    let result = Round::new(KillPoint::Sent, 0, Fixture::on_store(store).await).run(0, broken_rules).await;
+    assert_caught(result, "executed 2 times");
 }
 
-/// The owner is killed while the upstream works and a client of another gateway waits for the same.
-async fn killed_while_a_rival_waits(broken: &str) -> Result<Tally, String> {
-    let (site, history) = (Site::new().await, History::default());
-    let mut owner = site.gateway().start().await;
-    let rival = site.gateway().breaking(broken).start().await;
-    let (key, front) = ("waited-for", owner.front);
+/// Kills the owner during execution while a duplicate waits on another gateway.
+async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut owner = fixture.gateway().start().await;
+    let peer = fixture.gateway().break_rules(broken_rules).start().await;
+    let (key, address) = ("waited-for", owner.address);
     let killed = async {
-        site.upstream.arrived(1).await;
-        let (waiter, ()) = tokio::join!(history.send(rival.front, key, &[]), async {
-            // Another operation on the rival goes all the way after the waiter came.
-            history.send(rival.front, "other", &[]).await;
-            owner.process.kill9().await.expect("the owner lives until it is killed");
+        fixture.upstream.wait_for_requests(1).await;
+        let (waiter, ()) = tokio::join!(history.send(peer.address, key, &[]), async {
+            // A round trip with another key gives the waiter time to arrive.
+            history.send(peer.address, "other", &[]).await;
+            owner.process.kill9().await.expect("SIGKILL");
         });
         waiter
     };
-    tokio::join!(history.send(front, key, &[("x-test-gate", "shut")]), killed);
+    tokio::join!(history.send(address, key, &[("x-test-gate", "shut")]), killed);
     for key in [key, "other"] {
-        history.send(rival.front, key, &[]).await;
+        history.send(peer.address, key, &[]).await;
     }
-    history.check(&site.upstream, &rival.records().await)
+    history.check(&fixture.upstream, &peer.records().await)
 }
 
 #[tokio::test]
-async fn who_waits_on_another_gateway_is_told_when_the_owner_was_killed() {
-    let tally = killed_while_a_rival_waits("").await.expect("nothing is wrong");
-    eprintln!("killed while a rival's client waits: {tally}");
-    assert_eq!((tally.executions, tally.unknown, tally.called_unknown), (2, 1, 2), "{tally:?}");
+async fn remote_waiter_gets_unknown_after_owner_is_killed() {
+    let stats = kill_while_peer_waits("").await.expect("history should be consistent");
+    eprintln!("killed while a peer waits: {stats}");
+    assert_eq!((stats.executions, stats.unknown, stats.unknown_responses), (2, 1, 2), "{stats:?}");
 }
 
 #[tokio::test]
-async fn control_a_rival_that_executes_what_a_killed_gateway_has_sent_is_caught() {
-    assert_caught(killed_while_a_rival_waits("execute_lapsed").await, "executed 2 times");
+async fn control_waiter_executing_expired_claim() {
+    assert_caught(kill_while_peer_waits("execute_lapsed").await, "executed 2 times");
 }
 
-/// A kill while an outcome waits to be recorded, and its client for the answer.
-async fn killed_before_recording(broken: &'static str) -> Result<Tally, String> {
-    let (site, history) = (Site::new().await, History::default());
-    let mut victim = site.gateway().breaking(broken).fault("before_record=hang").start().await;
-    let front = victim.front;
-    let asked = history.send(front, "early", &[]);
+/// Kills the gateway while it is blocked just before recording an outcome.
+async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, String> {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut victim = fixture.gateway().break_rules(broken_rules).fault("before_record=hang").start().await;
+    let address = victim.address;
+    let request = history.send(address, "early", &[]);
     let kill = async {
-        site.upstream.received(1).await;
-        // Another operation goes all the way meanwhile, so an answer to the first had its chance.
-        history.send(front, "later", &[]).await;
-        history.send(front, "later", &[]).await;
-        victim.process.kill9().await.expect("the gateway lives until it is killed");
+        fixture.upstream.wait_for_bodies(1).await;
+        // Round trips with another key give a premature response time to arrive.
+        history.send(address, "later", &[]).await;
+        history.send(address, "later", &[]).await;
+        victim.process.kill9().await.expect("SIGKILL");
     };
-    if broken.is_empty() {
-        tokio::join!(asked, kill);
+    if broken_rules.is_empty() {
+        tokio::join!(request, kill);
     } else {
-        asked.await;
+        request.await;
         kill.await;
     }
-    let successor = site.gateway().start().await;
+    let successor = fixture.gateway().start().await;
     for key in ["early", "early", "later"] {
-        history.send(successor.front, key, &[]).await;
+        history.send(successor.address, key, &[]).await;
     }
-    history.check(&site.upstream, &successor.records().await)
+    history.check(&fixture.upstream, &successor.records().await)
 }
 
 #[tokio::test]
-async fn an_answer_waits_for_its_recording() {
-    let tally = killed_before_recording("").await.expect("nothing is wrong");
-    assert_eq!((tally.unknown, tally.completed, tally.unanswered), (1, 1, 1), "{tally:?}");
+async fn outcome_is_recorded_before_response() {
+    let stats = kill_before_recording("").await.expect("history should be consistent");
+    assert_eq!((stats.unknown, stats.completed, stats.no_response), (1, 1, 1), "{stats:?}");
 }
 
 #[tokio::test]
-async fn control_an_answer_that_does_not_wait_for_its_recording_is_caught() {
-    assert_caught(killed_before_recording("answer_before_record").await, "given, and then called unknown");
+async fn control_responding_before_recording() {
+    assert_caught(kill_before_recording("answer_before_record").await, "unknown after a response was sent");
 }

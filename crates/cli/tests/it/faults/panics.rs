@@ -1,41 +1,41 @@
-//! A panic in an execution: its record says at once what is known of it, and the process lives on (E4).
+//! A panic during execution updates the record immediately and does not stop the process.
 
-use super::history::{History, Tally, assert_caught};
-use super::site::Site;
+use super::fixture::Fixture;
+use super::history::{History, Stats, assert_caught};
 
 const KEY: &str = "panicked";
 
-/// A panic at a place, then retries and another operation on the same process.
-async fn panic_at(place: &str, broken: &str) -> Result<Tally, String> {
-    let (site, history) = (Site::new().await, History::default());
-    // No lease ends in here: what is said is said at once.
-    let plan = site.gateway().set("lease", "1h").set("wait", "100ms");
-    let gateway = plan.breaking(broken).fault(&format!("{place}=panic")).start().await;
+/// Panics at a fault point, then sends retries and another operation to the same process.
+async fn panic_at(point: &str, broken_rules: &str) -> Result<Stats, String> {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    // The lease outlasts the test, so expiry cannot be the cause of an unknown outcome.
+    let builder = fixture.gateway().set("lease", "1h").set("wait", "100ms");
+    let gateway = builder.break_rules(broken_rules).fault(&format!("{point}=panic")).start().await;
     for key in [KEY, KEY, KEY, "other", "other"] {
-        history.send(gateway.front, key, &[]).await;
+        history.send(gateway.address, key, &[]).await;
     }
-    gateway.says("/readyz", 200).await;
-    history.check(&site.upstream, &gateway.records().await)
+    gateway.wait_for_status("/readyz", 200).await;
+    history.check(&fixture.upstream, &gateway.records().await)
 }
 
 #[tokio::test]
-async fn an_execution_that_panics_is_unknown_at_once_and_the_process_lives() {
-    for (place, executions) in [("after_claim", 1), ("before_send", 1), ("before_send@2", 1), ("before_record", 2)] {
-        let tally = panic_at(place, "").await.unwrap_or_else(|why| panic!("{place}: {why}"));
-        assert_eq!((tally.executions, tally.unknown, tally.completed), (executions, 1, 1), "{place}: {tally}");
-        assert_eq!((tally.called_unknown, tally.unanswered), (3, 0), "{place}: {tally:?}");
+async fn panic_marks_operation_unknown() {
+    for (point, executions) in [("after_claim", 1), ("before_send", 1), ("before_send@2", 1), ("before_record", 2)] {
+        let stats = panic_at(point, "").await.unwrap_or_else(|error| panic!("{point}: {error}"));
+        assert_eq!((stats.executions, stats.unknown, stats.completed), (executions, 1, 1), "{point}: {stats}");
+        assert_eq!((stats.unknown_responses, stats.no_response), (3, 0), "{point}: {stats:?}");
     }
 }
 
 #[tokio::test]
-async fn a_panic_after_the_recording_loses_nothing() {
-    let tally = panic_at("before_reply", "").await.expect("nothing is wrong");
-    assert_eq!((tally.executions, tally.completed, tally.called_unknown), (2, 2, 1), "{tally:?}");
+async fn panic_after_recording_preserves_outcome() {
+    let stats = panic_at("before_reply", "").await.expect("history should be consistent");
+    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (2, 2, 1), "{stats:?}");
 }
 
 #[tokio::test]
-async fn control_a_lost_claim_that_is_not_written_off_is_caught() {
-    for place in ["after_claim", "before_record"] {
-        assert_caught(panic_at(place, "keep_lost_claims").await, "processing");
+async fn control_keeping_claim_after_panic() {
+    for point in ["after_claim", "before_record"] {
+        assert_caught(panic_at(point, "keep_lost_claims").await, "processing");
     }
 }

@@ -1,197 +1,201 @@
-//! A gateway is paused for longer than its lease (SIGSTOP) while a second one on the same store meets its claim (E4, E10).
+//! A gateway is paused (SIGSTOP) past its lease while a peer on the same store finds its claim.
 
 use futures_util::future::join_all;
-use oncekey_testkit::Answer;
+use oncekey_testkit::TestResponse;
 
-use super::history::{History, Tally, assert_caught};
-use super::site::{Gateway, Site};
+use super::fixture::{Fixture, Gateway};
+use super::history::{History, Stats, assert_caught};
 
 const KEY: &str = "paused";
 
-/// A site, its clients, the rival of a paused gateway.
-struct Stage {
-    site: Site,
+struct Scenario {
+    fixture: Fixture,
     history: History,
-    rival: Gateway,
+    peer: Gateway,
 }
 
-/// What the two gateways break; empty for nothing.
+/// The rules that each gateway breaks in a negative control. Empty means none.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Broken {
+pub(super) struct BrokenRules {
     pub(super) owner: &'static str,
-    pub(super) rival: &'static str,
+    pub(super) peer: &'static str,
 }
 
-impl Stage {
-    /// A stage on a file, and on it an owner that pauses itself at a place; nowhere if that is empty.
-    async fn with_pause_at(place: &str, broken: Broken) -> (Self, Gateway) {
-        Self::at(Site::new().await, place, broken).await
+impl Scenario {
+    /// Starts a scenario on SQLite and an owner that pauses at `point`, unless that is empty.
+    async fn with_pause_at(point: &str, broken_rules: BrokenRules) -> (Self, Gateway) {
+        Self::with_fixture(Fixture::new().await, point, broken_rules).await
     }
 
-    /// The same at a site.
-    async fn at(site: Site, place: &str, broken: Broken) -> (Self, Gateway) {
-        let mut owner = site.gateway().breaking(broken.owner);
-        if !place.is_empty() {
-            owner = owner.fault(&format!("{place}=stop"));
+    async fn with_fixture(fixture: Fixture, point: &str, broken_rules: BrokenRules) -> (Self, Gateway) {
+        let mut owner = fixture.gateway().break_rules(broken_rules.owner);
+        if !point.is_empty() {
+            owner = owner.fault(&format!("{point}=stop"));
         }
         let owner = owner.start().await;
-        let rival = site.gateway().breaking(broken.rival).start().await;
-        (Self { site, history: History::default(), rival }, owner)
+        let peer = fixture.gateway().break_rules(broken_rules.peer).start().await;
+        (Self { fixture, history: History::default(), peer }, owner)
     }
 
-    /// Sends the request to the owner; while that is paused, does `meanwhile`; then lets the owner go on, which answers.
-    async fn while_paused(&self, owner: &mut Gateway, meanwhile: impl Future<Output = ()>) -> Answer {
-        let front = owner.front;
+    /// Sends a request, runs `action` while the owner is paused, and returns the response.
+    async fn while_paused(&self, owner: &mut Gateway, action: impl Future<Output = ()>) -> TestResponse {
+        let address = owner.address;
         let paused = async {
-            owner.stopped().await;
-            meanwhile.await;
-            owner.process.cont().expect("the owner is only paused");
+            owner.wait_for_pause().await;
+            action.await;
+            owner.process.resume().expect("SIGCONT");
         };
-        let (answer, ()) = tokio::join!(self.history.send(front, KEY, &[]), paused);
-        answer.expect("the owner answers in the end")
+        let (response, ()) = tokio::join!(self.history.send(address, KEY, &[]), paused);
+        response.expect("owner response")
     }
 
-    async fn retry_on_rival(&self, code: Option<&str>) {
-        let answer = self.history.send(self.rival.front, KEY, &[]).await.expect("the rival answers");
+    async fn retry_on_peer(&self, code: Option<&str>) {
+        let response = self.history.send(self.peer.address, KEY, &[]).await.expect("peer response");
         if let Some(code) = code {
-            assert_eq!(answer.problem(), Some(code), "{answer:?}");
+            assert_eq!(response.problem(), Some(code), "{response:?}");
         }
     }
 
-    /// Everybody retries until the answer is final; then the verdict, by the records as each of the two shows them.
-    async fn end(self, owner: &Gateway) -> Result<Tally, String> {
-        for gateway in [owner, &self.rival, owner, &self.rival] {
-            self.history.send(gateway.front, KEY, &[]).await;
+    /// Retries on both gateways, then checks the history against each one's view of the records.
+    async fn check(self, owner: &Gateway) -> Result<Stats, String> {
+        for gateway in [owner, &self.peer, owner, &self.peer] {
+            self.history.send(gateway.address, KEY, &[]).await;
         }
-        self.history.check(&self.site.upstream, &self.rival.records().await)?;
-        self.history.check(&self.site.upstream, &owner.records().await)
+        self.history.check(&self.fixture.upstream, &self.peer.records().await)?;
+        self.history.check(&self.fixture.upstream, &owner.records().await)
     }
 
     fn executions(&self) -> u32 {
-        self.site.upstream.total()
+        self.fixture.upstream.total()
     }
 }
 
-/// Paused before it sends; meanwhile its claim lapses, and that is written down.
-async fn written_off_before_sending(place: &str, broken: Broken) -> (u32, Answer, Result<Tally, String>) {
-    let (stage, mut owner) = Stage::with_pause_at(place, broken).await;
-    let answer = stage.while_paused(&mut owner, async {
-        stage.retry_on_rival(Some("outcome-unknown")).await;
-        stage.rival.sweep().await;
+/// Pauses the owner before it sends, until its claim expires and is marked unknown.
+async fn mark_unknown_before_send(
+    point: &str,
+    broken_rules: BrokenRules,
+) -> (u32, TestResponse, Result<Stats, String>) {
+    let (scenario, mut owner) = Scenario::with_pause_at(point, broken_rules).await;
+    let response = scenario.while_paused(&mut owner, async {
+        scenario.retry_on_peer(Some("outcome-unknown")).await;
+        scenario.peer.sweep().await;
     });
-    let answer = answer.await;
-    (stage.executions(), answer, stage.end(&owner).await)
+    let response = response.await;
+    (scenario.executions(), response, scenario.check(&owner).await)
 }
 
 #[tokio::test]
-async fn a_gateway_that_wakes_after_its_claim_was_written_off_sends_nothing() {
-    // Before it connects, and right before the first byte.
-    join_all(["before_send", "before_send@2"].map(async |place| {
-        let (sent, answer, judged) = written_off_before_sending(place, Broken::default()).await;
-        assert_eq!((sent, answer.problem()), (0, Some("upstream-unreachable")), "{place}");
-        let tally = judged.expect("nothing is wrong");
-        // Known not to have run, so a retry executed it.
-        assert_eq!((tally.executions, tally.completed), (1, 1), "{place}");
-        eprintln!("paused at {place}, written off: {tally}");
+async fn resumed_owner_does_not_send_after_marked_unknown() {
+    // Pause before connecting and just before the first byte.
+    join_all(["before_send", "before_send@2"].map(async |point| {
+        let (sent, response, result) = mark_unknown_before_send(point, BrokenRules::default()).await;
+        assert_eq!((sent, response.problem()), (0, Some("upstream-unreachable")), "{point}");
+        let stats = result.expect("history should be consistent");
+        // The request provably did not run, so a retry executed it.
+        assert_eq!((stats.executions, stats.completed), (1, 1), "{point}");
+        eprintln!("paused at {point}, marked unknown: {stats}");
     }))
     .await;
 }
 
 #[tokio::test]
-async fn control_a_gateway_that_sends_after_its_claim_was_written_off_is_caught() {
-    let broken = Broken { owner: "send_after_lease", ..Broken::default() };
-    let (sent, _, _) = written_off_before_sending("before_send@2", broken).await;
-    assert_eq!(sent, 1, "a gateway that breaks the rule passes");
+async fn control_sending_after_marked_unknown() {
+    let broken_rules = BrokenRules { owner: "send_after_lease", ..BrokenRules::default() };
+    let (sent, _, _) = mark_unknown_before_send("before_send@2", broken_rules).await;
+    assert_eq!(sent, 1, "the broken gateway should send the request");
 }
 
-/// Paused before it sends; meanwhile an operator says that nothing ran, and the rival executes.
-async fn executed_elsewhere_before_sending(broken: Broken) -> Result<Tally, String> {
-    let (stage, mut owner) = Stage::with_pause_at("before_send@2", broken).await;
-    let woken = stage.while_paused(&mut owner, async {
-        stage.retry_on_rival(Some("outcome-unknown")).await;
-        stage.rival.resolve_failed(KEY).await;
-        stage.retry_on_rival(None).await;
-        assert_eq!(stage.executions(), 1);
+/// Pauses the owner before it sends. An operator resolves the record as failed, and the peer executes it.
+async fn execute_on_peer_before_send(broken_rules: BrokenRules) -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::with_pause_at("before_send@2", broken_rules).await;
+    let resumed = scenario.while_paused(&mut owner, async {
+        scenario.retry_on_peer(Some("outcome-unknown")).await;
+        scenario.peer.resolve_failed(KEY).await;
+        scenario.retry_on_peer(None).await;
+        assert_eq!(scenario.executions(), 1);
     });
-    woken.await;
-    stage.end(&owner).await
+    resumed.await;
+    scenario.check(&owner).await
 }
 
 #[tokio::test]
-async fn a_gateway_that_wakes_after_another_one_executed_sends_nothing() {
-    let tally = executed_elsewhere_before_sending(Broken::default()).await.expect("nothing is wrong");
-    eprintln!("paused before sending, executed elsewhere: {tally}");
-    assert_eq!((tally.executions, tally.completed), (1, 1));
+async fn resumed_owner_does_not_send_after_peer_executed() {
+    let stats = execute_on_peer_before_send(BrokenRules::default()).await.expect("history should be consistent");
+    eprintln!("paused before sending, executed elsewhere: {stats}");
+    assert_eq!((stats.executions, stats.completed), (1, 1));
 }
 
 #[tokio::test]
-async fn control_a_gateway_that_sends_after_another_one_executed_is_caught() {
-    let broken = Broken { owner: "send_after_lease", ..Broken::default() };
-    assert_caught(executed_elsewhere_before_sending(broken).await, "executed 2 times");
+async fn control_sending_after_peer_executed() {
+    let broken_rules = BrokenRules { owner: "send_after_lease", ..BrokenRules::default() };
+    assert_caught(execute_on_peer_before_send(broken_rules).await, "executed 2 times");
 }
 
-/// Paused at a place; meanwhile the rival is asked for the same, and doesn't know.
-async fn called_unknown_meanwhile(place: &str, broken: Broken) -> Result<Tally, String> {
-    called_unknown_at(Site::new().await, place, broken).await
+async fn retry_during_pause(point: &str, broken_rules: BrokenRules) -> Result<Stats, String> {
+    retry_during_pause_on(Fixture::new().await, point, broken_rules).await
 }
 
-/// The same at a site.
-pub(super) async fn called_unknown_at(site: Site, place: &str, broken: Broken) -> Result<Tally, String> {
-    let (stage, mut owner) = Stage::at(site, place, broken).await;
-    let answer = stage.while_paused(&mut owner, async {
-        let expected = broken.rival.is_empty().then_some("outcome-unknown");
-        stage.retry_on_rival(expected).await;
+/// Pauses the owner at `point` and retries on the peer, which reports an unknown outcome.
+pub(super) async fn retry_during_pause_on(
+    fixture: Fixture,
+    point: &str,
+    broken_rules: BrokenRules,
+) -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::with_fixture(fixture, point, broken_rules).await;
+    let response = scenario.while_paused(&mut owner, async {
+        let expected = broken_rules.peer.is_empty().then_some("outcome-unknown");
+        scenario.retry_on_peer(expected).await;
     });
-    let answer = answer.await;
-    assert_eq!(answer.status, 201, "{answer:?}");
-    stage.end(&owner).await
+    let response = response.await;
+    assert_eq!(response.status, 201, "{response:?}");
+    scenario.check(&owner).await
 }
 
 #[tokio::test]
-async fn a_late_outcome_of_a_lapsed_claim_counts_and_is_replayed_everywhere() {
-    // Its token still stands; the check passed and the first byte was next; the upstream has answered.
-    join_all(["before_send@2", "after_check@2", "before_record"].map(async |place| {
-        let tally = called_unknown_meanwhile(place, Broken::default()).await.expect("nothing is wrong");
-        eprintln!("paused at {place}, called unknown by a rival: {tally}");
-        assert_eq!((tally.executions, tally.completed, tally.called_unknown), (1, 1, 1), "{place}");
+async fn late_outcome_of_expired_claim_is_replayed() {
+    // Pause before the token check, just after it, and after the upstream has responded.
+    join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
+        let stats = retry_during_pause(point, BrokenRules::default()).await.expect("history should be consistent");
+        eprintln!("paused at {point}, peer reported unknown: {stats}");
+        assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1), "{point}");
     }))
     .await;
 }
 
 #[tokio::test]
-async fn control_a_rival_that_executes_a_lapsed_claim_is_caught_at_each_place() {
-    let broken = Broken { rival: "execute_lapsed", ..Broken::default() };
-    join_all(["after_check@2", "before_record"].map(async |place| {
-        assert_caught(called_unknown_meanwhile(place, broken).await, "executed 2 times");
+async fn control_executing_expired_claim() {
+    let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
+    join_all(["after_check@2", "before_record"].map(async |point| {
+        assert_caught(retry_during_pause(point, broken_rules).await, "executed 2 times");
     }))
     .await;
 }
 
-/// Paused while the upstream works, which answers before the gateway goes on.
-async fn paused_after_sending(broken: Broken) -> Result<Tally, String> {
-    let (stage, mut owner) = Stage::with_pause_at("", broken).await;
-    let front = owner.front;
+/// Pauses the owner during execution. The upstream responds before the owner resumes.
+async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::with_pause_at("", broken_rules).await;
+    let address = owner.address;
     let paused = async {
-        stage.site.upstream.arrived(1).await;
-        owner.process.stop().expect("the owner lives");
-        stage.retry_on_rival(broken.rival.is_empty().then_some("outcome-unknown")).await;
-        stage.site.upstream.open("slow");
-        owner.process.cont().expect("the owner is only paused");
+        scenario.fixture.upstream.wait_for_requests(1).await;
+        owner.process.pause().expect("SIGSTOP");
+        scenario.retry_on_peer(broken_rules.peer.is_empty().then_some("outcome-unknown")).await;
+        scenario.fixture.upstream.open_gate("slow");
+        owner.process.resume().expect("SIGCONT");
     };
-    let (answer, ()) = tokio::join!(stage.history.send(front, KEY, &[("x-test-gate", "slow")]), paused);
-    assert_eq!(answer.map(|answer| answer.status.as_u16()), Some(201));
-    stage.end(&owner).await
+    let (response, ()) = tokio::join!(scenario.history.send(address, KEY, &[("x-test-gate", "slow")]), paused);
+    assert_eq!(response.map(|response| response.status.as_u16()), Some(201));
+    scenario.check(&owner).await
 }
 
 #[tokio::test]
-async fn an_answer_that_came_while_its_gateway_was_paused_is_recorded_and_replayed_everywhere() {
-    let tally = paused_after_sending(Broken::default()).await.expect("nothing is wrong");
-    eprintln!("paused while the upstream works: {tally}");
-    assert_eq!((tally.executions, tally.completed, tally.called_unknown), (1, 1, 1));
+async fn response_received_while_paused_is_replayed() {
+    let stats = pause_after_send(BrokenRules::default()).await.expect("history should be consistent");
+    eprintln!("paused during execution: {stats}");
+    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1));
 }
 
 #[tokio::test]
-async fn control_a_rival_that_executes_what_a_paused_gateway_has_sent_is_caught() {
-    let broken = Broken { rival: "execute_lapsed", ..Broken::default() };
-    assert_caught(paused_after_sending(broken).await, "executed 2 times");
+async fn control_executing_expired_claim_after_send() {
+    let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
+    assert_caught(pause_after_send(broken_rules).await, "executed 2 times");
 }

@@ -1,23 +1,22 @@
-//! Gateways that share a PostgreSQL server: crowds at two of them, connections cut around commits, servers that crash,
-//! stall, run out of disk, end connections, take rights away or set their clocks; processes that are killed and paused.
-//! Judged as everything here is, by [`super::history`].
+//! Network, server and process faults with gateways that share a PostgreSQL server. Results are
+//! checked by [`super::history`].
 
 mod clocks;
+mod concurrency;
 mod crashes;
-mod crowds;
 mod cuts;
 mod full_disk;
 mod load;
+mod privileges;
 mod processes;
-mod rights;
 mod stalls;
-mod terminated;
+mod termination;
 
 use oncekey_testkit::shared::POSTGRES_15;
 
-use super::site::Site;
+use super::fixture::Fixture;
 
-/// A site on a new database.
-async fn site() -> Site {
-    Site::on_server(POSTGRES_15.address()).await
+/// Creates a fixture on a new database.
+async fn fixture() -> Fixture {
+    Fixture::on_postgres(POSTGRES_15.address()).await
 }

@@ -1,62 +1,66 @@
-//! Unknown outcomes that policy lets a retry settle (E7): kill -9 again and again at every step under `retry` and `probe`,
-//! and a gateway that is paused for longer than its lease while another one takes its record over.
+//! Recovery from unknown outcomes with the `retry` and `probe` policies, after repeated kills or a
+//! pause longer than the lease.
 
 mod probe;
 mod retry;
 
-use oncekey_testkit::{Answer, until};
+use oncekey_testkit::{TestResponse, wait_until};
 
-use super::history::{History, Tally};
-use super::site::{Plan, Records, Site};
+use super::fixture::{Fixture, GatewayBuilder, Records};
+use super::history::{History, Stats};
 
 const KEY: &str = "unknown";
 
-/// A key that is asked for again and again while one gateway after the other dies.
-struct Loop {
-    site: Site,
+/// Retries one key while successive gateways are killed.
+struct CrashLoop {
+    fixture: Fixture,
     history: History,
-    /// Header fields for the upstream, with every request.
+    /// Headers that control the upstream, sent with every request.
     script: &'static [(&'static str, &'static str)],
 }
 
-impl Loop {
-    fn new(site: Site, executions: u32) -> Self {
-        Self { site, history: History::allowing(executions), script: &[] }
+impl CrashLoop {
+    fn new(fixture: Fixture, executions: u32) -> Self {
+        Self { fixture, history: History::with_max_executions(executions), script: &[] }
     }
 
-    /// Starts a gateway that is killed at each of these places in turn, and asks it until it is. A place that isn't reached,
-    /// since the outcome is known by then, ends the loop.
-    async fn kills(&self, plan: &Plan, places: &[&str]) {
-        for place in places {
-            let mut gateway = plan.clone().fault(&format!("{place}=kill")).start().await;
-            let end = self.ask_until(gateway.front, |answer| answer.is_none_or(is_final)).await;
-            if end.is_some() {
-                gateway.process.kill9().await.expect("it lives until it is killed");
+    /// For each fault point, starts a gateway and retries until it is killed there. Stops early if
+    /// the outcome becomes final first.
+    async fn kill_at(&self, builder: &GatewayBuilder, points: &[&str]) {
+        for point in points {
+            let mut gateway = builder.clone().fault(&format!("{point}=kill")).start().await;
+            let response = self.retry_until(gateway.address, |response| response.is_none_or(is_final)).await;
+            if response.is_some() {
+                gateway.process.kill9().await.expect("SIGKILL");
                 return;
             }
-            gateway.killed().await;
+            gateway.wait_for_kill().await;
         }
     }
 
-    /// Asks a gateway without faults until the outcome is final, and judges it all.
-    async fn end(&self, plan: &Plan) -> (Result<Tally, String>, Records) {
-        let gateway = plan.start().await;
-        self.ask_until(gateway.front, |answer| answer.is_some_and(is_final)).await;
+    /// Retries on a healthy gateway until the outcome is final, then checks the history.
+    async fn finish(&self, builder: &GatewayBuilder) -> (Result<Stats, String>, Records) {
+        let gateway = builder.start().await;
+        self.retry_until(gateway.address, |response| response.is_some_and(is_final)).await;
         let records = gateway.records().await;
-        (self.history.check(&self.site.upstream, &records), records)
+        (self.history.check(&self.fixture.upstream, &records), records)
     }
 
-    async fn ask_until(&self, front: std::net::SocketAddr, done: impl Fn(Option<&Answer>) -> bool) -> Option<Answer> {
-        until("its end", async || {
-            let answer = self.history.send(front, KEY, self.script).await;
-            done(answer.as_ref()).then_some(answer)
+    async fn retry_until(
+        &self,
+        address: std::net::SocketAddr,
+        done: impl Fn(Option<&TestResponse>) -> bool,
+    ) -> Option<TestResponse> {
+        wait_until("a final result", async || {
+            let response = self.history.send(address, KEY, self.script).await;
+            done(response.as_ref()).then_some(response)
         })
         .await
     }
 }
 
-/// Whether nothing more comes of asking again: a replay, or an unknown outcome that is held.
-fn is_final(answer: &Answer) -> bool {
-    let held = answer.problem() == Some("outcome-unknown") && answer.header("retry-after").is_none();
-    answer.is_replay() || held
+/// Returns whether the response is a replay or an unknown outcome that will not be retried.
+fn is_final(response: &TestResponse) -> bool {
+    let held = response.problem() == Some("outcome-unknown") && response.header("retry-after").is_none();
+    response.is_replay() || held
 }

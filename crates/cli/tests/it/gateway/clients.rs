@@ -1,35 +1,36 @@
-//! Clients that others made, speaking HTTP/2 with prior knowledge: curl, h2load, and httpx on Python.
+//! Third-party HTTP/2 clients using prior knowledge: curl, h2load and Python's httpx.
 
 use std::process::Stdio;
 
-use oncekey_testkit::{CountingUpstream, PATIENCE, run_python};
+use oncekey_testkit::{CountingUpstream, TEST_TIMEOUT, run_python};
 use serde_json::Value;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use super::stand::Gateway;
+use super::harness::Gateway;
 
-/// Runs a program to its end and gives what it says.
-async fn said(program: &str, arguments: &[&str]) -> String {
+/// Runs a program and returns its stdout.
+async fn run(program: &str, arguments: &[&str]) -> String {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
-    let output = tokio::time::timeout(PATIENCE, command.output()).await.expect("it ends").expect("it runs");
+    let output =
+        tokio::time::timeout(TEST_TIMEOUT, command.output()).await.expect("process should exit").expect("run command");
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{program}: {text}{}", String::from_utf8_lossy(&output.stderr));
     text
 }
 
-const FIELDS: [&str; 4] = ["-H", "X-Account-Id: acc-1", "-H", "Content-Type: application/json"];
+const HEADER_ARGS: [&str; 4] = ["-H", "X-Account-Id: acc-1", "-H", "Content-Type: application/json"];
 
 #[tokio::test]
-async fn curl_orders_gets_the_replay_and_is_told_of_a_mismatch() {
+async fn curl_gets_replay_and_mismatch() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_request = \"8KiB\"\n").await;
     let url = format!("http://{}/orders", gateway.address);
     let long = "x".repeat(20_000);
     let curl = async |body: &str| {
-        let own = ["-sS", "-i", "--http2-prior-knowledge", "-H", "Idempotency-Key: k", "-d", body, &*url];
-        said("curl", &[&own[..], &FIELDS[..]].concat()).await.to_lowercase()
+        let arguments = ["-sS", "-i", "--http2-prior-knowledge", "-H", "Idempotency-Key: k", "-d", body, &*url];
+        run("curl", &[&arguments[..], &HEADER_ARGS[..]].concat()).await.to_lowercase()
     };
     let (first, replay) = (curl("{\"amount\":1200}").await, curl("{\"amount\":1200}").await);
     assert!(first.starts_with("http/2 201") && !first.contains("idempotent-replayed"), "{first}");
@@ -39,25 +40,25 @@ async fn curl_orders_gets_the_replay_and_is_told_of_a_mismatch() {
     assert!(reused.starts_with("http/2 409") && reused.contains("oncekey-problem: key-reused"), "{reused}");
     assert!(large.starts_with("http/2 413") && large.contains("oncekey-problem: body-too-large"), "{large}");
     assert_eq!(upstream.total(), 1);
-    gateway.end().await;
+    gateway.stop().await;
 }
 
-/// Eight times fifty requests with one key each, ten at a time on each of two connections.
+/// Sends 50 requests for each of eight keys, over two connections with ten streams each.
 #[tokio::test]
-async fn under_h2load_each_key_is_executed_once() {
+async fn h2load_executes_each_key_once() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
-    let directory = oncekey_testkit::scratch_dir().expect("a directory");
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let body = directory.path().join("order.json");
-    std::fs::write(&body, "{\"amount\":1200}").expect("written");
+    std::fs::write(&body, "{\"amount\":1200}").expect("write file");
     let (url, body) = (format!("http://{}/orders", gateway.address), body.display().to_string());
     let mut runs = JoinSet::new();
     for number in 0..8 {
         let (url, body) = (url.clone(), body.clone());
         runs.spawn(async move {
             let key = format!("Idempotency-Key: load-{number}");
-            let own = ["-n", "50", "-c", "2", "-m", "10", "-d", &*body, "-H", &*key, &*url];
-            said("h2load", &[&own[..], &FIELDS[..]].concat()).await
+            let arguments = ["-n", "50", "-c", "2", "-m", "10", "-d", &*body, "-H", &*key, &*url];
+            run("h2load", &[&arguments[..], &HEADER_ARGS[..]].concat()).await
         });
     }
     for report in runs.join_all().await {
@@ -68,24 +69,26 @@ async fn under_h2load_each_key_is_executed_once() {
         assert_eq!(upstream.executions("acc-1", &format!("load-{number}")), 1);
     }
     assert_eq!(upstream.total(), 8);
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn httpx_shares_one_execution_over_twenty_streams_and_finds_what_it_left() {
+async fn httpx_concurrent_and_cancelled_streams_execute_once() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
     let url = format!("http://{}", gateway.address);
-    let output = run_python("http2_client.py", &[&*url]).await.expect("the program runs");
-    let told: Value = serde_json::from_str(&output).expect("JSON");
-    let many = told["many"].as_array().expect("a list");
-    assert_eq!(many.len(), 20);
+    let output = run_python("http2_client.py", &[&*url]).await.expect("run program");
+    let report: Value = serde_json::from_str(&output).expect("JSON");
+    let responses = report["many"].as_array().expect("array");
+    assert_eq!(responses.len(), 20);
     assert!(
-        many.iter().all(|it| it["version"] == "HTTP/2" && it["status"] == 201 && it["body"] == many[0]["body"]),
-        "{told}"
+        responses.iter().all(|response| response["version"] == "HTTP/2"
+            && response["status"] == 201
+            && response["body"] == responses[0]["body"]),
+        "{report}"
     );
-    assert_eq!(many.iter().filter(|it| it["replayed"].is_null()).count(), 1, "{told}");
-    assert_eq!((&told["left"]["status"], &told["left"]["replayed"]), (&201.into(), &"true".into()), "{told}");
+    assert_eq!(responses.iter().filter(|response| response["replayed"].is_null()).count(), 1, "{report}");
+    assert_eq!((&report["left"]["status"], &report["left"]["replayed"]), (&201.into(), &"true".into()), "{report}");
     assert_eq!((upstream.executions("acc-1", "many"), upstream.executions("acc-1", "left")), (1, 1));
-    gateway.end().await;
+    gateway.stop().await;
 }

@@ -1,67 +1,74 @@
-//! Clients of HTTP/2 that mean harm: the gateway stays up, takes little memory for them, asks the upstream for little, and
-//! serves others meanwhile.
+//! HTTP/2 denial-of-service attacks. The gateway must limit memory use and upstream requests, and
+//! keep serving other clients.
 
 use std::io;
 
-use oncekey_testkit::frames::{Outcome, block, encoded, field, flag, kind};
-use oncekey_testkit::{CountingUpstream, FrameClient, PATIENCE};
+use oncekey_testkit::frames::{StreamOutcome, encode_frame, encode_header, encode_headers, flag, kind};
+use oncekey_testkit::{CountingUpstream, FrameClient, TEST_TIMEOUT};
 
-use super::stand::{Gateway, order};
+use super::harness::{Gateway, order};
 
-/// What one connection may make the gateway take, at most.
-const BOUND: u64 = 32 * 1024 * 1024;
+/// Memory that one connection may consume, in bytes.
+const MAX_MEMORY_GROWTH: u64 = 32 * 1024 * 1024;
 
-/// How much of a flood is sent at a time, and at most.
-const PIECE: usize = 64 * 1024;
-const FLOOD: usize = 64 * 1024 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
+const MAX_FLOOD_BYTES: usize = 64 * 1024 * 1024;
 
-/// Lets a flood loose on a gateway, which must end the connection, and sees what it did.
-async fn survives(settings: &str, begin: impl AsRef<[u8]>, mut next: impl FnMut(u32) -> Vec<u8>) -> CountingUpstream {
+/// Floods a gateway and asserts that it stays healthy and closes the connection. Returns the
+/// upstream for further checks.
+async fn flood(settings: &str, prelude: impl AsRef<[u8]>, mut next: impl FnMut(u32) -> Vec<u8>) -> CountingUpstream {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), settings).await;
     gateway.send(&order("before")).await;
-    let before = gateway.process.memory().expect("its memory").peak;
-    let mut client = FrameClient::connect(gateway.address).await.expect("connected");
-    client.write(begin).await.expect("sent");
+    let before = gateway.process.memory().expect("read memory usage").peak;
+    let mut client = FrameClient::connect(gateway.address).await.expect("connect");
+    client.write(prelude).await.expect("send");
     let (mut sent, mut number) = (0, 0);
-    while sent < FLOOD {
-        let mut piece = Vec::new();
-        while piece.len() < PIECE {
-            piece.extend(next(number));
+    while sent < MAX_FLOOD_BYTES {
+        let mut chunk = Vec::new();
+        while chunk.len() < CHUNK_BYTES {
+            chunk.extend(next(number));
             number += 1;
         }
-        sent += piece.len();
-        match client.write(piece).await {
+        sent += chunk.len();
+        match client.write(chunk).await {
             Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::TimedOut => panic!("it is neither read nor ended"),
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                panic!("gateway stopped reading without closing the connection")
+            }
             Err(_) => break,
         }
     }
-    let answer = gateway.send(&order("after")).await;
-    assert_eq!((answer.status.as_u16(), answer.is_replay()), (201, false));
-    let grown = gateway.process.memory().expect("its memory").peak.saturating_sub(before);
-    assert!(grown < BOUND, "{grown} bytes more");
-    // Not by the gateway's `idle_timeout`, which is longer.
-    let ended = async { while client.read().await.expect("an end, not silence").is_some() {} };
-    tokio::time::timeout(PATIENCE, ended).await.expect("the gateway ends the connection");
-    gateway.end().await;
+    let response = gateway.send(&order("after")).await;
+    assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
+    let growth = gateway.process.memory().expect("read memory usage").peak.saturating_sub(before);
+    assert!(growth < MAX_MEMORY_GROWTH, "memory grew by {growth} bytes");
+    // `idle_timeout` is longer than this wait, so it cannot be the cause of the close.
+    let closed = async { while client.read().await.expect("connection should close").is_some() {} };
+    tokio::time::timeout(TEST_TIMEOUT, closed).await.expect("gateway should close the connection");
+    gateway.stop().await;
     upstream
 }
 
-/// The number of a client's stream, counted from 0.
-const fn stream(number: u32) -> u32 {
+/// Returns the ID of the nth client stream, counting from 0.
+const fn stream_id(number: u32) -> u32 {
     2 * number + 1
 }
 
-fn get(stream: u32, more: &[(&str, &str)]) -> Vec<u8> {
-    let fields = [(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
-    encoded(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, stream, &block(&[&fields[..], more].concat()))
+fn get(stream: u32, extra: &[(&str, &str)]) -> Vec<u8> {
+    let headers = [(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
+    encode_frame(
+        kind::HEADERS,
+        flag::END_HEADERS | flag::END_STREAM,
+        stream,
+        &encode_headers(&[&headers[..], extra].concat()),
+    )
 }
 
 /// Returns a generator that repeats one frame.
 fn repeated(frame: &[u8]) -> impl FnMut(u32) -> Vec<u8> + use<> {
-    let piece = frame.repeat(PIECE.div_ceil(frame.len()));
-    move |_| piece.clone()
+    let chunk = frame.repeat(CHUNK_BYTES.div_ceil(frame.len()));
+    move |_| chunk.clone()
 }
 
 /// Returns a generator that sends the same frames, encoded once, on a new stream each time.
@@ -69,101 +76,103 @@ fn on_each_stream<const N: usize>(mut frames: [Vec<u8>; N]) -> impl FnMut(u32) -
     move |number| {
         for frame in &mut frames {
             // The stream identifier of the frame header (RFC 9113, section 4.1).
-            frame[5..9].copy_from_slice(&stream(number).to_be_bytes());
+            frame[5..9].copy_from_slice(&stream_id(number).to_be_bytes());
         }
         frames.concat()
     }
 }
 
 fn reset(stream: u32) -> Vec<u8> {
-    encoded(kind::RST_STREAM, 0, stream, &8_u32.to_be_bytes())
+    encode_frame(kind::RST_STREAM, 0, stream, &8_u32.to_be_bytes())
 }
 
-/// CVE-2023-44487: more streams than may run at a time, by resetting each at once.
+/// CVE-2023-44487: resetting each stream immediately bypasses the concurrency limit.
 #[tokio::test]
-async fn a_client_that_resets_what_it_asks_for_is_sent_away() {
-    let upstream = survives("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), reset(1)])).await;
+async fn rapid_reset_closes_connection() {
+    let upstream = flood("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), reset(1)])).await;
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
 
-/// CVE-2025-8671: the same by making the server reset them.
+/// CVE-2025-8671: like rapid reset, but the client provokes the server into resetting.
 #[tokio::test]
-async fn a_client_that_makes_the_gateway_reset_its_streams_is_sent_away() {
-    let invalid_update = encoded(kind::WINDOW_UPDATE, 0, 1, &0_u32.to_be_bytes());
-    let upstream = survives("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), invalid_update])).await;
+async fn provoked_resets_close_connection() {
+    let invalid_update = encode_frame(kind::WINDOW_UPDATE, 0, 1, &0_u32.to_be_bytes());
+    let upstream = flood("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), invalid_update])).await;
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
 
-/// CVE-2024-27316: a head that never ends.
+/// CVE-2024-27316: a header block that never ends.
 #[tokio::test]
-async fn a_head_of_endless_continuations_ends_the_connection() {
-    let begin = encoded(kind::HEADERS, 0, 1, &block(&[(":method", "GET")]));
-    survives("", begin, repeated(&encoded(kind::CONTINUATION, 0, 1, &field("x-more", "x".repeat(1000))))).await;
-    let begin = encoded(kind::HEADERS, 0, 1, &block(&[(":method", "GET")]));
-    survives("", begin, repeated(&encoded(kind::CONTINUATION, 0, 1, b""))).await;
+async fn continuation_flood_closes_connection() {
+    let prelude = encode_frame(kind::HEADERS, 0, 1, &encode_headers(&[(":method", "GET")]));
+    flood("", prelude, repeated(&encode_frame(kind::CONTINUATION, 0, 1, &encode_header("x-more", "x".repeat(1000)))))
+        .await;
+    let prelude = encode_frame(kind::HEADERS, 0, 1, &encode_headers(&[(":method", "GET")]));
+    flood("", prelude, repeated(&encode_frame(kind::CONTINUATION, 0, 1, b""))).await;
 }
 
-/// A large field that a table has learned costs its client one byte each time.
+/// Once a large header is in the dynamic table, each repetition costs the client one byte.
 #[tokio::test]
-async fn a_head_that_unpacks_to_megabytes_ends_the_connection() {
-    survives("", "", |number| {
-        let mut packed = block(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]);
-        let mut learned = field("x-bomb", "x".repeat(3900));
-        learned[0] = 0x40;
-        packed.extend(learned);
-        packed.extend([0xbe; 8000]);
-        encoded(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, stream(number), &packed)
+async fn hpack_bomb_closes_connection() {
+    flood("", "", |number| {
+        let mut header_block =
+            encode_headers(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]);
+        let mut indexed = encode_header("x-bomb", "x".repeat(3900));
+        indexed[0] = 0x40;
+        header_block.extend(indexed);
+        header_block.extend([0xbe; 8000]);
+        encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, stream_id(number), &header_block)
     })
     .await;
 }
 
-/// What has to be answered piles up nowhere: a client that doesn't read the answers isn't read itself, and given up.
+/// Unread acknowledgements must not accumulate. The gateway stops reading, then times out.
 #[tokio::test]
-async fn a_client_that_pings_and_does_not_listen_is_given_up() {
-    let brief = "write_timeout = \"300ms\"\n";
-    survives(brief, "", repeated(&encoded(kind::PING, 0, 0, b"answer !"))).await;
-    survives(brief, "", repeated(&encoded(kind::SETTINGS, 0, 0, b""))).await;
+async fn ping_and_settings_floods_close_connection() {
+    let settings = "write_timeout = \"300ms\"\n";
+    flood(settings, "", repeated(&encode_frame(kind::PING, 0, 0, b"answer !"))).await;
+    flood(settings, "", repeated(&encode_frame(kind::SETTINGS, 0, 0, b""))).await;
 }
 
 #[tokio::test]
-async fn answers_that_nobody_takes_are_given_up() {
-    let brief = "write_timeout = \"300ms\"\n";
-    let more = [("x-test-body-bytes", "60000")];
-    survives(brief, "", on_each_stream([get(1, &more)])).await;
+async fn unread_responses_close_connection() {
+    let settings = "write_timeout = \"300ms\"\n";
+    let extra = [("x-test-body-bytes", "60000")];
+    flood(settings, "", on_each_stream([get(1, &extra)])).await;
 }
 
 #[tokio::test]
-async fn a_body_of_empty_pieces_ends_the_connection() {
-    let fields = [(":method", "PUT"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
-    let begin = encoded(kind::HEADERS, flag::END_HEADERS, 1, &block(&fields));
-    survives("", begin, repeated(&encoded(kind::DATA, 0, 1, b""))).await;
+async fn empty_data_flood_closes_connection() {
+    let headers = [(":method", "PUT"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
+    let prelude = encode_frame(kind::HEADERS, flag::END_HEADERS, 1, &encode_headers(&headers));
+    flood("", prelude, repeated(&encode_frame(kind::DATA, 0, 1, b""))).await;
 }
 
-/// By flow control of HTTP/2, which the system's sockets don't see.
+/// An HTTP/2 flow control stall is not visible at the socket level.
 #[tokio::test]
-async fn an_answer_that_is_not_taken_is_reset_and_its_connection_goes_on() -> io::Result<()> {
+async fn flow_control_stall_resets_stream() -> io::Result<()> {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "write_timeout = \"300ms\"\n").await;
     let mut client = FrameClient::connect(gateway.address).await?;
-    // Each of its streams may be sent ten bytes.
+    // Set the initial stream window to ten bytes.
     client.send(kind::SETTINGS, 0, 0, [0, 4, 0, 0, 0, 10]).await?;
     client.write(get(1, &[("x-test-body-bytes", "1000000")])).await?;
     assert_eq!(client.reset_code(1).await?, Some(8));
     client.write(get(3, &[("x-test-body", "none")])).await?;
-    assert_eq!(client.outcome(3).await?, Outcome::Answered(200));
-    // One that fits into what is buffered for its stream can only be taken back with the connection.
+    assert_eq!(client.outcome(3).await?, StreamOutcome::Response(200));
+    // A response that fits in the stream's send buffer can be dropped only by closing the connection.
     client.write(get(5, &[("x-test-body-bytes", "1000")])).await?;
     while client.read().await?.is_some() {}
     assert_eq!(gateway.send(&order("k")).await.status, 201);
-    gateway.end().await;
+    gateway.stop().await;
     Ok(())
 }
 
-/// Heads of bodies that never come: what they announce takes no memory before there is room for it (W3).
+/// Memory for a declared body is allocated only after the memory budget admits it.
 #[tokio::test]
-async fn announced_bodies_take_no_memory_before_they_have_room() -> io::Result<()> {
+async fn content_length_does_not_preallocate() -> io::Result<()> {
     const STREAMS: u32 = 100;
-    const ANNOUNCED: u64 = 64 * 1024 * 1024;
+    const CONTENT_LENGTH: u64 = 64 * 1024 * 1024;
     let upstream = CountingUpstream::start().await;
     let settings = "max_buffered = \"1MiB\"\n[defaults]\nmax_request = \"64MiB\"\nanswer_timeout = \"1s\"\n";
     let gateway = Gateway::start(&upstream.url(), settings).await;
@@ -171,23 +180,23 @@ async fn announced_bodies_take_no_memory_before_they_have_room() -> io::Result<(
     let mut client = FrameClient::connect(gateway.address).await?;
     for stream in (0..STREAMS).map(|number| 2 * number + 1) {
         let key = stream.to_string();
-        let head = block(&[
+        let head = encode_headers(&[
             (":method", "POST"),
             (":scheme", "http"),
             (":authority", "a"),
             (":path", "/orders"),
             ("x-account-id", "acc-1"),
             ("idempotency-key", &key),
-            ("content-length", &ANNOUNCED.to_string()),
+            ("content-length", &CONTENT_LENGTH.to_string()),
         ]);
         client.head(stream, head, false).await?;
     }
     for _ in 0..STREAMS {
-        while client.read().await?.expect("each is answered").kind != kind::HEADERS {}
+        while client.read().await?.expect("response for each stream").kind != kind::HEADERS {}
     }
-    let grown = gateway.process.memory()?.reserved.saturating_sub(before);
-    assert!(grown < u64::from(STREAMS) * ANNOUNCED / 4, "{grown} bytes");
+    let growth = gateway.process.memory()?.reserved.saturating_sub(before);
+    assert!(growth < u64::from(STREAMS) * CONTENT_LENGTH / 4, "{growth} bytes");
     drop(client);
-    gateway.end().await;
+    gateway.stop().await;
     Ok(())
 }

@@ -1,9 +1,8 @@
-//! The bounds of a client connection: how many there are, how long a head, a body, an answer and a rest may take, how large
-//! a head may be.
+//! Client connection limits: connection count, header size and timeouts.
 
 use oncekey_testkit::CountingUpstream;
 
-use super::stand::{Gateway, order, raw_order};
+use super::harness::{Gateway, order, raw_order};
 
 const GET: &str = "GET /a HTTP/1.1\r\nHost: a\r\n\r\n";
 
@@ -14,138 +13,140 @@ async fn start(settings: &str) -> (CountingUpstream, Gateway) {
 }
 
 #[tokio::test]
-async fn heads_past_their_bounds_are_refused_and_the_connection_closes() {
+async fn oversized_head_is_rejected() {
     let (upstream, gateway) = start("max_header_bytes = \"8KiB\"\nmax_headers = 20\n").await;
     let many = "X-Many: a\r\n".repeat(20);
     let long = format!("X-Long: {}\r\n", "x".repeat(8 * 1024));
-    for (what, lines) in [("many fields", many), ("a long field", long)] {
+    for (label, lines) in [("many headers", many), ("long header", long)] {
         let mut client = gateway.raw().await;
-        client.write(format!("GET / HTTP/1.1\r\nHost: a\r\n{lines}\r\n{GET}")).await.expect("sent");
-        let said = String::from_utf8(client.read_to_end().await.expect("an end in order")).expect("UTF-8");
-        assert!(said.starts_with("HTTP/1.1 431 "), "{what}: {said}");
-        assert_eq!(said.matches("HTTP/1.1").count(), 1, "{what}: {said}");
+        client.write(format!("GET / HTTP/1.1\r\nHost: a\r\n{lines}\r\n{GET}")).await.expect("send");
+        let received = String::from_utf8(client.read_to_end().await.expect("clean close")).expect("UTF-8");
+        assert!(received.starts_with("HTTP/1.1 431 "), "{label}: {received}");
+        assert_eq!(received.matches("HTTP/1.1").count(), 1, "{label}: {received}");
     }
     assert_eq!(upstream.total(), 0);
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_head_that_comes_too_slowly_ends_the_connection() {
+async fn head_timeout_closes_connection() {
     let (upstream, gateway) = start("head_timeout = \"100ms\"\n").await;
-    for begun in ["G", "P", "PRI * HTTP/2.0\r\n\r\nS", "GET / HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
+    for partial in ["G", "P", "PRI * HTTP/2.0\r\n\r\nS", "GET / HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
         let mut client = gateway.raw().await;
-        client.write(begun).await.expect("sent");
-        assert_eq!(client.read_to_end().await.expect("an end in order"), b"", "{begun}");
+        client.write(partial).await.expect("send");
+        assert_eq!(client.read_to_end().await.expect("clean close"), b"", "{partial}");
     }
-    // Behind an answer as well; the connection itself may rest for longer.
+    // The timeout also applies to later requests on a connection.
     let mut client = gateway.raw().await;
-    client.write(GET).await.expect("sent");
-    client.read_answer().await.expect("an answer");
-    client.write("GET / HT").await.expect("sent");
-    assert_eq!(client.read_to_end().await.expect("an end in order"), b"");
+    client.write(GET).await.expect("send");
+    client.read_response().await.expect("response");
+    client.write("GET / HT").await.expect("send");
+    assert_eq!(client.read_to_end().await.expect("clean close"), b"");
     assert_eq!(upstream.total(), 1);
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_connection_without_a_request_ends_and_one_with_a_slow_answer_does_not() {
-    // Long enough for what is sent right after connecting, on a loaded machine too.
+async fn idle_timeout_closes_only_idle_connections() {
+    // Long enough to send the first request, even on a busy machine.
     let (upstream, gateway) = start("idle_timeout = \"3s\"\n").await;
     let mut busy = gateway.raw().await;
-    busy.write(raw_order("k", &["X-Test-Gate: k"])).await.expect("sent");
-    upstream.arrived(1).await;
+    busy.write(raw_order("k", &["X-Test-Gate: k"])).await.expect("send");
+    upstream.wait_for_requests(1).await;
     let (mut fresh, mut idle) = (gateway.raw().await, gateway.raw().await);
-    idle.write(GET).await.expect("sent");
-    idle.read_answer().await.expect("an answer");
+    idle.write(GET).await.expect("send");
+    idle.read_response().await.expect("response");
     for client in [&mut fresh, &mut idle] {
-        assert_eq!(client.read_to_end().await.expect("an end in order"), b"");
+        assert_eq!(client.read_to_end().await.expect("clean close"), b"");
     }
-    upstream.open("k");
-    assert_eq!(busy.read_answer().await.expect("an answer").status, 201);
-    let mut http2 = oncekey_testkit::FrameClient::connect(gateway.address).await.expect("connected");
+    upstream.open_gate("k");
+    assert_eq!(busy.read_response().await.expect("response").status, 201);
+    let mut http2 = oncekey_testkit::FrameClient::connect(gateway.address).await.expect("connect");
     while http2.read().await.expect("frames").is_some() {}
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_body_that_stops_coming_is_given_up_and_nothing_is_claimed() {
+async fn body_timeout_rejects_without_claiming() {
     let (upstream, gateway) = start("body_timeout = \"100ms\"\n").await;
-    let whole = raw_order("k", &[]);
-    let begun = &whole[..whole.len() - 5];
+    let request = raw_order("k", &[]);
+    let partial = &request[..request.len() - 5];
     let chunks = b"POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n\
                    Transfer-Encoding: chunked\r\n\r\n5\r\n{\"amo";
-    for begun in [begun, chunks] {
+    for partial in [partial, chunks] {
         let mut client = gateway.raw().await;
-        client.write(begun).await.expect("sent");
-        let answer = client.read_answer().await.expect("an answer");
-        assert_eq!((answer.status, answer.values("oncekey-problem")), (400, vec!["request-invalid"]));
-        assert_eq!(answer.values("connection"), ["close"]);
-        assert_eq!(client.read_to_end().await.expect("an end in order"), b"");
+        client.write(partial).await.expect("send");
+        let response = client.read_response().await.expect("response");
+        assert_eq!((response.status, response.values("oncekey-problem")), (400, vec!["request-invalid"]));
+        assert_eq!(response.values("connection"), ["close"]);
+        assert_eq!(client.read_to_end().await.expect("clean close"), b"");
     }
     assert_eq!(upstream.total(), 0);
-    let answer = gateway.send(&order("k")).await;
-    assert_eq!((answer.status.as_u16(), answer.is_replay()), (201, false));
-    gateway.end().await;
+    let response = gateway.send(&order("k")).await;
+    assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn an_unguarded_body_that_stops_coming_is_given_up_too() {
+async fn body_timeout_applies_to_unprotected_requests() {
     let (upstream, gateway) = start("body_timeout = \"100ms\"\n").await;
     let mut client = gateway.raw().await;
-    client.write("PUT /f HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc").await.expect("sent");
-    upstream.arrived(1).await;
-    let answer = client.read_answer().await.expect("an answer");
-    assert_eq!((answer.status, answer.values("oncekey-problem")), (400, vec!["request-invalid"]));
-    gateway.end().await;
+    client.write("PUT /f HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc").await.expect("send");
+    upstream.wait_for_requests(1).await;
+    let response = client.read_response().await.expect("response");
+    assert_eq!((response.status, response.values("oncekey-problem")), (400, vec!["request-invalid"]));
+    gateway.stop().await;
 }
 
-/// One that would write for hours holds its place until it is cut, and then another has it.
 #[tokio::test]
-async fn a_client_that_does_not_read_its_answer_loses_its_place() {
+async fn write_timeout_releases_connection_permit() {
     let (_upstream, gateway) = start("write_timeout = \"300ms\"\nmax_connections = 1\n").await;
-    let mut deaf = gateway.raw().await;
-    deaf.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Body-Bytes: 100000000\r\n\r\n").await.expect("sent");
-    assert!(String::from_utf8_lossy(&deaf.read_until("\r\n\r\n").await.expect("a head")).starts_with("HTTP/1.1 200"));
+    let mut stalled = gateway.raw().await;
+    stalled.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Body-Bytes: 100000000\r\n\r\n").await.expect("send");
+    assert!(
+        String::from_utf8_lossy(&stalled.read_until("\r\n\r\n").await.expect("response head"))
+            .starts_with("HTTP/1.1 200")
+    );
     assert_eq!(gateway.send(&order("k")).await.status, 201);
-    let rest = deaf.read_to_end().await;
-    assert!(rest.as_ref().is_ok_and(|rest| rest.len() < 100_000_000) || rest.is_err(), "it was not cut");
-    gateway.end().await;
+    let rest = stalled.read_to_end().await;
+    assert!(rest.as_ref().is_ok_and(|rest| rest.len() < 100_000_000) || rest.is_err(), "response should be truncated");
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn with_all_places_taken_the_connection_that_is_idle_for_longest_makes_room() {
+async fn connection_limit_evicts_longest_idle() {
     let (upstream, gateway) = start("max_connections = 3\n").await;
     let (mut busy, mut oldest, mut newer) = (gateway.raw().await, gateway.raw().await, gateway.raw().await);
-    busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("sent");
-    upstream.arrived(1).await;
+    busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("send");
+    upstream.wait_for_requests(1).await;
     for client in [&mut oldest, &mut newer] {
-        client.write(GET).await.expect("sent");
-        client.read_answer().await.expect("an answer");
+        client.write(GET).await.expect("send");
+        client.read_response().await.expect("response");
     }
-    let mut newcomer = gateway.raw().await;
-    newcomer.write(GET).await.expect("sent");
-    assert_eq!(newcomer.read_answer().await.expect("an answer").status, 200);
-    assert_eq!(oldest.read_to_end().await.expect("an end in order"), b"");
-    newer.write(GET).await.expect("sent");
-    assert_eq!(newer.read_answer().await.expect("an answer").status, 200);
-    upstream.open("g");
-    assert_eq!(busy.read_answer().await.expect("an answer").status, 201);
-    gateway.end().await;
+    let mut new_client = gateway.raw().await;
+    new_client.write(GET).await.expect("send");
+    assert_eq!(new_client.read_response().await.expect("response").status, 200);
+    assert_eq!(oldest.read_to_end().await.expect("clean close"), b"");
+    newer.write(GET).await.expect("send");
+    assert_eq!(newer.read_response().await.expect("response").status, 200);
+    upstream.open_gate("g");
+    assert_eq!(busy.read_response().await.expect("response").status, 201);
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn while_none_is_idle_a_newcomer_waits() {
+async fn connection_limit_waits_when_none_is_idle() {
     let (upstream, gateway) = start("max_connections = 1\n").await;
     let mut busy = gateway.raw().await;
-    busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("sent");
-    upstream.arrived(1).await;
-    let mut newcomer = gateway.raw().await;
-    newcomer.write(GET).await.expect("sent");
-    // It can't have been served: what it waits for stands still.
+    busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("send");
+    upstream.wait_for_requests(1).await;
+    let mut new_client = gateway.raw().await;
+    new_client.write(GET).await.expect("send");
+    // The only permit is held by the blocked request.
     assert_eq!(upstream.total(), 1);
-    upstream.open("g");
-    assert_eq!(busy.read_answer().await.expect("an answer").status, 201);
-    assert_eq!(newcomer.read_answer().await.expect("an answer").status, 200);
-    assert_eq!(busy.read_to_end().await.expect("an end in order"), b"");
-    gateway.end().await;
+    upstream.open_gate("g");
+    assert_eq!(busy.read_response().await.expect("response").status, 201);
+    assert_eq!(new_client.read_response().await.expect("response").status, 200);
+    assert_eq!(busy.read_to_end().await.expect("clean close"), b"");
+    gateway.stop().await;
 }

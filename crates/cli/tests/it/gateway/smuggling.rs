@@ -1,24 +1,24 @@
-//! Requests that one reader might split in another way than the next (H1): behind each comes a second request, which must be
-//! answered as itself, or not be run at all. Judged by what arrives at the upstream, on fresh connections and behind each kind
-//! of answer that oncekey gives without reading a body to its end.
+//! Request smuggling. Each ambiguous request is followed by a second one, which must be handled as
+//! a separate request or not at all. The tests check what reaches the upstream, on new connections
+//! and after each kind of response that can leave a request body unread.
 
 mod cases;
-mod streams;
+mod http2;
 
 use oncekey_testkit::CountingUpstream;
 use tokio::task::JoinSet;
 
-use self::cases::{Behind, Case, cases};
-use super::stand::{Gateway, order, raw_order};
+use self::cases::{Case, NextRequest, cases};
+use super::harness::{Gateway, order, raw_order};
 
-/// What a request smuggled past the gateway would be.
+/// The request that an attacker tries to smuggle.
 const POISON: &str = "GET /poison HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
 
 const SETTINGS: &str = "[defaults]\nmax_request = \"8KiB\"\nwait = \"0s\"\n";
 
-/// What stands before a case on its connection.
+/// The exchange that precedes a case on its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Before {
+enum Prelude {
     Nothing,
     Replay,
     Reused,
@@ -26,12 +26,13 @@ enum Before {
     InProgress,
 }
 
-const ALL_BEFORE: [Before; 5] = [Before::Nothing, Before::Replay, Before::Reused, Before::TooLarge, Before::InProgress];
+const ALL_PRELUDES: [Prelude; 5] =
+    [Prelude::Nothing, Prelude::Replay, Prelude::Reused, Prelude::TooLarge, Prelude::InProgress];
 
-impl Before {
-    /// Its request, and the status of the answer to it.
+impl Prelude {
+    /// Returns the request bytes and the expected status.
     fn request(self) -> (Vec<u8>, Option<u16>) {
-        // Were the body taken for requests, these would be them.
+        // These requests would run if the body were parsed as HTTP.
         let body = POISON.repeat(200);
         let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key";
         match self {
@@ -51,96 +52,104 @@ impl Before {
     }
 }
 
-/// Sends each case behind each beginning, and tells what went wrong.
-async fn violations(broken: &str, beginnings: &[Before]) -> Vec<String> {
+/// Sends each case after each prelude and returns the violations.
+async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String> {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::breaking(broken, &upstream.url(), SETTINGS).await;
+    let gateway = Gateway::start_broken(broken_rules, &upstream.url(), SETTINGS).await;
     gateway.exchange(raw_order("seed", &[])).await;
     let (slow, call) = (gateway.client(), order("slow").header("x-test-gate", "slow"));
     let mut running = JoinSet::new();
     running.spawn(async move { slow.call(&call).await });
-    upstream.arrived(2).await;
-    let mut found = Vec::new();
-    for &before in beginnings {
+    upstream.wait_for_requests(2).await;
+    let mut violations = Vec::new();
+    for &prelude in preludes {
         for (number, case) in cases().iter().enumerate() {
-            if case.at_the_beginning_it_is_http2 && before == Before::Nothing {
+            if case.is_http2_preface && prelude == Prelude::Nothing {
                 continue;
             }
-            let key = format!("{before:?}-{number}");
-            if let Some(wrong) = judge(&gateway, &upstream, before, case, &key).await {
-                found.push(format!("{} ({before:?}): {wrong}", case.what));
+            let key = format!("{prelude:?}-{number}");
+            if let Some(violation) = check_case(&gateway, &upstream, prelude, case, &key).await {
+                violations.push(format!("{} ({prelude:?}): {violation}", case.label));
             }
         }
     }
-    upstream.open("slow");
-    running.join_next().await.expect("a client").expect("no panic").expect("an answer");
-    found
+    upstream.open_gate("slow");
+    running.join_next().await.expect("client").expect("join task").expect("response");
+    violations
 }
 
-/// Sends one case and its poison on a connection of their own, and says what is wrong with what comes of them.
-async fn judge(
+/// Sends one case followed by `POISON` on a new connection. Returns the violation, if any.
+async fn check_case(
     gateway: &Gateway,
     upstream: &CountingUpstream,
-    before: Before,
+    prelude: Prelude,
     case: &Case,
     key: &str,
 ) -> Option<String> {
-    let known = upstream.total();
-    let (prelude, first) = before.request();
+    let baseline = upstream.total();
+    let (prefix, prelude_status) = prelude.request();
     let request = case.request(key);
     let mut client = gateway.raw().await;
-    // It fails if the gateway closed on a part of it, and then what was answered is still there.
-    let _ = client.write([&prelude[..], &request, POISON.as_bytes()].concat()).await;
-    // That nothing more comes saves the gateway the wait for it.
+    // The write fails if the gateway closes early, but its responses can still be read.
+    let _ = client.write([&prefix[..], &request, POISON.as_bytes()].concat()).await;
+    // Half-close so that the gateway does not wait for more input.
     let _ = client.finish().await;
-    let said = match client.read_to_end().await {
-        Ok(said) => String::from_utf8_lossy(&said).into_owned(),
-        Err(error) => return Some(format!("the connection doesn't end in order: {error}")),
+    let received = match client.read_to_end().await {
+        Ok(received) => String::from_utf8_lossy(&received).into_owned(),
+        Err(error) => return Some(format!("connection did not close cleanly: {error}")),
     };
     let statuses: Vec<u16> =
-        said.split("HTTP/1.").skip(1).filter_map(|answer| answer.get(2..5)?.parse().ok()).collect();
-    let arrivals = upstream.arrivals_after(known);
+        received.split("HTTP/1.").skip(1).filter_map(|response| response.get(2..5)?.parse().ok()).collect();
+    let arrivals = upstream.requests_after(baseline);
     let targets: Vec<_> = arrivals.iter().map(|arrival| arrival.target.as_str()).collect();
     let mut expected = Vec::new();
-    expected.extend(case.arrives.map(|_| "/orders"));
-    expected.extend((case.behind == Behind::Runs).then_some("/poison"));
+    expected.extend(case.forwarded_len.map(|_| "/orders"));
+    expected.extend((case.next == NextRequest::Served).then_some("/poison"));
     if targets != expected {
-        return Some(format!("{targets:?} arrived, not {expected:?}; answers {statuses:?}"));
+        return Some(format!("upstream received {targets:?}, expected {expected:?}; statuses: {statuses:?}"));
     }
-    if let (Some(length), Some(arrival)) = (case.arrives, arrivals.first())
+    if let (Some(length), Some(arrival)) = (case.forwarded_len, arrivals.first())
         && (arrival.headers.get_all("content-length").iter().ne([&*length.to_string()])
             || arrival.headers.contains_key("transfer-encoding")
             || arrival.key != key
             || arrival.scope != "acc-1")
     {
-        return Some(format!("it arrived otherwise than as {length} bytes under its key: {:?}", arrival.headers));
+        return Some(format!("expected {length} bytes with the original key and scope, got {:?}", arrival.headers));
     }
-    let answers =
-        usize::from(first.is_some()) + usize::from(!case.is_silent) + usize::from(case.behind == Behind::Runs);
-    let own = statuses.get(usize::from(first.is_some())).copied().filter(|_| !case.is_silent);
-    let fits = own.is_none_or(|own| if case.arrives.is_some() { own == 201 } else { (400..600).contains(&own) });
-    if statuses.len() != answers || statuses.first().copied().filter(|_| first.is_some()) != first || !fits {
-        return Some(format!("the answers are {statuses:?}"));
+    let expected_count = usize::from(prelude_status.is_some())
+        + usize::from(!case.no_response)
+        + usize::from(case.next == NextRequest::Served);
+    let status = statuses.get(usize::from(prelude_status.is_some())).copied().filter(|_| !case.no_response);
+    let status_ok = status
+        .is_none_or(|status| if case.forwarded_len.is_some() { status == 201 } else { (400..600).contains(&status) });
+    if statuses.len() != expected_count
+        || statuses.first().copied().filter(|_| prelude_status.is_some()) != prelude_status
+        || !status_ok
+    {
+        return Some(format!("unexpected statuses: {statuses:?}"));
     }
     None
 }
 
 #[tokio::test]
-async fn each_request_is_read_as_one_or_refused_and_nothing_behind_it_is_run_by_mistake() {
-    let found = violations("", &ALL_BEFORE).await;
-    assert!(found.is_empty(), "{}", found.join("\n"));
+async fn ambiguous_requests_cannot_smuggle() {
+    let violations = find_violations("", &ALL_PRELUDES).await;
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
-/// The corpus on trial: gateways that read a request's framing otherwise than it is meant are caught.
 #[cfg(feature = "fault-points")]
 #[tokio::test]
-async fn control_the_corpus_catches_gateways_that_take_framing_lightly() {
-    for (broken, before, caught) in [
-        ("trust_content_length", Before::Nothing, "both framings"),
-        ("leave_unread_body", Before::TooLarge, "a plain order (TooLarge)"),
-        ("admit_anything", Before::Nothing, "two hosts"),
+async fn control_lenient_framing() {
+    for (broken_rules, prelude, expected) in [
+        ("trust_content_length", Prelude::Nothing, "both framings"),
+        ("leave_unread_body", Prelude::TooLarge, "a plain order (TooLarge)"),
+        ("admit_anything", Prelude::Nothing, "two hosts"),
     ] {
-        let found = violations(broken, &[before]).await;
-        assert!(found.iter().any(|wrong| wrong.starts_with(caught)), "{broken}: {}", found.join("\n"));
+        let violations = find_violations(broken_rules, &[prelude]).await;
+        assert!(
+            violations.iter().any(|violation| violation.starts_with(expected)),
+            "{broken_rules}: {}",
+            violations.join("\n")
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! TLS on both sides of the gateway: what clients get, whom certificates say that they are, what broken TLS with the
-//! upstream leaves of an operation, and certificates that change while requests run.
+//! TLS on both sides of the gateway: the listener, client certificates, upstream failures and
+//! certificate renewal.
 
 mod clients;
 mod files;
@@ -9,25 +9,25 @@ mod upstreams;
 
 use std::path::PathBuf;
 
-pub(super) use oncekey_testkit::tls::Authority;
-use oncekey_testkit::tls::{Issued, Trust};
+pub(super) use oncekey_testkit::tls::TestCa;
+use oncekey_testkit::tls::{IssuedCert, TestConnector};
 use oncekey_testkit::{Client, RawClient, TempDir};
 
-use super::stand::Gateway;
+use super::harness::Gateway;
 
-/// An authority, and a directory for what it issues.
-pub(super) struct Ground {
+/// A certificate authority and a directory for its certificate files.
+pub(super) struct TlsFixture {
     directory: TempDir,
-    pub(super) authority: Authority,
+    pub(super) authority: TestCa,
 }
 
-impl Ground {
+impl TlsFixture {
     pub(super) fn new() -> Self {
-        let directory = oncekey_testkit::scratch_dir().expect("a directory");
-        let ground = Self { directory, authority: Authority::new("the shop's root") };
-        ground.write("ca.pem", &ground.authority.pem());
-        ground.put("server", &ground.authority.issue(&["localhost", "127.0.0.1"]));
-        ground
+        let directory = oncekey_testkit::scratch_dir().expect("create directory");
+        let certs = Self { directory, authority: TestCa::new("the shop's root") };
+        certs.write("ca.pem", &certs.authority.pem());
+        certs.write_cert("server", &certs.authority.issue(&["localhost", "127.0.0.1"]));
+        certs
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -35,37 +35,37 @@ impl Ground {
     }
 
     fn write(&self, name: &str, content: &str) {
-        std::fs::write(self.path(name), content).expect("written");
+        std::fs::write(self.path(name), content).expect("write file");
     }
 
-    pub(super) fn put(&self, name: &str, issued: &Issued) {
-        issued.write(self.directory.path(), name).expect("written");
+    pub(super) fn write_cert(&self, name: &str, issued: &IssuedCert) {
+        issued.write(self.directory.path(), name).expect("write file");
     }
 
-    /// `NAME = "PATH"`, for a file of this directory.
-    fn line(&self, setting: &str, file: &str) -> String {
+    /// Returns `SETTING = "PATH"` for a file in the directory.
+    fn path_setting(&self, setting: &str, file: &str) -> String {
         format!("{setting} = {:?}\n", self.path(file).display().to_string())
     }
 
-    /// `[tls]` with the server's certificate.
+    /// Returns a `[tls]` section with the server certificate.
     pub(super) fn tls(&self) -> String {
-        format!("[tls]\n{}{}", self.line("cert", "server.pem"), self.line("key", "server.key"))
+        format!("[tls]\n{}{}", self.path_setting("cert", "server.pem"), self.path_setting("key", "server.key"))
     }
 
-    /// `[upstream_tls]` with the authority.
+    /// Returns an `[upstream_tls]` section that trusts the authority.
     pub(super) fn upstream_tls(&self) -> String {
-        format!("[upstream_tls]\n{}", self.line("ca", "ca.pem"))
+        format!("[upstream_tls]\n{}", self.path_setting("ca", "ca.pem"))
     }
 
-    pub(super) fn trust(&self) -> Trust {
-        self.authority.trusted_for("localhost")
+    pub(super) fn trust(&self) -> TestConnector {
+        self.authority.connector("localhost")
     }
 }
 
-pub(super) fn client(gateway: &Gateway, trust: &Trust) -> Client {
+pub(super) fn client(gateway: &Gateway, trust: &TestConnector) -> Client {
     Client::over_tls(gateway.address, trust.clone())
 }
 
-async fn raw(gateway: &Gateway, trust: &Trust) -> RawClient {
-    RawClient::connect_tls(gateway.address, trust).await.expect("TLS is established")
+async fn raw(gateway: &Gateway, trust: &TestConnector) -> RawClient {
+    RawClient::connect_tls(gateway.address, trust).await.expect("TLS handshake")
 }

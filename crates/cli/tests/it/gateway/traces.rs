@@ -1,23 +1,22 @@
-//! Spans and trace context, end to end: what a collector gets, what the upstream gets, and what either costs a request when the
-//! collector is away.
+//! Span export, trace context propagation and collector outages.
 
 pub(crate) mod collector;
 
 use std::net::TcpListener;
 
-use collector::{Collector, Exported};
+use collector::{Collector, ExportedSpan};
 use futures_util::future::{Either, select};
-use oncekey_testkit::{CountingUpstream, PATIENCE, free_address};
+use oncekey_testkit::{CountingUpstream, TEST_TIMEOUT, free_address};
 use rusqlite::{Connection, OpenFlags};
 
-use super::stand::{Gateway, oncekey, order};
+use super::harness::{Gateway, oncekey, order};
 
-const CLIENT: [&str; 2] = [
+const TRACEPARENTS: [&str; 2] = [
     "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
     "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
 ];
 
-/// What a span may say; anything else needs a look at P2 first.
+/// Allowed span attributes. Any addition must not expose bodies, credentials or keys.
 const ATTRIBUTES: [&str; 7] = [
     "http.request.method",
     "http.response.status_code",
@@ -28,8 +27,8 @@ const ATTRIBUTES: [&str; 7] = [
     "oncekey.route",
 ];
 
-/// The environment of a gateway whose spans go to a collector without delay.
-fn exporting<'a>(collector: &'a str, protocol: &'a str) -> [(&'a str, &'a str); 3] {
+/// Returns environment variables that export spans to `collector` with minimal delay.
+fn exporter_env<'a>(collector: &'a str, protocol: &'a str) -> [(&'a str, &'a str); 3] {
     [
         ("OTEL_EXPORTER_OTLP_ENDPOINT", collector),
         ("OTEL_EXPORTER_OTLP_PROTOCOL", protocol),
@@ -37,45 +36,46 @@ fn exporting<'a>(collector: &'a str, protocol: &'a str) -> [(&'a str, &'a str); 
     ]
 }
 
-/// The trace and the span that a `traceparent` names.
-fn parts(parent: &str) -> (&str, &str) {
+/// Returns the trace ID and span ID.
+fn parse_traceparent(parent: &str) -> (&str, &str) {
     let mut parts = parent.split('-').skip(1);
-    (parts.next().expect("a trace"), parts.next().expect("a span"))
+    (parts.next().expect("trace ID"), parts.next().expect("span ID"))
 }
 
-fn only<'a>(spans: &'a [Exported], name: &str, trace: &str) -> &'a Exported {
+fn single_span<'a>(spans: &'a [ExportedSpan], name: &str, trace: &str) -> &'a ExportedSpan {
     let found: Vec<_> = spans.iter().filter(|span| span.name == name && span.trace == trace).collect();
-    assert_eq!(found.len(), 1, "spans {name} of {trace} among {spans:#?}");
+    assert_eq!(found.len(), 1, "expected one {name} span in trace {trace}: {spans:#?}");
     found[0]
 }
 
-/// The head of the one recorded response, as it is kept.
-fn kept_head(gateway: &Gateway) -> String {
+/// Returns the stored head of the only response.
+fn stored_head(gateway: &Gateway) -> String {
     let database =
-        Connection::open_with_flags(gateway.store_file(), OpenFlags::SQLITE_OPEN_READ_ONLY).expect("it opens");
+        Connection::open_with_flags(gateway.store_file(), OpenFlags::SQLITE_OPEN_READ_ONLY).expect("open database");
     let head: Vec<u8> = database.query_row("SELECT head FROM responses", (), |row| row.get(0)).expect("one response");
-    String::from_utf8(head).expect("text")
+    String::from_utf8(head).expect("string")
 }
 
 #[tokio::test]
-async fn a_replay_on_another_node_points_back_at_the_execution_that_the_upstream_saw() {
+async fn replay_span_links_to_remote_execution() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\n";
-    let one = Gateway::within(&exporting(&url, "http/protobuf"), &upstream.url(), settings).await;
-    let two = one.second_within(&exporting(&url, "http/protobuf"), &upstream.url(), settings).await;
-    let first = one.send(&order("k").header("traceparent", CLIENT[0]).header("tracestate", "vendor=1")).await;
-    let replay = two.send(&order("k").header("traceparent", CLIENT[1])).await;
+    let one = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let two = one.start_peer_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let first = one.send(&order("k").header("traceparent", TRACEPARENTS[0]).header("tracestate", "vendor=1")).await;
+    let replay = two.send(&order("k").header("traceparent", TRACEPARENTS[1])).await;
     assert_eq!((first.is_replay(), replay.is_replay()), (false, true));
     assert_eq!(first.header("traceparent").or(replay.header("traceparent")), None);
-    let id = first.header("oncekey-operation-id").expect("an id").to_owned();
-    one.end().await;
-    two.end().await;
+    let id = first.header("oncekey-operation-id").expect("operation ID").to_owned();
+    one.stop().await;
+    two.stop().await;
 
-    // Both have drained: nothing is on its way any more.
+    // Shutdown has flushed all spans.
     let spans = collector.spans();
-    let ((trace, client), (later, later_client)) = (parts(CLIENT[0]), parts(CLIENT[1]));
-    let request = only(&spans, "POST", trace);
+    let ((trace, client), (retry_trace, retry_parent)) =
+        (parse_traceparent(TRACEPARENTS[0]), parse_traceparent(TRACEPARENTS[1]));
+    let request = single_span(&spans, "POST", trace);
     assert_eq!((request.parent.as_str(), request.kind, request.is_error), (client, 2, false));
     for (name, value) in [
         ("http.request.method", "POST"),
@@ -87,214 +87,216 @@ async fn a_replay_on_another_node_points_back_at_the_execution_that_the_upstream
         assert_eq!(request.attribute(name), Some(value), "{name}");
     }
     for (name, outcome) in [("claim", "granted"), ("execute", "completed"), ("record", "written")] {
-        let step = only(&spans, name, trace);
+        let step = single_span(&spans, name, trace);
         assert_eq!((&step.parent, step.attribute("oncekey.outcome")), (&request.span, Some(outcome)), "{name}");
         assert_eq!(step.attribute("oncekey.operation_id"), Some(id.as_str()), "{name}");
     }
-    let execution = only(&spans, "execute", trace);
+    let execution = single_span(&spans, "execute", trace);
     assert_eq!(
         (execution.attribute("oncekey.attempt"), execution.attribute("oncekey.route")),
         (Some("1"), Some("/orders"))
     );
-    let arrivals = upstream.arrivals();
+    let arrivals = upstream.requests();
     assert_eq!(arrivals.len(), 1);
     assert_eq!(arrivals[0].headers["traceparent"], format!("00-{trace}-{}-01", execution.span));
     assert_eq!(arrivals[0].headers["tracestate"], "vendor=1");
 
-    let repeated = only(&spans, "POST", later);
-    assert_eq!((repeated.parent.as_str(), repeated.attribute("oncekey.outcome")), (later_client, Some("replayed")));
-    let replayed = only(&spans, "replay", later);
+    let repeated = single_span(&spans, "POST", retry_trace);
+    assert_eq!((repeated.parent.as_str(), repeated.attribute("oncekey.outcome")), (retry_parent, Some("replayed")));
+    let replayed = single_span(&spans, "replay", retry_trace);
     assert_eq!(replayed.parent, repeated.span);
     assert_eq!(replayed.links, [(execution.trace.clone(), execution.span.clone())]);
-    assert_eq!(only(&spans, "claim", later).attribute("oncekey.outcome"), Some("held"));
+    assert_eq!(single_span(&spans, "claim", retry_trace).attribute("oncekey.outcome"), Some("held"));
     for span in &spans {
         assert_eq!(span.service, "oncekey");
-        let strange: Vec<_> = span.attributes.keys().filter(|name| !ATTRIBUTES.contains(&name.as_str())).collect();
-        assert!(strange.is_empty(), "{strange:?} of {span:?}");
+        let unexpected: Vec<_> = span.attributes.keys().filter(|name| !ATTRIBUTES.contains(&name.as_str())).collect();
+        assert!(unexpected.is_empty(), "{unexpected:?} of {span:?}");
     }
 }
 
 #[tokio::test]
-async fn a_duplicate_that_waits_is_a_span_and_points_at_what_it_waited_for() {
+async fn waiter_span_links_to_execution() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
     let url = collector.url();
     let settings = "[defaults]\nwait = \"60s\"\nmax_waiters = 1\n";
-    let gateway = Gateway::within(&exporting(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
     let call = |client: &str| order("k").header("x-test-gate", "g").header("traceparent", client);
-    let (slow, duplicate) = (call(CLIENT[0]), call(CLIENT[1]));
+    let (slow, duplicate) = (call(TRACEPARENTS[0]), call(TRACEPARENTS[1]));
     let duplicates = async {
-        upstream.arrived(1).await;
-        // Only one of them may wait, and the other one is told so while it does.
+        upstream.wait_for_requests(1).await;
+        // Only one may wait, so the other's in-progress response shows that a waiter exists.
         let (one, other) = (gateway.send(&duplicate), gateway.send(&duplicate));
         let (one, other) = (std::pin::pin!(one), std::pin::pin!(other));
-        let (turned_away, waiting) = match select(one, other).await {
-            Either::Left((answer, other)) => (answer, Either::Left(other)),
-            Either::Right((answer, one)) => (answer, Either::Right(one)),
+        let (overflow, waiting) = match select(one, other).await {
+            Either::Left((response, other)) => (response, Either::Left(other)),
+            Either::Right((response, one)) => (response, Either::Right(one)),
         };
-        assert_eq!(turned_away.problem(), Some("in-progress"));
-        upstream.open("g");
+        assert_eq!(overflow.problem(), Some("in-progress"));
+        upstream.open_gate("g");
         waiting.await
     };
     let (first, waited) = tokio::join!(gateway.send(&slow), duplicates);
     assert_eq!((first.is_replay(), waited.is_replay()), (false, true));
-    gateway.end().await;
+    gateway.stop().await;
 
     let spans = collector.spans();
-    let ((trace, _), (later, _)) = (parts(CLIENT[0]), parts(CLIENT[1]));
-    let with = |outcome: &str| {
-        let found = spans.iter().find(|span| span.trace == later && span.attribute("oncekey.outcome") == Some(outcome));
+    let ((trace, _), (retry_trace, _)) = (parse_traceparent(TRACEPARENTS[0]), parse_traceparent(TRACEPARENTS[1]));
+    let find_span = |outcome: &str| {
+        let found =
+            spans.iter().find(|span| span.trace == retry_trace && span.attribute("oncekey.outcome") == Some(outcome));
         found.unwrap_or_else(|| panic!("no {outcome} in {spans:#?}"))
     };
-    let (wait, request) = (with("answered"), with("waited"));
+    let (wait, request) = (find_span("answered"), find_span("waited"));
     assert_eq!((wait.name.as_str(), request.name.as_str(), &wait.parent), ("wait", "POST", &request.span));
-    let (execution, replay) = (only(&spans, "execute", trace), only(&spans, "replay", later));
+    let (execution, replay) = (single_span(&spans, "execute", trace), single_span(&spans, "replay", retry_trace));
     assert_eq!(replay.links, [(execution.trace.clone(), execution.span.clone())]);
     assert_eq!(replay.parent, request.span);
 }
 
-/// What the gateway says about a request is found by its trace; what it says about itself has none.
 #[tokio::test]
-async fn a_log_line_about_a_request_names_its_trace() {
+async fn only_request_logs_include_trace_id() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n";
-    let mut gateway = Gateway::within(&exporting(&url, "http/protobuf"), &upstream.url(), settings).await;
-    gateway.send(&order("k").header("x-test-cut", "fin").header("traceparent", CLIENT[0])).await;
-    gateway.send(&order("k").header("traceparent", CLIENT[1])).await;
+    let mut gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    gateway.send(&order("k").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
+    gateway.send(&order("k").header("traceparent", TRACEPARENTS[1])).await;
     gateway.process.terminate().expect("SIGTERM");
-    assert!(gateway.process.exited(PATIENCE).await.expect("it ends").success());
-    let log = gateway.process.stderr().whole().await;
-    let trace = |said: &str| {
-        let line = log.iter().find(|line| line.contains(said)).unwrap_or_else(|| panic!("{said}: {log:?}"));
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    let log = gateway.process.stderr().wait_for_eof().await;
+    let trace = |message: &str| {
+        let line = log.iter().find(|line| line.contains(message)).unwrap_or_else(|| panic!("{message}: {log:?}"));
         serde_json::from_str::<serde_json::Value>(line).expect("JSON")["trace_id"].as_str().map(str::to_owned)
     };
-    assert_eq!(trace("the outcome is unknown").as_deref(), Some(parts(CLIENT[0]).0));
-    assert_eq!(trace("an unknown outcome is taken over").as_deref(), Some(parts(CLIENT[1]).0));
+    assert_eq!(trace("the outcome is unknown").as_deref(), Some(parse_traceparent(TRACEPARENTS[0]).0));
+    assert_eq!(
+        trace("taking over an operation with an unknown outcome").as_deref(),
+        Some(parse_traceparent(TRACEPARENTS[1]).0)
+    );
     assert_eq!(trace("drained"), None);
 
     let gateway = Gateway::start(&upstream.url(), settings).await;
-    gateway.send(&order("off").header("x-test-cut", "fin").header("traceparent", CLIENT[0])).await;
-    gateway.process.stderr().wait_for("the outcome is unknown").await.expect("it is said");
+    gateway.send(&order("off").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
+    gateway.process.stderr().wait_for("the outcome is unknown").await.expect("log message");
     assert!(gateway.process.stderr().all().iter().all(|line| !line.contains("trace_id")));
 }
 
-/// Whatever the route makes of it, the upstream is told the span of this request, not that of the client.
+/// The upstream always receives the gateway's span as its parent.
 #[tokio::test]
-async fn requests_without_a_key_or_a_route_are_spans_too() {
+async fn keyless_and_unprotected_requests_are_traced() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\nkey = \"optional\"\n";
     let environment = [
-        &exporting(&url, "http/protobuf")[..],
+        &exporter_env(&url, "http/protobuf")[..],
         &[("OTEL_SERVICE_NAME", "shop"), ("OTEL_EXPORTER_OTLP_HEADERS", "x-tenant=a")],
     ]
     .concat();
-    let gateway = Gateway::within(&environment, &upstream.url(), settings).await;
-    let no_key = oncekey_testkit::Call::post("/orders").header("traceparent", CLIENT[0]);
-    let unguarded = oncekey_testkit::Call::get("/orders/7?q=1").header("traceparent", CLIENT[1]);
-    for call in [&no_key, &unguarded] {
+    let gateway = Gateway::start_with_env(&environment, &upstream.url(), settings).await;
+    let no_key = oncekey_testkit::TestRequest::post("/orders").header("traceparent", TRACEPARENTS[0]);
+    let unprotected = oncekey_testkit::TestRequest::get("/orders/7?q=1").header("traceparent", TRACEPARENTS[1]);
+    for call in [&no_key, &unprotected] {
         assert!(gateway.send(call).await.status.is_success());
     }
-    let garbled =
-        oncekey_testkit::Call::get("/orders/7").header("traceparent", "00-xyz-1-01").header("tracestate", "a=1");
-    assert!(gateway.send(&garbled).await.status.is_success());
-    gateway.end().await;
+    let malformed =
+        oncekey_testkit::TestRequest::get("/orders/7").header("traceparent", "00-xyz-1-01").header("tracestate", "a=1");
+    assert!(gateway.send(&malformed).await.status.is_success());
+    gateway.stop().await;
     let spans = collector.spans();
-    let arrivals = upstream.arrivals();
+    let arrivals = upstream.requests();
     for (client, (method, route, outcome), arrival) in
-        [(CLIENT[0], ("POST", "/orders", "no_key"), 0), (CLIENT[1], ("GET", "-", "unguarded"), 1)]
+        [(TRACEPARENTS[0], ("POST", "/orders", "no_key"), 0), (TRACEPARENTS[1], ("GET", "-", "unguarded"), 1)]
     {
-        let (trace, parent) = parts(client);
-        let request = only(&spans, method, trace);
+        let (trace, parent) = parse_traceparent(client);
+        let request = single_span(&spans, method, trace);
         assert_eq!((request.parent.as_str(), request.attribute("oncekey.route")), (parent, Some(route)));
         assert_eq!(request.attribute("oncekey.outcome"), Some(outcome));
         assert_eq!(arrivals[arrival].headers["traceparent"], format!("00-{trace}-{}-01", request.span));
         assert_eq!(request.service, "shop");
     }
-    // Where the client's is wrong a new trace begins, and what belongs to the old one is left out.
-    let begun = spans.iter().find(|span| span.parent.is_empty()).expect("a trace that begins here");
-    assert_eq!(arrivals[2].headers["traceparent"], format!("00-{}-{}-01", begun.trace, begun.span));
+    // An invalid `traceparent` starts a new trace and drops `tracestate`.
+    let root = spans.iter().find(|span| span.parent.is_empty()).expect("root span");
+    assert_eq!(arrivals[2].headers["traceparent"], format!("00-{}-{}-01", root.trace, root.span));
     assert_eq!(arrivals[2].headers.get("tracestate"), None);
     assert_eq!(collector.header("x-tenant").as_deref(), Some("a"));
 }
 
 #[tokio::test]
-async fn without_a_collector_context_passes_through_and_nothing_of_it_is_kept() {
+async fn context_passes_through_without_exporter() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "").await;
-    gateway.send(&order("k").header("traceparent", CLIENT[0]).header("tracestate", "vendor=1")).await;
-    let arrivals = upstream.arrivals();
-    assert_eq!(arrivals[0].headers["traceparent"], CLIENT[0]);
+    gateway.send(&order("k").header("traceparent", TRACEPARENTS[0]).header("tracestate", "vendor=1")).await;
+    let arrivals = upstream.requests();
+    assert_eq!(arrivals[0].headers["traceparent"], TRACEPARENTS[0]);
     assert_eq!(arrivals[0].headers["tracestate"], "vendor=1");
-    assert!(kept_head(&gateway).starts_with("1 201 stored\n"), "{}", kept_head(&gateway));
+    assert!(stored_head(&gateway).starts_with("1 201 stored\n"), "{}", stored_head(&gateway));
 }
 
-/// What a client leaves out of its trace is left out here, and told the upstream so; there is nothing to point back at.
+/// The client's sampling decision is honored and propagated.
 #[tokio::test]
-async fn an_execution_outside_the_sample_is_not_exported_and_not_kept() {
+async fn unsampled_trace_is_not_exported_or_stored() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
     let url = collector.url();
-    let gateway = Gateway::within(&exporting(&url, "http/protobuf"), &upstream.url(), "").await;
-    let (trace, _) = parts(CLIENT[0]);
-    gateway.send(&order("k").header("traceparent", &CLIENT[0].replace("-01", "-00"))).await;
-    assert!(kept_head(&gateway).starts_with("1 201 stored\n"), "{}", kept_head(&gateway));
-    let told = upstream.arrivals()[0].headers["traceparent"].to_str().expect("text").to_owned();
-    assert!(told.starts_with(&format!("00-{trace}-")) && told.ends_with("-00"), "{told}");
-    gateway.end().await;
+    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), "").await;
+    let (trace, _) = parse_traceparent(TRACEPARENTS[0]);
+    gateway.send(&order("k").header("traceparent", &TRACEPARENTS[0].replace("-01", "-00"))).await;
+    assert!(stored_head(&gateway).starts_with("1 201 stored\n"), "{}", stored_head(&gateway));
+    let traceparent = upstream.requests()[0].headers["traceparent"].to_str().expect("string").to_owned();
+    assert!(traceparent.starts_with(&format!("00-{trace}-")) && traceparent.ends_with("-00"), "{traceparent}");
+    gateway.stop().await;
     assert_eq!(collector.spans(), []);
 }
 
 #[tokio::test]
-async fn spans_travel_over_grpc_too() {
+async fn spans_are_exported_over_grpc() {
     let (upstream, collector) = (CountingUpstream::start().await, Collector::grpc().await);
     let url = collector.url();
-    let gateway = Gateway::within(&exporting(&url, "grpc"), &upstream.url(), "").await;
-    gateway.send(&order("k").header("traceparent", CLIENT[0])).await;
-    let execution = collector.named("execute", 1).await;
-    assert_eq!(execution[0].trace, parts(CLIENT[0]).0);
-    gateway.end().await;
+    let gateway = Gateway::start_with_env(&exporter_env(&url, "grpc"), &upstream.url(), "").await;
+    gateway.send(&order("k").header("traceparent", TRACEPARENTS[0])).await;
+    let execution = collector.wait_for_spans("execute", 1).await;
+    assert_eq!(execution[0].trace, parse_traceparent(TRACEPARENTS[0]).0);
+    gateway.stop().await;
 }
 
-/// A collector that takes connections and says nothing, and one that isn't there: requests are answered, and the end comes.
 #[tokio::test]
-async fn a_collector_that_hangs_or_is_away_fails_no_request_and_holds_up_no_end() {
+async fn collector_outage_does_not_affect_requests_or_shutdown() {
     let upstream = CountingUpstream::start().await;
-    let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let away = free_address().expect("a port");
-    for address in [silent.local_addr().expect("an address"), away] {
+    let silent = TcpListener::bind("127.0.0.1:0").expect("allocate port");
+    let closed_port = free_address().expect("allocate port");
+    for address in [silent.local_addr().expect("address"), closed_port] {
         for protocol in ["http/protobuf", "grpc"] {
             let url = format!("http://{address}");
-            // Far less room than there are spans.
-            let full = [("OTEL_BSP_MAX_QUEUE_SIZE", "16"), ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "8")];
-            let environment = [&exporting(&url, protocol)[..], &full[..]].concat();
-            let mut gateway = Gateway::within(&environment, &upstream.url(), "").await;
+            // Make the export queue overflow.
+            let small_queue = [("OTEL_BSP_MAX_QUEUE_SIZE", "16"), ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "8")];
+            let environment = [&exporter_env(&url, protocol)[..], &small_queue[..]].concat();
+            let mut gateway = Gateway::start_with_env(&environment, &upstream.url(), "").await;
             for n in 0..40 {
                 let key = format!("{address}-{}-{n}", protocol.len());
                 assert_eq!(gateway.send(&order(&key)).await.status, 201);
             }
-            if address == away {
-                gateway.process.stderr().wait_for("spans can't be exported").await.expect("it is said");
+            if address == closed_port {
+                gateway.process.stderr().wait_for("cannot export spans").await.expect("log message");
             }
             gateway.process.terminate().expect("SIGTERM");
-            assert!(gateway.process.exited(PATIENCE).await.expect("it ends").success());
-            let log = gateway.process.stderr().whole().await;
-            let said = log.iter().filter(|line| line.contains("spans can't be exported")).count();
-            assert!(said <= 1, "{log:?}");
+            assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+            let log = gateway.process.stderr().wait_for_eof().await;
+            let warnings = log.iter().filter(|line| line.contains("cannot export spans")).count();
+            assert!(warnings <= 1, "{log:?}");
         }
     }
 }
 
 #[test]
-fn what_is_asked_of_the_exporter_and_is_not_here_is_refused_at_start() {
+fn invalid_exporter_config_fails_startup() {
     for (name, value) in [("OTEL_TRACES_EXPORTER", "zipkin"), ("OTEL_EXPORTER_OTLP_ENDPOINT", "no url at all")] {
         let mut serve = oncekey();
         serve.args(["serve", "--upstream", "http://127.0.0.1:1", "--store", "memory:"]).env(name, value);
-        let refused = serve.output().expect("it runs");
-        let told = String::from_utf8_lossy(&refused.stderr).into_owned();
-        assert_eq!(refused.status.code(), Some(64), "{told}");
-        assert!(told.contains("OTEL_"), "{told}");
+        let rejected = serve.output().expect("run command");
+        let stderr = String::from_utf8_lossy(&rejected.stderr).into_owned();
+        assert_eq!(rejected.status.code(), Some(64), "{stderr}");
+        assert!(stderr.contains("OTEL_"), "{stderr}");
     }
-    // Other commands export nothing, and have nothing against it.
-    let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("it runs");
+    // Other commands do not export spans and ignore these variables.
+    let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("run command");
     assert_eq!(other.status.code(), Some(0), "{}", String::from_utf8_lossy(&other.stderr));
 }

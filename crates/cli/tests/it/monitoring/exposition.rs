@@ -1,13 +1,13 @@
-//! The `/metrics` of a real gateway, taken apart.
+//! Scrapes and parses `/metrics` from a running gateway.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncekey_testkit::{Call, CountingUpstream};
+use oncekey_testkit::{CountingUpstream, TestRequest};
 
-use crate::gateway::stand::{Gateway, order};
+use crate::gateway::harness::{Gateway, order};
 
-/// Every metric of the surface, and what belongs to it besides: kind and labels.
-const SURFACE: [(&str, &str, &[&str]); 24] = [
+/// The name, type and labels of every metric.
+const EXPECTED_METRICS: [(&str, &str, &[&str]); 24] = [
     ("oncekey_requests_total", "counter", &["route", "outcome"]),
     ("oncekey_problems_total", "counter", &["route", "code"]),
     ("oncekey_build_info", "gauge", &["version"]),
@@ -34,22 +34,22 @@ const SURFACE: [(&str, &str, &[&str]); 24] = [
     ("oncekey_store_clock_ahead", "gauge", &[]),
 ];
 
-/// A text in Prometheus' format.
+/// Parsed Prometheus text output.
 pub(super) struct Exposition {
     kinds: BTreeMap<String, String>,
     labels: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Exposition {
-    /// Of a gateway that has done a little of everything; and the text itself.
-    pub(super) async fn of_a_run() -> (Self, String) {
+    /// Sends a mix of requests to a gateway and returns its parsed and raw metrics.
+    pub(super) async fn scrape_gateway() -> (Self, String) {
         let upstream = CountingUpstream::start().await;
         let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
-        for call in [order("a"), order("a"), order("b").header("x-test-cut", "rst"), Call::get("/orders")] {
+        for call in [order("a"), order("a"), order("b").header("x-test-cut", "rst"), TestRequest::get("/orders")] {
             gateway.send(&call).await;
         }
-        let text = String::from_utf8(gateway.ask("/metrics").await.body.to_vec()).expect("UTF-8");
-        gateway.end().await;
+        let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+        gateway.stop().await;
         (Self::parse(&text), text)
     }
 
@@ -58,23 +58,24 @@ impl Exposition {
         let kinds: BTreeMap<_, _> = kinds.map(|(name, kind)| (name.to_owned(), kind.to_owned())).collect();
         let mut labels: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for line in text.lines().filter(|line| !line.starts_with('#') && !line.is_empty()) {
-            let end = line.find(['{', ' ']).expect("a name");
-            let of = labels.entry(base(&kinds, &line[..end]).to_owned()).or_default();
-            let inside =
-                line[end..].strip_prefix('{').and_then(|rest| rest.split_once("} ")).map_or("", |(inside, _)| inside);
-            let names = inside.split("\",").filter_map(|label| label.split_once('=')).map(|(name, _)| name);
-            of.extend(names.filter(|name| *name != "le").map(str::to_owned));
+            let end = line.find(['{', ' ']).expect("line has a name and a value");
+            let metric_labels = labels.entry(base_name(&kinds, &line[..end]).to_owned()).or_default();
+            let label_text = line[end..]
+                .strip_prefix('{')
+                .and_then(|rest| rest.split_once("} "))
+                .map_or("", |(label_text, _)| label_text);
+            let names = label_text.split("\",").filter_map(|label| label.split_once('=')).map(|(name, _)| name);
+            metric_labels.extend(names.filter(|name| *name != "le").map(str::to_owned));
         }
         Self { kinds, labels }
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
-        self.kinds.contains_key(base(&self.kinds, name))
+        self.kinds.contains_key(base_name(&self.kinds, name))
     }
 
-    /// Exactly those names, kinds and labels.
-    pub(super) fn assert_has_the_surface(&self) {
-        let found: BTreeMap<_, _> = self
+    pub(super) fn assert_expected_metrics(&self) {
+        let actual: BTreeMap<_, _> = self
             .kinds
             .iter()
             .map(|(name, kind)| {
@@ -82,19 +83,19 @@ impl Exposition {
                 (name.as_str(), (kind.as_str(), labels))
             })
             .collect();
-        let wanted =
-            SURFACE.map(|(name, kind, labels)| (name, (kind, labels.iter().copied().collect::<BTreeSet<_>>())));
-        assert_eq!(found, wanted.into());
+        let expected = EXPECTED_METRICS
+            .map(|(name, kind, labels)| (name, (kind, labels.iter().copied().collect::<BTreeSet<_>>())));
+        assert_eq!(actual, expected.into());
     }
 }
 
 /// The histogram that a series belongs to, or its own name.
-fn base<'a>(kinds: &BTreeMap<String, String>, series: &'a str) -> &'a str {
-    let of = ["_bucket", "_sum", "_count"].iter().find_map(|suffix| series.strip_suffix(suffix));
-    of.filter(|name| kinds.get(*name).is_some_and(|kind| kind == "histogram")).unwrap_or(series)
+fn base_name<'a>(kinds: &BTreeMap<String, String>, series: &'a str) -> &'a str {
+    let stem = ["_bucket", "_sum", "_count"].iter().find_map(|suffix| series.strip_suffix(suffix));
+    stem.filter(|name| kinds.get(*name).is_some_and(|kind| kind == "histogram")).unwrap_or(series)
 }
 
-/// The metrics of oncekey, and what rules make of them, that a text names.
+/// Returns the names of oncekey metrics and recording rules mentioned in `text`.
 pub(super) fn names_in(text: &str) -> BTreeSet<&str> {
     let words = text.split(|character: char| !(character.is_ascii_alphanumeric() || "_:".contains(character)));
     let words = words.map(|word| word.trim_end_matches(':'));

@@ -4,55 +4,67 @@ use brotli_decompressor::{
     Allocator, BrotliDecoderErrorCode, BrotliDecompressStream, BrotliResult, BrotliState, StandardAlloc,
 };
 
-use super::{Output, Undecoded};
+use super::{DecodeError, LimitedBuffer};
 
-/// Decoded bytes are taken out in pieces of this size.
-const PIECE: usize = 32 * 1024;
+const CHUNK_SIZE: usize = 32 * 1024;
 
 /// The decoder counts its input in 32 bits.
-const MOST_INPUT: usize = 1 << 30;
+const MAX_INPUT: usize = 1 << 30;
 
-/// What the decoder's tables may take in one piece, and its window beyond the decoded bytes.
-const TABLES: usize = 64 * 1024;
+/// Allowance in bytes for a decoder table, or for the part of the window that exceeds the output.
+const DECODER_OVERHEAD: usize = 64 * 1024;
 
-pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
-    let bytes = Bounded { inner: StandardAlloc::default(), most: max.saturating_mul(2).saturating_add(TABLES) };
-    // Strict: the extension for windows past 16 MiB is no part of the coding.
-    let mut state = BrotliState::new_strict(bytes, StandardAlloc::default(), StandardAlloc::default());
-    let mut output = Output::new(max);
-    let mut piece = vec![0; PIECE];
-    let (mut at, mut total) = (0, 0);
+pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
+    let allocator = LimitedAllocator {
+        inner: StandardAlloc::default(),
+        limit: max.saturating_mul(2).saturating_add(DECODER_OVERHEAD),
+    };
+    // Strict mode disables the large-window extension (over 16 MiB), which is not part of RFC 7932.
+    let mut state = BrotliState::new_strict(allocator, StandardAlloc::default(), StandardAlloc::default());
+    let mut output = LimitedBuffer::new(max);
+    let mut chunk = vec![0; CHUNK_SIZE];
+    let (mut offset, mut total) = (0, 0);
     loop {
-        let mut input = (body.len() - at).min(MOST_INPUT);
-        let (before, mut room, mut given) = (at, piece.len(), 0);
+        let mut input = (body.len() - offset).min(MAX_INPUT);
+        let (before, mut available, mut written) = (offset, chunk.len(), 0);
         let result = BrotliDecompressStream(
-            &mut input, &mut at, body, &mut room, &mut given, &mut piece, &mut total, &mut state,
+            &mut input,
+            &mut offset,
+            body,
+            &mut available,
+            &mut written,
+            &mut chunk,
+            &mut total,
+            &mut state,
         );
-        output.push(&piece[..given])?;
+        output.push(&chunk[..written])?;
         match result {
-            BrotliResult::ResultSuccess if at == body.len() => return Ok(output.bytes),
+            BrotliResult::ResultSuccess if offset == body.len() => return Ok(output.bytes),
             BrotliResult::NeedsMoreOutput => {}
-            BrotliResult::NeedsMoreInput if at > before && at < body.len() => {}
-            BrotliResult::ResultFailure if wants_a_larger_window(state.error_code) => return Err(Undecoded::TooLarge),
-            // It wants more input than there is, leaves some over, or found it damaged.
-            _ => return Err(Undecoded::Undecodable),
+            BrotliResult::NeedsMoreInput if offset > before && offset < body.len() => {}
+            BrotliResult::ResultFailure if is_window_alloc_error(state.error_code) => {
+                return Err(DecodeError::TooLarge);
+            }
+            // The input is truncated, is corrupt or has trailing data.
+            _ => return Err(DecodeError::Undecodable),
         }
     }
 }
 
-/// Gives the decoder its window only as far as the result may need it. The decoder doubles its window until what it has
-/// decoded and the piece that it begins fit in: one of more than twice `max` means that the two are more than `max`.
-struct Bounded {
+/// Limits the size of the decoder's window. The decoder doubles the window until the output so far
+/// and the next block fit, so a request for more than twice `max` implies that the output exceeds
+/// `max`.
+struct LimitedAllocator {
     inner: StandardAlloc,
-    most: usize,
+    limit: usize,
 }
 
-impl Allocator<u8> for Bounded {
+impl Allocator<u8> for LimitedAllocator {
     type AllocatedMemory = <StandardAlloc as Allocator<u8>>::AllocatedMemory;
 
-    /// Nothing stands for an allocation that failed.
+    /// The decoder treats an empty buffer as an allocation failure.
     fn alloc_cell(&mut self, length: usize) -> Self::AllocatedMemory {
-        if length > self.most { Self::AllocatedMemory::default() } else { self.inner.alloc_cell(length) }
+        if length > self.limit { Self::AllocatedMemory::default() } else { self.inner.alloc_cell(length) }
     }
 
     fn free_cell(&mut self, data: Self::AllocatedMemory) {
@@ -60,7 +72,7 @@ impl Allocator<u8> for Bounded {
     }
 }
 
-fn wants_a_larger_window(error: BrotliDecoderErrorCode) -> bool {
+fn is_window_alloc_error(error: BrotliDecoderErrorCode) -> bool {
     matches!(
         error,
         BrotliDecoderErrorCode::BROTLI_DECODER_ERROR_ALLOC_RING_BUFFER_1

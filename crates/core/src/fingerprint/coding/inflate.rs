@@ -5,55 +5,54 @@ use std::io::Read;
 use flate2::bufread::GzDecoder;
 use flate2::{Decompress, FlushDecompress, Status};
 
-use super::{Output, Undecoded};
+use super::{DecodeError, LimitedBuffer};
 
-/// Decoded bytes are taken out in pieces of this size.
-const PIECE: usize = 32 * 1024;
+const CHUNK_SIZE: usize = 32 * 1024;
 
-/// One member and nothing after it: some decoders pass over further ones.
-pub(super) fn gzip(body: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
+/// Accepts exactly one gzip member, because decoders disagree on whether to read additional ones.
+pub(super) fn gzip(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut reader = GzDecoder::new(body);
-    let mut output = Output::new(max);
-    let mut piece = vec![0; PIECE];
+    let mut output = LimitedBuffer::new(max);
+    let mut chunk = vec![0; CHUNK_SIZE];
     loop {
-        match reader.read(&mut piece) {
+        match reader.read(&mut chunk) {
             Ok(0) if reader.get_ref().is_empty() => return Ok(output.bytes),
-            Ok(0) | Err(_) => return Err(Undecoded::Undecodable),
-            Ok(length) => output.push(&piece[..length])?,
+            Ok(0) | Err(_) => return Err(DecodeError::Undecodable),
+            Ok(length) => output.push(&chunk[..length])?,
         }
     }
 }
 
-/// The zlib format, as the coding is defined, or bare deflate, as some clients understand it. Which one it is is never in
-/// doubt: zlib begins with a check of its own and ends with a checksum.
-pub(super) fn deflate(body: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
+/// Accepts the zlib format, as HTTP specifies, or the raw deflate that some clients send. The zlib
+/// header check and trailing checksum distinguish the two.
+pub(super) fn deflate(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     match inflate(body, true, max) {
-        Err(Undecoded::Undecodable) => inflate(body, false, max),
-        decided => decided,
+        Err(DecodeError::Undecodable) => inflate(body, false, max),
+        result => result,
     }
 }
 
-fn inflate(body: &[u8], zlib: bool, max: usize) -> Result<Vec<u8>, Undecoded> {
+fn inflate(body: &[u8], zlib: bool, max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut inflater = Decompress::new(zlib);
-    let mut output = Output::new(max);
-    let mut piece = vec![0; PIECE];
+    let mut output = LimitedBuffer::new(max);
+    let mut chunk = vec![0; CHUNK_SIZE];
     let mut rest = body;
     loop {
-        let (taken, given) = (inflater.total_in(), inflater.total_out());
-        let status = inflater.decompress(rest, &mut piece, FlushDecompress::None);
-        let status = status.map_err(|_| Undecoded::Undecodable)?;
-        let (taken, given) = (step(taken, inflater.total_in()), step(given, inflater.total_out()));
-        rest = &rest[taken..];
-        output.push(&piece[..given])?;
+        let (consumed, written) = (inflater.total_in(), inflater.total_out());
+        let status = inflater.decompress(rest, &mut chunk, FlushDecompress::None);
+        let status = status.map_err(|_| DecodeError::Undecodable)?;
+        let (consumed, written) = (delta(consumed, inflater.total_in()), delta(written, inflater.total_out()));
+        rest = &rest[consumed..];
+        output.push(&chunk[..written])?;
         match status {
             Status::StreamEnd if rest.is_empty() => return Ok(output.bytes),
-            Status::Ok | Status::BufError if taken > 0 || given > 0 => {}
-            // It wants more input than there is, or leaves some over.
-            _ => return Err(Undecoded::Undecodable),
+            Status::Ok | Status::BufError if consumed > 0 || written > 0 => {}
+            // The input is truncated or has trailing data.
+            _ => return Err(DecodeError::Undecodable),
         }
     }
 }
 
-fn step(before: u64, after: u64) -> usize {
-    usize::try_from(after - before).expect("a step stays within slices")
+fn delta(before: u64, after: u64) -> usize {
+    usize::try_from(after - before).expect("progress is limited by the slice length")
 }

@@ -2,30 +2,30 @@
 
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-use super::Undecoded;
+use super::DecodeError;
 
-/// One frame and nothing before or after it: some decoders pass over further ones.
+/// Accepts exactly one frame, because decoders disagree on whether to read additional ones.
 ///
-/// It is decoded until it ends or is larger than there is room for, by at most one block of 128 KiB.
-pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, Undecoded> {
+/// Decoding overshoots `max` by at most one 128 KiB block before it stops.
+pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut rest = body;
     let mut frame = FrameDecoder::new();
     frame.set_max_window_size(u64::MAX);
-    frame.init(&mut rest).map_err(|_| Undecoded::Undecodable)?;
-    let upto = BlockDecodingStrategy::UptoBytes(max.saturating_add(1));
-    let ended = frame.decode_blocks(&mut rest, upto).map_err(|_| Undecoded::Undecodable)?;
-    if !ended {
-        return Err(Undecoded::TooLarge);
+    frame.init(&mut rest).map_err(|_| DecodeError::Undecodable)?;
+    let strategy = BlockDecodingStrategy::UptoBytes(max.saturating_add(1));
+    let finished = frame.decode_blocks(&mut rest, strategy).map_err(|_| DecodeError::Undecodable)?;
+    if !finished {
+        return Err(DecodeError::TooLarge);
     }
     let length = frame.can_collect();
     if length > max {
-        return Err(Undecoded::TooLarge);
+        return Err(DecodeError::TooLarge);
     }
     let mut decoded = Vec::with_capacity(length);
-    frame.collect_to_writer(&mut decoded).map_err(|_| Undecoded::Undecodable)?;
-    let sum_is_wrong = frame.get_checksum_from_data().is_some_and(|sum| frame.get_calculated_checksum() != Some(sum));
+    frame.collect_to_writer(&mut decoded).map_err(|_| DecodeError::Undecodable)?;
+    let bad_checksum = frame.get_checksum_from_data().is_some_and(|sum| frame.get_calculated_checksum() != Some(sum));
     let size = frame.content_size();
-    let size_is_wrong = size != 0 && size != length as u64;
-    let right = rest.is_empty() && !sum_is_wrong && !size_is_wrong;
-    right.then_some(decoded).ok_or(Undecoded::Undecodable)
+    let bad_size = size != 0 && size != length as u64;
+    let is_valid = rest.is_empty() && !bad_checksum && !bad_size;
+    is_valid.then_some(decoded).ok_or(DecodeError::Undecodable)
 }

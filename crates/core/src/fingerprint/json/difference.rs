@@ -1,59 +1,56 @@
-//! Where two JSON bodies differ, by pointer. Works on their canonical forms, which are JSON without white space.
+//! Compares two canonical JSON documents and reports differences by JSON pointer.
 
 use std::cmp::Ordering;
 
 use super::Document;
 use crate::fingerprint::pointer::escape;
 
-/// A place at which two documents differ, with the canonical form of what each has there. Items of arrays count without
-/// those that were left out.
-pub(in crate::fingerprint) type Place = (String, [Option<String>; 2]);
+/// A JSON pointer and each document's canonical value there. Array indexes do not count ignored items.
+pub(in crate::fingerprint) type JsonDifference = (String, [Option<String>; 2]);
 
-/// All places, in the order of the documents. None exactly if the canonical forms are equal.
-pub(in crate::fingerprint) fn places(one: &Document, other: &Document) -> Vec<Place> {
-    let mut comparing = Comparing::default();
-    let [one, other] = [one, other].map(|document| read(&mut document.form()));
-    comparing.values([Some(&one), Some(&other)]);
-    comparing.places
+/// Returns the differences in document order. Empty if and only if the canonical forms are equal.
+pub(in crate::fingerprint) fn diff_json(left: &Document, right: &Document) -> Vec<JsonDifference> {
+    let mut differ = Differ::default();
+    let [left, right] = [left, right].map(|document| parse_value(&mut document.as_str()));
+    differ.diff_values([Some(&left), Some(&right)]);
+    differ.diffs
 }
 
-/// A value, with its canonical form.
 struct Value<'a> {
-    form: &'a str,
+    canonical: &'a str,
     kind: Kind<'a>,
 }
 
 enum Kind<'a> {
     Scalar,
     Array(Vec<Value<'a>>),
-    /// Names unescaped, in their order.
+    /// Members in order, with unescaped names.
     Object(Vec<(String, Value<'a>)>),
 }
 
-/// Reads the value that `rest` begins with.
-fn read<'a>(rest: &mut &'a str) -> Value<'a> {
-    let whole = *rest;
-    let kind = match whole.as_bytes().first() {
-        Some(b'[') => Kind::Array(list(rest, read)),
-        Some(b'{') => Kind::Object(list(rest, |rest| {
-            let name = string(rest);
+fn parse_value<'a>(rest: &mut &'a str) -> Value<'a> {
+    let input = *rest;
+    let kind = match input.as_bytes().first() {
+        Some(b'[') => Kind::Array(parse_list(rest, parse_value)),
+        Some(b'{') => Kind::Object(parse_list(rest, |rest| {
+            let name = parse_string(rest);
             *rest = &rest[1..]; // the colon
-            (name, read(rest))
+            (name, parse_value(rest))
         })),
         Some(b'"') => {
-            string(rest);
+            parse_string(rest);
             Kind::Scalar
         }
         _ => {
-            *rest = &whole[whole.find([',', ']', '}']).unwrap_or(whole.len())..];
+            *rest = &input[input.find([',', ']', '}']).unwrap_or(input.len())..];
             Kind::Scalar
         }
     };
-    Value { form: &whole[..whole.len() - rest.len()], kind }
+    Value { canonical: &input[..input.len() - rest.len()], kind }
 }
 
-/// What stands between two brackets.
-fn list<'a, T>(rest: &mut &'a str, item: impl Fn(&mut &'a str) -> T) -> Vec<T> {
+/// Parses the comma-separated items of an array or object.
+fn parse_list<'a, T>(rest: &mut &'a str, item: impl Fn(&mut &'a str) -> T) -> Vec<T> {
     let mut items = Vec::new();
     *rest = &rest[1..];
     while !rest.starts_with([']', '}']) {
@@ -64,20 +61,20 @@ fn list<'a, T>(rest: &mut &'a str, item: impl Fn(&mut &'a str) -> T) -> Vec<T> {
     items
 }
 
-/// A string, unescaped.
-fn string(rest: &mut &str) -> String {
+/// Parses and unescapes a string.
+fn parse_string(rest: &mut &str) -> String {
     let mut text = String::new();
     let mut characters = rest[1..].chars();
     loop {
-        match characters.next().expect("a string of a canonical form ends") {
+        match characters.next().expect("canonical strings are terminated") {
             '"' => break,
             '\\' => text.push(match characters.next() {
                 Some('u') => {
                     let code = &characters.as_str()[..4];
                     characters = characters.as_str()[4..].chars();
-                    u32::from_str_radix(code, 16).ok().and_then(char::from_u32).expect("it escapes a control character")
+                    u32::from_str_radix(code, 16).ok().and_then(char::from_u32).expect("canonical escapes are valid")
                 }
-                escaped => escaped.expect("a string of a canonical form ends"),
+                escaped => escaped.expect("canonical strings are terminated"),
             }),
             character => text.push(character),
         }
@@ -87,50 +84,51 @@ fn string(rest: &mut &str) -> String {
 }
 
 #[derive(Default)]
-struct Comparing {
+struct Differ {
     path: String,
-    places: Vec<Place>,
+    diffs: Vec<JsonDifference>,
 }
 
-impl Comparing {
-    fn values(&mut self, values: [Option<&Value<'_>>; 2]) {
+impl Differ {
+    fn diff_values(&mut self, values: [Option<&Value<'_>>; 2]) {
         match values.map(|value| value.map(|value| &value.kind)) {
-            [Some(Kind::Object(one)), Some(Kind::Object(other))] => self.members(one, other),
-            [Some(Kind::Array(one)), Some(Kind::Array(other))] => {
-                for index in 0..one.len().max(other.len()) {
-                    self.below(&index.to_string(), [one.get(index), other.get(index)]);
+            [Some(Kind::Object(left)), Some(Kind::Object(right))] => self.diff_members(left, right),
+            [Some(Kind::Array(left)), Some(Kind::Array(right))] => {
+                for index in 0..left.len().max(right.len()) {
+                    self.diff_child(&index.to_string(), [left.get(index), right.get(index)]);
                 }
             }
             _ => {
-                let [one, other] = values.map(|value| value.map(|value| value.form));
-                if one != other {
-                    self.places.push((self.path.clone(), [one, other].map(|form| form.map(ToOwned::to_owned))));
+                let [left, right] = values.map(|value| value.map(|value| value.canonical));
+                if left != right {
+                    self.diffs
+                        .push((self.path.clone(), [left, right].map(|canonical| canonical.map(ToOwned::to_owned))));
                 }
             }
         }
     }
 
-    /// Both are sorted by name.
-    fn members(&mut self, one: &[(String, Value<'_>)], other: &[(String, Value<'_>)]) {
-        let (mut one, mut other) = (one.iter().peekable(), other.iter().peekable());
+    /// Both slices must be sorted by name.
+    fn diff_members(&mut self, left: &[(String, Value<'_>)], right: &[(String, Value<'_>)]) {
+        let (mut left, mut right) = (left.iter().peekable(), right.iter().peekable());
         loop {
-            let (order, name) = match (one.peek(), other.peek()) {
+            let (order, name) = match (left.peek(), right.peek()) {
                 (None, None) => return,
-                (Some((ours, _)), None) => (Ordering::Less, ours),
-                (None, Some((theirs, _))) => (Ordering::Greater, theirs),
-                (Some((ours, _)), Some((theirs, _))) => (ours.cmp(theirs), ours.min(theirs)),
+                (Some((left_name, _)), None) => (Ordering::Less, left_name),
+                (None, Some((right_name, _))) => (Ordering::Greater, right_name),
+                (Some((left_name, _)), Some((right_name, _))) => (left_name.cmp(right_name), left_name.min(right_name)),
             };
-            let here = if order.is_le() { one.next() } else { None };
-            let there = if order.is_ge() { other.next() } else { None };
-            self.below(&escape(name), [here, there].map(|member| member.map(|(_, value)| value)));
+            let left_member = if order.is_le() { left.next() } else { None };
+            let right_member = if order.is_ge() { right.next() } else { None };
+            self.diff_child(&escape(name), [left_member, right_member].map(|member| member.map(|(_, value)| value)));
         }
     }
 
-    fn below(&mut self, name: &str, values: [Option<&Value<'_>>; 2]) {
+    fn diff_child(&mut self, name: &str, values: [Option<&Value<'_>>; 2]) {
         let length = self.path.len();
         self.path.push('/');
         self.path.push_str(name);
-        self.values(values);
+        self.diff_values(values);
         self.path.truncate(length);
     }
 }

@@ -1,16 +1,18 @@
-//! JSON as Python's `json.loads` and `json.dumps(…, sort_keys=True)` spell it, which the seed's fingerprints were made of.
+//! Reproduces Python's `json.loads` followed by `json.dumps(…, sort_keys=True)`, which legacy
+//! fingerprints are based on.
 //!
-//! Integers keep every digit; what has a fraction or an exponent is a double, spelled as `repr` does; of members of one name
-//! the last counts. What Python alone takes for JSON (`NaN`, a lone surrogate) has no form here.
+//! Integers keep every digit. Numbers with a fraction or exponent become doubles and are formatted
+//! like `repr`. The last duplicate member wins. Python's extensions to JSON (`NaN`, lone
+//! surrogates) are not supported.
 
 use std::io::Write;
 
-use super::Reader;
+use super::Parser;
 
-/// How `json.dumps` was told to spell what it writes.
+/// Formatting options of `json.dumps`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::fingerprint) struct Style {
-    /// `separators=(",", ":")`, else a space follows each.
+    /// `separators=(",", ":")`. Otherwise a space follows each separator.
     pub(in crate::fingerprint) compact: bool,
     /// `ensure_ascii`, which is Python's default.
     pub(in crate::fingerprint) ascii: bool,
@@ -26,12 +28,12 @@ impl Style {
     }
 }
 
-/// A body in a spelling of Python's. `None` if it isn't JSON.
-pub(in crate::fingerprint) fn spelled(body: &[u8], style: Style) -> Option<String> {
-    Some(Reader::new(std::str::from_utf8(body).ok()?, Some(style)).document(&[])?.form)
+/// Reformats a body as Python would. Returns `None` if it is not JSON.
+pub(in crate::fingerprint) fn dumps(body: &[u8], style: Style) -> Option<String> {
+    Some(Parser::new(std::str::from_utf8(body).ok()?, Some(style)).document(&[])?.canonical)
 }
 
-/// Appends a string as `json.dumps` spells it.
+/// Appends a string, escaped as by `json.dumps`.
 pub(in crate::fingerprint) fn write_string(text: &str, ascii: bool, out: &mut Vec<u8>) {
     out.push(b'"');
     for character in text.chars() {
@@ -56,7 +58,7 @@ fn write_escape(unit: u16, out: &mut Vec<u8>) {
     let _ = write!(out, "\\u{unit:04x}");
 }
 
-/// Appends a number that JSON's grammar allows as Python spells it.
+/// Appends a valid JSON number in Python's format.
 pub(super) fn write_number(number: &str, out: &mut Vec<u8>) -> Option<()> {
     if number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') {
         out.extend_from_slice(if number == "-0" { "0" } else { number }.as_bytes());
@@ -67,7 +69,8 @@ pub(super) fn write_number(number: &str, out: &mut Vec<u8>) -> Option<()> {
         out.extend_from_slice(if value > 0.0 { b"Infinity" } else { b"-Infinity" });
         return Some(());
     }
-    // The shortest digits that give the same double, as `repr` has them; where it puts the point is Python's own.
+    // Rust and `repr` both print the shortest digits that round-trip. They differ in when they use
+    // an exponent.
     let shortest = format!("{value:e}");
     let (mantissa, exponent) = shortest.split_once('e')?;
     let exponent: i32 = exponent.parse().ok()?;

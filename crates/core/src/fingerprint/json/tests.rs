@@ -1,41 +1,41 @@
-//! Tests of the canonical form: single cases by rule, and a model that is rendered in many ways.
+//! Example-based and property tests for canonical JSON.
 
 mod model;
 
 use proptest::prelude::*;
 
 use super::Document;
-use model::{Choices, model, render};
+use model::{Rng, model, render};
 
 fn canonical(body: &[u8]) -> Option<Vec<u8>> {
-    Document::read(body, &[]).map(|document| document.form().as_bytes().to_vec())
+    Document::parse(body, &[]).map(|document| document.as_str().as_bytes().to_vec())
 }
 
-fn form(body: &str) -> Option<String> {
+fn canonical_str(body: &str) -> Option<String> {
     canonical(body.as_bytes()).map(|form| String::from_utf8(form).unwrap())
 }
 
 #[track_caller]
-fn assert_form(body: &str, expected: &str) {
-    assert_eq!(form(body).as_deref(), Some(expected), "{body}");
+fn assert_canonical(body: &str, expected: &str) {
+    assert_eq!(canonical_str(body).as_deref(), Some(expected), "{body}");
 }
 
 #[track_caller]
 fn assert_raw(body: &str) {
-    assert_eq!(form(body), None, "{body}");
+    assert_eq!(canonical_str(body), None, "{body}");
 }
 
 #[test]
-fn white_space_member_order_and_escapes_are_gone_from_the_form() {
-    assert_form(" {\t\"b\" : [ 1 , true ] ,\r\n\"a\":null, \"\":{ } } ", r#"{"":{},"a":null,"b":[1,true]}"#);
-    assert_form(r#""\u0041\/\b\f\n\r\t\"\\\u00e9\ud83d\ude00""#, r#""A/\u0008\u000c\u000a\u000d\u0009\"\\é😀""#);
-    assert_form("\"\u{7f}\u{2028}\"", "\"\u{7f}\u{2028}\"");
-    assert_form("false", "false");
+fn normalizes_whitespace_member_order_and_escapes() {
+    assert_canonical(" {\t\"b\" : [ 1 , true ] ,\r\n\"a\":null, \"\":{ } } ", r#"{"":{},"a":null,"b":[1,true]}"#);
+    assert_canonical(r#""\u0041\/\b\f\n\r\t\"\\\u00e9\ud83d\ude00""#, r#""A/\u0008\u000c\u000a\u000d\u0009\"\\é😀""#);
+    assert_canonical("\"\u{7f}\u{2028}\"", "\"\u{7f}\u{2028}\"");
+    assert_canonical("false", "false");
 }
 
 #[test]
-fn members_are_sorted_by_their_unescaped_names() {
-    assert_form(r#"{"b":1,"\u0061":2,"\"":3,"B":4,"aa":5,"é":6}"#, r#"{"\"":3,"B":4,"a":2,"aa":5,"b":1,"é":6}"#);
+fn sorts_members_by_unescaped_name() {
+    assert_canonical(r#"{"b":1,"\u0061":2,"\"":3,"B":4,"aa":5,"é":6}"#, r#"{"\"":3,"B":4,"a":2,"aa":5,"b":1,"é":6}"#);
 }
 
 #[test]
@@ -57,17 +57,17 @@ fn numbers_are_exact_decimals() {
         ("9007199254740993", "9007199254740993"),
         ("1e999999999", "1e999999999"),
     ] {
-        assert_form(body, expected);
+        assert_canonical(body, expected);
     }
 }
 
 #[test]
-fn an_exponent_must_fit_64_bits_as_written_and_as_it_results() {
-    assert_form("1e9223372036854775807", "1e9223372036854775807");
-    assert_form("1e-9223372036854775808", "1e-9223372036854775808");
-    assert_form("1.0e9223372036854775807", "1e9223372036854775807");
-    assert_form("1.0e-9223372036854775808", "1e-9223372036854775808");
-    assert_form("1e+000000000000000000000000000000003", "1e3");
+fn written_and_normalized_exponents_must_fit_64_bits() {
+    assert_canonical("1e9223372036854775807", "1e9223372036854775807");
+    assert_canonical("1e-9223372036854775808", "1e-9223372036854775808");
+    assert_canonical("1.0e9223372036854775807", "1e9223372036854775807");
+    assert_canonical("1.0e-9223372036854775808", "1e-9223372036854775808");
+    assert_canonical("1e+000000000000000000000000000000003", "1e3");
     assert_raw("1e9223372036854775808");
     assert_raw("1e-9223372036854775809");
     assert_raw("10e9223372036854775807");
@@ -76,7 +76,7 @@ fn an_exponent_must_fit_64_bits_as_written_and_as_it_results() {
 }
 
 #[test]
-fn what_is_not_json_has_no_form() {
+fn rejects_invalid_json() {
     for body in [
         "",
         " ",
@@ -139,15 +139,15 @@ fn what_is_not_json_has_no_form() {
 }
 
 #[test]
-fn repeated_member_names_have_no_form_however_they_are_spelled() {
+fn rejects_duplicate_member_names() {
     assert_raw(r#"{"a":1,"a":1}"#);
     assert_raw(r#"{"a":1,"b":2,"\u0061":1}"#);
     assert_raw(r#"[{"x":{"":1,"":2}}]"#);
-    assert_form(r#"{"a":{"a":1},"b":{"a":1}}"#, r#"{"a":{"a":1},"b":{"a":1}}"#);
+    assert_canonical(r#"{"a":{"a":1},"b":{"a":1}}"#, r#"{"a":{"a":1},"b":{"a":1}}"#);
 }
 
 #[test]
-fn lone_surrogates_have_no_form() {
+fn rejects_lone_surrogates() {
     for text in [
         r"\ud83d",
         r"\ude00",
@@ -163,21 +163,20 @@ fn lone_surrogates_have_no_form() {
 }
 
 #[test]
-fn nesting_counts_arrays_and_objects_alike() {
+fn depth_limit_counts_arrays_and_objects() {
     let nested = |depth: usize| {
         let (open, close): (String, String) =
             (0..depth).map(|level| if level % 2 == 0 { ("[", "]") } else { ("{\"a\":", "}") }).unzip();
         let close: String = close.chars().rev().collect();
         format!("{open}1{close}")
     };
-    assert_form(&nested(128), &nested(128));
+    assert_canonical(&nested(128), &nested(128));
     assert_raw(&nested(129));
 }
 
-/// A mebibyte of brackets overflows the stack of a parser that doesn't count, and a mebibyte of small things keeps one
-/// busy for minutes that copies or compares each with all.
+/// These inputs would overflow the stack without a depth limit, or take minutes with a quadratic parser.
 #[test]
-fn a_mebibyte_of_anything_is_read_in_one_go() {
+fn handles_large_adversarial_input() {
     const MEBIBYTE: usize = 1 << 20;
     assert_raw(&"[".repeat(MEBIBYTE));
     assert_raw(&"{\"a\":".repeat(MEBIBYTE / 5));
@@ -185,69 +184,69 @@ fn a_mebibyte_of_anything_is_read_in_one_go() {
     assert_raw(&format!("\"{}", "\\\\".repeat(MEBIBYTE / 2)));
 
     let digits = "7".repeat(MEBIBYTE);
-    assert_form(&digits, &digits);
-    assert_form(&format!("1{}", "0".repeat(MEBIBYTE)), "1e1048576");
+    assert_canonical(&digits, &digits);
+    assert_canonical(&format!("1{}", "0".repeat(MEBIBYTE)), "1e1048576");
 
     let names: Vec<_> = (0..80_000).map(|number| format!("\"{number:06}\":0")).collect();
     let backwards: Vec<_> = names.iter().rev().cloned().collect();
     let [names, backwards] = [names, backwards].map(|names| format!("{{{}}}", names.join(",")));
-    assert_form(&backwards, &names);
+    assert_canonical(&backwards, &names);
     let (open, close) = ("{\"b\":".repeat(127), ",\"a\":0}".repeat(127));
-    let deep = form(&format!("{open}{backwards}{close}")).unwrap();
+    let deep = canonical_str(&format!("{open}{backwards}{close}")).unwrap();
     assert_eq!(deep.len(), names.len() + open.len() + close.len());
     assert!(deep.starts_with("{\"a\":0,\"b\":{\"a\":0,\"b\":"));
 }
 
 proptest! {
     #[test]
-    fn a_value_has_one_form_however_it_is_rendered(value in model(), seed in any::<u64>()) {
-        let mut choices = Choices::new(seed);
-        let first = form(&render(&value, &mut choices));
+    fn rendering_does_not_affect_canonical_form(value in model(), seed in any::<u64>()) {
+        let mut rng = Rng::new(seed);
+        let first = canonical_str(&render(&value, &mut rng));
         prop_assert!(first.is_some());
-        prop_assert_eq!(first, form(&render(&value, &mut choices)));
+        prop_assert_eq!(first, canonical_str(&render(&value, &mut rng)));
     }
 
     #[test]
-    fn forms_are_equal_exactly_if_the_values_are(one in model(), other in model(), seed in any::<u64>()) {
-        let mut choices = Choices::new(seed);
-        let forms = [&one, &other].map(|value| form(&render(value, &mut choices)));
-        prop_assert_eq!(forms[0] == forms[1], one == other);
+    fn forms_match_iff_values_match(left in model(), right in model(), seed in any::<u64>()) {
+        let mut rng = Rng::new(seed);
+        let forms = [&left, &right].map(|value| canonical_str(&render(value, &mut rng)));
+        prop_assert_eq!(forms[0] == forms[1], left == right);
     }
 
     #[test]
-    fn one_change_within_a_value_changes_its_form(value in model(), seed in any::<u64>()) {
-        let mut choices = Choices::new(seed);
-        let changed = model::changed(&value, &mut choices);
+    fn mutation_changes_canonical_form(value in model(), seed in any::<u64>()) {
+        let mut rng = Rng::new(seed);
+        let changed = model::mutate(&value, &mut rng);
         prop_assert_ne!(&value, &changed);
-        prop_assert_ne!(form(&render(&value, &mut choices)), form(&render(&changed, &mut choices)));
+        prop_assert_ne!(canonical_str(&render(&value, &mut rng)), canonical_str(&render(&changed, &mut rng)));
     }
 
     #[test]
-    fn a_form_is_json_and_its_own_form(value in model(), seed in any::<u64>()) {
-        let first = form(&render(&value, &mut Choices::new(seed))).unwrap();
+    fn canonical_form_is_valid_json_and_idempotent(value in model(), seed in any::<u64>()) {
+        let first = canonical_str(&render(&value, &mut Rng::new(seed))).unwrap();
         prop_assert!(serde_json::from_str::<serde::de::IgnoredAny>(&first).is_ok());
-        prop_assert_eq!(form(&first), Some(first));
+        prop_assert_eq!(canonical_str(&first), Some(first));
     }
 
     #[test]
-    fn what_has_a_form_is_json_to_others_too(body in "[\\[\\]{}\",:\\\\u0-9eE+\\-. dDtrflsn]{0,12}") {
-        if form(&body).is_some() {
+    fn serde_json_accepts_all_accepted_input(body in "[\\[\\]{}\",:\\\\u0-9eE+\\-. dDtrflsn]{0,12}") {
+        if canonical_str(&body).is_some() {
             prop_assert!(serde_json::from_str::<serde::de::IgnoredAny>(&body).is_ok());
         }
     }
 
     #[test]
-    fn bytes_never_panic(body in proptest::collection::vec(any::<u8>(), 0..64)) {
+    fn arbitrary_bytes_never_panic(body in proptest::collection::vec(any::<u8>(), 0..64)) {
         if let Some(form) = canonical(&body) {
             prop_assert_eq!(canonical(&form), Some(form));
         }
     }
 
     #[test]
-    fn damaged_json_never_panics(value in model(), seed in any::<u64>(), byte in any::<u8>()) {
-        let mut body = render(&value, &mut Choices::new(seed)).into_bytes();
-        let at = usize::try_from(seed).unwrap() % body.len();
-        body[at] = byte;
+    fn corrupt_json_never_panics(value in model(), seed in any::<u64>(), byte in any::<u8>()) {
+        let mut body = render(&value, &mut Rng::new(seed)).into_bytes();
+        let index = usize::try_from(seed).unwrap() % body.len();
+        body[index] = byte;
         if let Some(form) = canonical(&body) {
             prop_assert_eq!(canonical(&form), Some(form));
         }

@@ -1,29 +1,32 @@
-//! Negative controls: with its rule broken, a test of this module fails. Each runs in a process of its own, since rules are
-//! broken for a whole process.
+//! Negative controls. Each runs in a subprocess because `ONCEKEYTEST_BREAK` affects the whole process.
 
 use std::process::Command;
 
 /// Whether a test of this binary passes while a rule is broken; an empty rule breaks nothing.
 fn passes(test: &str, rule: &str) -> bool {
     let binary = std::env::current_exe().expect("this binary has a path");
-    let run = Command::new(binary).args(["--exact", test]).env("ONCEKEYTEST_BREAK", rule).output().expect("it runs");
-    let said = String::from_utf8_lossy(&run.stdout).into_owned();
-    assert!(said.contains("running 1 test"), "there is no test `{test}`: {said}");
+    let run = Command::new(binary)
+        .args(["--exact", test])
+        .env("ONCEKEYTEST_BREAK", rule)
+        .output()
+        .expect("the test binary runs");
+    let stdout = String::from_utf8_lossy(&run.stdout).into_owned();
+    assert!(stdout.contains("running 1 test"), "there is no test `{test}`: {stdout}");
     run.status.success()
 }
 
 #[test]
-fn each_broken_rule_is_caught() {
+fn control_each_broken_rule_fails_its_test() {
     for (rule, test) in [
-        ("answer_before_record", "nothing_is_answered_before_the_end_and_a_client_that_leaves_changes_nothing"),
-        ("tie_to_client", "nothing_is_answered_before_the_end_and_a_client_that_leaves_changes_nothing"),
-        ("commit_errors", "an_answer_after_which_a_retry_may_run_leaves_nothing_and_is_given_as_it_is"),
-        ("keep_declined_rows", "an_error_that_is_recorded_leaves_no_rows"),
+        ("answer_before_record", "commit_precedes_response_and_survives_disconnect"),
+        ("tie_to_client", "commit_precedes_response_and_survives_disconnect"),
+        ("commit_errors", "retryable_response_rolls_back_everything"),
+        ("keep_declined_rows", "recorded_error_rolls_back_rows"),
         ("no_flights", "five_hundred_duplicates_hold_one_transaction"),
-        ("unsettled_commits", "ends::a_commit_that_nobody_can_tell_of_is_unknown_until_its_retry_finds_out"),
+        ("unsettled_commits", "finish::ambiguous_commit_is_resolved_by_retry"),
     ] {
         let test = format!("transactions::{test}");
-        assert!(passes(&test, ""), "{test} passes while no rule is broken");
-        assert!(!passes(&test, rule), "{test} doesn't notice that {rule} is broken");
+        assert!(passes(&test, ""), "{test} must pass when no rule is broken");
+        assert!(!passes(&test, rule), "{test} must fail with {rule}");
     }
 }

@@ -1,67 +1,65 @@
-//! Why a step is not there, and what a client is told of it.
+//! Step errors and their HTTP responses.
 
 use axum_core::response::{IntoResponse, Response};
 use http::{StatusCode, header};
 use oncekey_store::StoreError;
 
-use super::Trouble;
+use super::TransactionError;
 use crate::transactions::PgTransactionError;
 
-/// Why a step was not read or saved.
+/// An error reading or saving a step.
 ///
-/// As an answer of axum's it is a 503 that leaves the outcome unknown, so that a retry goes on from what was saved (E7); but
-/// [`PgStepsError::Unclaimed`], before which nothing was done, is a 500.
+/// As an axum response, it is a 503 that leaves the outcome unknown, so a retry resumes from the
+/// saved steps. [`PgStepsError::Unclaimed`] is a 500 instead, because nothing has run.
 #[derive(Debug, thiserror::Error)]
 pub enum PgStepsError {
-    /// The request isn't executed under a claim: its route isn't guarded, it has no key, or it is in transactional mode.
-    #[error(
-        "the request has no key, its route isn't guarded, or it is in transactional mode: there are no steps to go on from"
-    )]
+    /// The request has no key, or its route is unprotected or transactional.
+    #[error("steps are unavailable: the request has no key, or its route is unprotected or transactional")]
     Unclaimed,
-    /// The record is another execution's by now, or gone (E4). Nothing was saved.
-    #[error("this execution was taken over: another one goes on, or has ended")]
+    /// Another attempt owns the record, or it was deleted. Nothing was saved.
+    #[error("another attempt has taken over the operation")]
     TakenOver,
-    /// Another value was saved under this name.
-    #[error("a step of this name was saved before")]
-    SavedBefore,
-    /// The name can't be used.
-    #[error("a step's name has 1 to 64 bytes, and none of them is NUL")]
-    Name,
+    /// A different value is saved under this name.
+    #[error("a step with this name has already been saved")]
+    AlreadySaved,
+    /// The name is empty, too long or contains NUL.
+    #[error("a step name must be 1 to 64 bytes long and must not contain NUL")]
+    InvalidName,
     /// The value is too long.
-    #[error("a step's value is at most 64 KiB of JSON")]
+    #[error("step value exceeds 64 KiB of JSON")]
     TooLarge,
-    /// The value is no JSON, or what was saved is no such value.
-    #[error("a step's value: {0}")]
+    /// The value could not be serialized or deserialized.
+    #[error("invalid step value: {0}")]
     Value(#[from] serde_json::Error),
-    /// A statement of a step's own transaction failed; it was rolled back.
+    /// A statement in the step's transaction failed, and the transaction rolled back.
     #[error(transparent)]
     Transaction(#[from] PgTransactionError),
-    /// The work itself had it rolled back.
+    /// The application requested a rollback.
     #[error("the step was rolled back: {0}")]
     RolledBack(Box<dyn std::error::Error + Send + Sync>),
-    /// The database, or the way to it. With [`StoreError::MayHaveBeenApplied`] the step may be saved.
+    /// A database or network error. With [`StoreError::MayHaveBeenApplied`], the step may have been saved.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
 impl PgStepsError {
-    /// What the work in a step's transaction returns to have it rolled back.
+    /// Wraps an application error. Return it from a step's transaction to roll back.
     pub fn rolled_back(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         Self::RolledBack(error.into())
     }
 }
 
-/// What a failed `SAVE` means.
-pub(super) fn of_saving(trouble: Trouble) -> PgStepsError {
-    match trouble {
-        trouble if trouble.is_taken_over() => PgStepsError::TakenOver,
-        trouble if trouble.is_saved_before() => PgStepsError::SavedBefore,
-        trouble => trouble.of_write().into(),
+/// Interprets an error from the `SAVE` statement.
+pub(super) fn from_save_error(error: TransactionError) -> PgStepsError {
+    match error {
+        error if error.is_taken_over() => PgStepsError::TakenOver,
+        error if error.is_already_saved() => PgStepsError::AlreadySaved,
+        error => error.into_write_error().into(),
     }
 }
 
 impl From<tokio_postgres::Error> for PgStepsError {
-    /// So that `?` does in a step's transaction what it does elsewhere: reading a row's columns fails so.
+    /// Allows `?` on driver calls such as `Row::try_get` inside a step's transaction.
     fn from(error: tokio_postgres::Error) -> Self {
         Self::Transaction(error.into())
     }
@@ -72,9 +70,9 @@ impl IntoResponse for PgStepsError {
         let (status, body) = if let Self::Unclaimed = self {
             (StatusCode::INTERNAL_SERVER_ERROR, r#"{"title":"The handler has no steps","status":500}"#)
         } else {
-            (StatusCode::SERVICE_UNAVAILABLE, r#"{"title":"The operation stopped on its way","status":503}"#)
+            (StatusCode::SERVICE_UNAVAILABLE, r#"{"title":"The operation was interrupted","status":503}"#)
         };
-        tracing::error!("a handler's step failed: {self}");
+        tracing::error!("handler step failed: {self}");
         (status, [(header::CONTENT_TYPE, "application/problem+json")], body).into_response()
     }
 }

@@ -1,287 +1,292 @@
-//! Handlers that do what they shouldn't: found out, or harmless.
+//! Handler misuse must be detected or harmless.
 
 use oncekey_core::State;
-use oncekey_store::{Begun, Closed, Ending, Replaces, StoreError};
+use oncekey_store::{BeginResult, ExpectedRecord, StoreError, TransactionAction, TransactionResult};
 use oncekey_store_postgres::TransactionOptions;
 use oncekey_store_test::samples;
 use sqlx::Acquire;
 use tokio::task::JoinSet;
 
-use super::{Driver, Handle, Stage, Where, claim, everywhere, extensions, told};
+use super::{Driver, Handle, Harness, Target, claim, describe, extensions, test_matrix};
 
-everywhere! {
-    an_error_that_is_passed_over_is_never_committed
-    a_handler_that_ends_the_transaction_is_found_out
-    a_handle_that_is_kept_gets_errors
-    settings_of_the_handler_do_no_harm
-    what_a_handler_ended_is_recorded_once_it_can_be
-    a_commit_keeps_the_promise_that_the_pool_began_with
-    a_constraint_that_divides_by_zero_is_no_record_in_the_way
-    a_handler_that_forgets_prepared_statements_runs_again_once
+test_matrix! {
+    ignored_error_prevents_commit
+    manual_commit_or_rollback_marks_unknown
+    leaked_handle_returns_errors
+    handler_settings_do_not_affect_record
+    marking_unknown_is_retried
+    commit_restores_synchronous_commit
+    trigger_error_is_not_record_conflict
+    deallocate_causes_one_retry
 }
 
-/// Its answer is not given: none of its rows is there.
-async fn an_error_that_is_passed_over_is_never_committed(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+/// The handler's rows are gone, so its response must not be recorded.
+async fn ignored_error_prevents_commit(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     let claim = claim("order");
-    let (_, mut running) = stage.open(&claim).await;
+    let (_, mut running) = harness.open(&claim).await;
     running.pay("order").await;
-    running.handle.run("SELECT 1 / 0").await.expect_err("refused");
-    let closed = running.commit().await;
-    assert!(matches!(closed, Err(StoreError::NotApplied(_))), "{closed:?}");
-    assert_eq!((stage.state(&claim).await, stage.rows().await), (None, 0));
-    // The connection is good for the next.
-    let (_, running) = stage.open(&claim).await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
+    running.handle.run("SELECT 1 / 0").await.expect_err("rejected");
+    let result = running.commit().await;
+    assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
+    assert_eq!((harness.state(&claim).await, harness.rows().await), (None, 0));
+    // The connection is still usable.
+    let (_, running) = harness.open(&claim).await;
+    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
 }
 
-/// What it did then can't be told: the record says so, whatever it answered, and nothing runs again.
-async fn a_handler_that_ends_the_transaction_is_found_out(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+/// The handler's effects are unknown regardless of its response, so it must not run again.
+async fn manual_commit_or_rollback_marks_unknown(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     for (n, sql) in ["COMMIT", "ROLLBACK", "COMMIT; BEGIN", "ROLLBACK; BEGIN"].into_iter().enumerate() {
-        for (m, ending) in [
-            Ending::Commit(samples::completed("done")),
-            Ending::CommitRecord(samples::completed("declined")),
-            Ending::RollBack,
+        for (m, action) in [
+            TransactionAction::Commit(samples::completed("done")),
+            TransactionAction::CommitRecord(samples::completed("declined")),
+            TransactionAction::RollBack,
         ]
         .into_iter()
         .enumerate()
         {
-            let mine = claim(&format!("{n}-{m}"));
-            let (_, mut running) = stage.open(&mine).await;
+            let own = claim(&format!("{n}-{m}"));
+            let (_, mut running) = harness.open(&own).await;
             running.pay("order").await;
-            running.handle.run(sql).await.expect("it is let do so");
-            let closed = running.end(ending).await;
-            assert!(matches!(closed, Err(StoreError::MayHaveBeenApplied(_))), "{sql} {m}: {closed:?}");
-            assert_eq!(stage.state(&mine).await, Some(State::Unknown), "{sql} {m}");
-            let begun = stage.transactions.begin(claim(&format!("{n}-{m}"))).await;
-            assert!(matches!(begun, Ok(Begun::Held(_))), "{}", told(&begun));
+            running.handle.run(sql).await.expect("statement succeeds");
+            let result = running.finish(action).await;
+            assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{sql} {m}: {result:?}");
+            assert_eq!(harness.state(&own).await, Some(State::Unknown), "{sql} {m}");
+            let result = harness.transactions.begin(claim(&format!("{n}-{m}"))).await;
+            assert!(matches!(result, Ok(BeginResult::Exists(_))), "{}", describe(&result));
         }
     }
 }
 
-/// With sqlx whoever keeps it keeps the transaction from being committed; with tokio-postgres its methods fail.
-async fn a_handle_that_is_kept_gets_errors(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
-    let mine = claim("order");
-    let (_, mut running) = stage.open(&mine).await;
+/// A leaked sqlx handle also prevents the commit. A leaked tokio-postgres handle does not.
+async fn leaked_handle_returns_errors(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
+    let own = claim("order");
+    let (_, mut running) = harness.open(&own).await;
     running.pay("order").await;
-    let super::Running { transaction, mut handle } = running;
+    let super::TestTransaction { transaction, mut handle } = running;
     let extensions = extensions(&*transaction);
-    let closed = transaction.end(Ending::Commit(samples::completed("done"))).await;
+    let result = transaction.finish(TransactionAction::Commit(samples::completed("done"))).await;
     match handle {
-        Handle::TokioPostgres(_) => assert!(matches!(closed, Ok(Closed::Recorded { .. })), "{closed:?}"),
-        Handle::Sqlx(_) => assert!(matches!(closed, Err(StoreError::NotApplied(_))), "{closed:?}"),
+        Handle::TokioPostgres(_) => assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}"),
+        Handle::Sqlx(_) => assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}"),
     }
-    handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("it has ended");
+    handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
     if let Handle::TokioPostgres(_) = handle {
-        let late = oncekey_store_postgres::PgTransaction::of(&extensions).expect("the same");
+        let late = oncekey_store_postgres::PgTransaction::from_extensions(&extensions).expect("a transaction");
         assert_eq!(late.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
     }
-    assert_eq!(stage.torn().await, 0);
+    assert_eq!(harness.inconsistencies().await, 0);
     drop(handle);
-    let (_, mut running) = stage.open(&claim("next")).await;
+    let (_, mut running) = harness.open(&claim("next")).await;
     running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!(stage.torn().await, 0);
+    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(harness.inconsistencies().await, 0);
 }
 
-const ENDED: &str = "the transaction has ended: it lasts as long as its handler runs";
+const ENDED: &str = "the transaction has ended; it cannot be used after the handler returns";
 
-/// What was prepared for its record is gone with them: nothing is committed, and from then on nothing is prepared.
-async fn a_handler_that_forgets_prepared_statements_runs_again_once(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
-    let prepares = driver == Driver::TokioPostgres && place != Where::Pooled;
+/// `DEALLOCATE ALL` removes the store's statements. The commit fails once, and the store stops preparing.
+async fn deallocate_causes_one_retry(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
+    let prepares = driver == Driver::TokioPostgres && target != Target::Pooled;
     for runs_again in [prepares, false] {
-        let (_, mut running) = stage.open(&claim("order")).await;
+        let (_, mut running) = harness.open(&claim("order")).await;
         if let (Handle::TokioPostgres(handle), true) = (&running.handle, runs_again) {
             let count = "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '%INSERT INTO idempotency' || '_keys%'";
             assert_eq!(handle.query_one(count, &[]).await.expect("a count").get::<_, i64>(0), 1);
         }
         running.pay("order").await;
-        running.handle.run("DEALLOCATE ALL").await.expect("it is let do so");
+        running.handle.run("DEALLOCATE ALL").await.expect("statement succeeds");
         match running.commit().await {
-            Ok(Closed::Again) if runs_again => assert_eq!(stage.rows().await, 0),
-            Ok(Closed::Recorded { .. }) if !runs_again => break,
-            closed => panic!("{closed:?}"),
+            Ok(TransactionResult::RetryableConflict) if runs_again => assert_eq!(harness.rows().await, 0),
+            Ok(TransactionResult::Recorded { .. }) if !runs_again => break,
+            result => panic!("{result:?}"),
         }
     }
-    assert_eq!((stage.rows().await, stage.torn().await), (1, 0));
+    assert_eq!((harness.rows().await, harness.inconsistencies().await), (1, 0));
 }
 
-/// A role and a search path for its own rows, as programs for many tenants set them.
-async fn settings_of_the_handler_do_no_harm(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+/// Multi-tenant applications commonly set a role and a search path.
+async fn handler_settings_do_not_affect_record(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     let role = format!(
         "tenant_{}",
-        stage.raw.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
+        harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
     );
     let sql = format!(
         "CREATE ROLE {role}; GRANT INSERT ON ledger TO {role}; CREATE SCHEMA elsewhere; \
                        CREATE TABLE elsewhere.idempotency_keys (id INT)"
     );
-    stage.raw.client.batch_execute(&sql).await.expect("a role");
+    harness.db.client.batch_execute(&sql).await.expect("a role");
     for (n, scope) in ["LOCAL", "SESSION"].into_iter().enumerate() {
         let key = format!("order-{n}");
         let claim = claim(&key);
-        let (_, mut running) = stage.open(&claim).await;
+        let (_, mut running) = harness.open(&claim).await;
         let sql = format!("SET {scope} ROLE {role}; SET {scope} statement_timeout = '10min'");
         running.handle.run(&sql).await.expect("set");
         running.pay(&key).await;
         running.handle.run(&format!("SET {scope} search_path = elsewhere")).await.expect("set");
-        let closed = running.commit().await;
-        assert!(matches!(closed, Ok(Closed::Recorded { .. })), "{closed:?}");
-        assert_eq!((stage.state(&claim).await, stage.torn().await), (Some(State::Completed), 0));
+        let result = running.commit().await;
+        assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
+        assert_eq!((harness.state(&claim).await, harness.inconsistencies().await), (Some(State::Completed), 0));
     }
-    stage.raw.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
+    harness.db.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
 }
 
-/// The record that forbids another run is written as soon as the database lets it be.
-async fn what_a_handler_ended_is_recorded_once_it_can_be(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+async fn marking_unknown_is_retried(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     let sql = "CREATE SEQUENCE tries; \
          CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS \
              $$ BEGIN IF nextval('tries') < 3 THEN RAISE 'not yet'; END IF; RETURN NEW; END $$; \
          CREATE TRIGGER refuse BEFORE INSERT ON idempotency_keys FOR EACH ROW EXECUTE FUNCTION refuse()";
-    stage.raw.client.batch_execute(sql).await.expect("a trigger");
-    let mine = claim("order");
-    let (_, mut running) = stage.open(&mine).await;
+    harness.db.client.batch_execute(sql).await.expect("a trigger");
+    let own = claim("order");
+    let (_, mut running) = harness.open(&own).await;
     running.pay("order").await;
-    running.handle.run("COMMIT").await.expect("it is let do so");
-    let closed = running.end(Ending::RollBack).await;
-    assert!(matches!(closed, Err(StoreError::MayHaveBeenApplied(_))), "{closed:?}");
-    assert_eq!((stage.state(&mine).await, stage.rows().await), (Some(State::Unknown), 1));
+    running.handle.run("COMMIT").await.expect("statement succeeds");
+    let result = running.finish(TransactionAction::RollBack).await;
+    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
+    assert_eq!((harness.state(&own).await, harness.rows().await), (Some(State::Unknown), 1));
 }
 
-/// A handler that doesn't care for its rows can't do so for the record.
-async fn a_commit_keeps_the_promise_that_the_pool_began_with(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+async fn commit_restores_synchronous_commit(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     let sql = "CREATE TABLE seen (said TEXT); \
          CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS \
              $$ BEGIN INSERT INTO seen VALUES (current_setting('synchronous_commit')); RETURN NULL; END $$; \
          CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON ledger DEFERRABLE INITIALLY DEFERRED \
              FOR EACH ROW EXECUTE FUNCTION note()";
-    stage.raw.client.batch_execute(sql).await.expect("a trigger");
+    harness.db.client.batch_execute(sql).await.expect("a trigger");
     for scope in ["LOCAL", "SESSION"] {
-        let (_, mut running) = stage.open(&claim(scope)).await;
+        let (_, mut running) = harness.open(&claim(scope)).await;
         running.handle.run(&format!("SET {scope} synchronous_commit = off")).await.expect("set");
         running.pay(scope).await;
-        assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
+        assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
     }
-    assert_eq!(stage.raw.count("SELECT count(*) FROM seen WHERE said = 'on'").await, 2);
+    assert_eq!(harness.db.count("SELECT count(*) FROM seen WHERE said = 'on'").await, 2);
 }
 
-/// It is the handler's failure, and told once: not taken for another's record, for which the handler would run again.
-async fn a_constraint_that_divides_by_zero_is_no_record_in_the_way(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
+/// The store also signals conflicts by dividing by zero. Confusing the two would rerun the handler.
+async fn trigger_error_is_not_record_conflict(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
     let sql = "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN 1 / 0; END $$; \
          CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON ledger DEFERRABLE INITIALLY DEFERRED \
              FOR EACH ROW EXECUTE FUNCTION fail()";
-    stage.raw.client.batch_execute(sql).await.expect("a trigger");
+    harness.db.client.batch_execute(sql).await.expect("a trigger");
     let first = claim("order");
-    let (_, running) = stage.open(&first).await;
-    assert!(matches!(running.end(Ending::Commit(samples::failed())).await, Ok(Closed::Recorded { .. })));
-    let seen = Replaces { token: first.token, state: State::Failed, expired: false };
-    let (attempt, mut running) = stage.open(&samples::retry(&first.identity, first.owner, seen)).await;
+    let (_, running) = harness.open(&first).await;
+    assert!(matches!(
+        running.finish(TransactionAction::Commit(samples::failed())).await,
+        Ok(TransactionResult::Recorded { .. })
+    ));
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let (attempt, mut running) = harness.open(&samples::retry(&first.identity, first.owner, expected)).await;
     running.pay("order").await;
-    let closed = running.commit().await;
-    assert!(matches!(closed, Err(StoreError::NotApplied(_))), "attempt {attempt}: {closed:?}");
-    assert_eq!((stage.state(&first).await, stage.rows().await), (Some(State::Failed), 0));
+    let result = running.commit().await;
+    assert!(matches!(result, Err(StoreError::NotApplied(_))), "attempt {attempt}: {result:?}");
+    assert_eq!((harness.state(&first).await, harness.rows().await), (Some(State::Failed), 0));
 }
 
-/// sqlx counts savepoints; one that is never dropped would have it take the next COMMIT for the savepoint's.
+/// sqlx tracks savepoint depth, so it would apply the next COMMIT to a leaked savepoint.
 #[tokio::test]
-async fn a_savepoint_that_is_forgotten_is_undone() {
-    let stage = Stage::with(Driver::Sqlx, Where::Old, 1, TransactionOptions::default()).await;
-    for (n, ending) in [
-        Ending::Commit(samples::completed("done")),
-        Ending::CommitRecord(samples::completed("declined")),
-        Ending::RollBack,
+async fn leaked_savepoint_is_rolled_back() {
+    let harness = Harness::with_options(Driver::Sqlx, Target::Postgres15, 1, TransactionOptions::default()).await;
+    for (n, action) in [
+        TransactionAction::Commit(samples::completed("done")),
+        TransactionAction::CommitRecord(samples::completed("declined")),
+        TransactionAction::RollBack,
     ]
     .into_iter()
     .enumerate()
     {
         let key = format!("order-{n}");
-        let (_, mut running) = stage.open(&claim(&key)).await;
+        let (_, mut running) = harness.open(&claim(&key)).await;
         let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
         for _ in 0..2 {
             let mut forgotten = tx.begin().await.expect("a savepoint");
             sqlx::query("INSERT INTO ledger VALUES ('forgotten')").execute(&mut *forgotten).await.expect("a row");
             std::mem::forget(forgotten);
         }
-        let rolls_back = matches!(ending, Ending::RollBack);
-        let closed = running.end(ending).await;
-        let wanted = if rolls_back { "RolledBack" } else { "Recorded" };
-        assert!(format!("{closed:?}").starts_with(&format!("Ok({wanted}")), "{n}: {closed:?}");
-        assert_eq!((stage.rows().await, stage.state(&claim(&key)).await.is_some()), (0, !rolls_back));
+        let rolls_back = matches!(action, TransactionAction::RollBack);
+        let result = running.finish(action).await;
+        let expected = if rolls_back { "RolledBack" } else { "Recorded" };
+        assert!(format!("{result:?}").starts_with(&format!("Ok({expected}")), "{n}: {result:?}");
+        assert_eq!((harness.rows().await, harness.state(&claim(&key)).await.is_some()), (0, !rolls_back));
     }
-    // The one connection is as good as new.
-    let (_, mut running) = stage.open(&claim("next")).await;
+    // The pool's only connection is still usable.
+    let (_, mut running) = harness.open(&claim("next")).await;
     running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!(stage.rows().await, 1);
+    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(harness.rows().await, 1);
 }
 
-/// sqlx rolls back the whole transaction when a savepoint can't be set, or nobody waits for that any more. Nothing may be
-/// done after it, which would commit by itself, and nothing is unknown.
+/// sqlx rolls back the whole transaction if creating a savepoint fails or is cancelled. Later
+/// statements must fail instead of autocommitting, and the operation must not become unknown.
 #[tokio::test]
-async fn a_savepoint_that_is_not_set_costs_the_transaction_and_no_more() {
-    let stage = Stage::with(Driver::Sqlx, Where::Old, 1, TransactionOptions::default()).await;
+async fn failed_savepoint_rolls_back_cleanly() {
+    let harness = Harness::with_options(Driver::Sqlx, Target::Postgres15, 1, TransactionOptions::default()).await;
     for fails in [true, false] {
-        for goes_on in [true, false] {
+        for continues in [true, false] {
             for rolls_back in [true, false] {
-                let key = format!("{fails}-{goes_on}-{rolls_back}");
-                let (_, mut running) = stage.open(&claim(&key)).await;
+                let key = format!("{fails}-{continues}-{rolls_back}");
+                let (_, mut running) = harness.open(&claim(&key)).await;
                 running.pay(&key).await;
                 if fails {
-                    running.handle.run("SELECT 1 / 0").await.expect_err("refused");
+                    running.handle.run("SELECT 1 / 0").await.expect_err("rejected");
                 }
                 let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
                 if fails {
                     tx.begin().await.map(drop).expect_err("the transaction has failed");
                 } else {
-                    // Given up before it has its answer; now and then that is there at once.
+                    // Cancel the call. It occasionally completes on the first poll, so repeat if needed.
                     while futures_util::FutureExt::now_or_never(tx.begin()).is_some() {}
                 }
-                if goes_on {
-                    running.handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("it has ended");
+                if continues {
+                    running.handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
                     let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
-                    tx.begin().await.map(drop).expect_err("it has ended");
+                    tx.begin().await.map(drop).expect_err("transaction has ended");
                 }
-                let ending = if rolls_back { Ending::RollBack } else { Ending::Commit(samples::completed("done")) };
-                let closed = running.end(ending).await;
-                if rolls_back {
-                    assert!(matches!(closed, Ok(Closed::RolledBack)), "{key}: {closed:?}");
+                let action = if rolls_back {
+                    TransactionAction::RollBack
                 } else {
-                    assert!(matches!(closed, Err(StoreError::NotApplied(_))), "{key}: {closed:?}");
+                    TransactionAction::Commit(samples::completed("done"))
+                };
+                let result = running.finish(action).await;
+                if rolls_back {
+                    assert!(matches!(result, Ok(TransactionResult::RolledBack)), "{key}: {result:?}");
+                } else {
+                    assert!(matches!(result, Err(StoreError::NotApplied(_))), "{key}: {result:?}");
                 }
-                assert_eq!((stage.rows().await, stage.state(&claim(&key)).await), (0, None), "{key}");
+                assert_eq!((harness.rows().await, harness.state(&claim(&key)).await), (0, None), "{key}");
             }
         }
     }
-    let (_, mut running) = stage.open(&claim("next")).await;
+    let (_, mut running) = harness.open(&claim("next")).await;
     running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!(stage.rows().await, 1);
+    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(harness.rows().await, 1);
 }
 
-/// However long the handler's tasks keep it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_handle_that_is_kept_in_use_keeps_no_connection_of_the_pool() {
-    let stage = Stage::with(Driver::TokioPostgres, Where::Old, 1, TransactionOptions::default()).await;
-    let (_, running) = stage.open(&claim("order")).await;
-    let Handle::TokioPostgres(kept) = &running.handle else { panic!("tokio-postgres") };
-    let (kept, busy) = (kept.clone(), kept.clone());
+async fn leaked_handle_does_not_hold_pool_slot() {
+    let harness =
+        Harness::with_options(Driver::TokioPostgres, Target::Postgres15, 1, TransactionOptions::default()).await;
+    let (_, running) = harness.open(&claim("order")).await;
+    let Handle::TokioPostgres(leaked) = &running.handle else { panic!("tokio-postgres") };
+    let (leaked, busy) = (leaked.clone(), leaked.clone());
     let mut sleeps = JoinSet::new();
     sleeps.spawn(async move { busy.batch_execute("SELECT pg_sleep(600)").await });
-    let sleeps_there =
+    let count_sleeping =
         "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)' AND datname = current_database()";
-    stage.raw.until(sleeps_there, 1).await;
-    let closed = running.commit().await;
-    assert!(matches!(closed, Err(StoreError::NotApplied(_))), "{closed:?}");
+    harness.db.wait_for_count(count_sleeping, 1).await;
+    let result = running.commit().await;
+    assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     sleeps.join_next().await.expect("a task").expect("no panic").expect_err("its session was ended");
-    let (_, mut running) = stage.open(&claim("next")).await;
+    let (_, mut running) = harness.open(&claim("next")).await;
     running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!(kept.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
+    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(leaked.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
 }

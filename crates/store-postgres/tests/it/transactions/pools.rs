@@ -1,108 +1,108 @@
-//! Pools: who waits for a connection, what is done with one afterwards, and which pools are refused.
+//! Pool timeouts, validation and connection reuse.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use deadpool_postgres::{Hook, HookError, Manager, Pool};
-use oncekey_store::{Closed, Ending, Store, StoreError};
+use oncekey_store::{Store, StoreError, TransactionAction, TransactionResult};
 use oncekey_store_postgres::{PgTransactions, TransactionOptions};
 use oncekey_store_test::{START, samples};
 use oncekey_testkit::shared::POSTGRES_15;
 use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
-use super::{Driver, Stage, Where, claim, everywhere, in_time, told, transactions};
-use crate::place::{clock, migrated, open};
+use super::{Driver, Harness, Target, claim, describe, retry_not_applied, test_matrix, transactions};
+use crate::fixture::{clock, migrated, open};
 
-everywhere! {
-    a_wait_for_a_connection_is_bounded
-    duplicates_of_one_request_hold_up_nobody
-    a_pool_elsewhere_is_refused
+test_matrix! {
+    pool_wait_times_out
+    duplicates_do_not_exhaust_pool
+    misconfigured_pool_is_rejected
 }
 
-async fn a_wait_for_a_connection_is_bounded(driver: Driver, place: Where) {
+async fn pool_wait_times_out(driver: Driver, target: Target) {
     let options = TransactionOptions { wait: Duration::from_secs(1), ..TransactionOptions::default() };
-    let mut stage = Stage::new(driver, place).await;
-    stage.transactions =
-        in_time(async || transactions(driver, &stage.store, &stage.url, 1, options.clone()).await).await;
-    let mut running = stage.open_in_time(&claim("one")).await;
-    let begun = stage.transactions.begin(claim("two")).await;
-    assert!(matches!(begun, Err(StoreError::NotApplied(_))), "{}", told(&begun));
-    running.pay("one").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    // The pool may take a moment to have it back.
-    let mut running = stage.open_in_time(&claim("two")).await;
-    running.pay("two").await;
-    assert!(matches!(running.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!(stage.torn().await, 0);
+    let mut harness = Harness::new(driver, target).await;
+    harness.transactions =
+        retry_not_applied(async || transactions(driver, &harness.store, &harness.url, 1, options.clone()).await).await;
+    let mut tx = harness.open_with_retry(&claim("one")).await;
+    let result = harness.transactions.begin(claim("two")).await;
+    assert!(matches!(result, Err(StoreError::NotApplied(_))), "{}", describe(&result));
+    tx.pay("one").await;
+    assert!(matches!(tx.commit().await, Ok(TransactionResult::Recorded { .. })));
+    // The connection may take a moment to return to the pool.
+    let mut tx = harness.open_with_retry(&claim("two")).await;
+    tx.pay("two").await;
+    assert!(matches!(tx.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(harness.inconsistencies().await, 0);
 }
 
-/// 500 duplicates of one request, and 20 of others, on five connections: each other one goes through while the first runs.
-async fn duplicates_of_one_request_hold_up_nobody(driver: Driver, place: Where) {
+/// With five connections, 20 other requests finish while one slow request has 500 duplicates.
+async fn duplicates_do_not_exhaust_pool(driver: Driver, target: Target) {
     let options = TransactionOptions { wait: Duration::from_mins(1), ..TransactionOptions::default() };
-    let stage = Arc::new(Stage::with(driver, place, 5, options).await);
-    let (_, mut slow) = stage.open(&claim("slow")).await;
+    let harness = Arc::new(Harness::with_options(driver, target, 5, options).await);
+    let (_, mut slow) = harness.open(&claim("slow")).await;
     slow.pay("slow").await;
     let (mut duplicates, mut others) = (JoinSet::new(), JoinSet::new());
     for n in 0..500 {
-        let transactions = Arc::clone(&stage.transactions);
-        duplicates.spawn(async move { told(&transactions.begin(claim("slow")).await) });
+        let transactions = Arc::clone(&harness.transactions);
+        duplicates.spawn(async move { describe(&transactions.begin(claim("slow")).await) });
         if n % 25 == 0 {
-            let stage = Arc::clone(&stage);
+            let harness = Arc::clone(&harness);
             others.spawn(async move {
                 let key = format!("other-{n}");
-                let (_, mut running) = stage.open(&claim(&key)).await;
-                running.pay(&key).await;
-                running.commit().await
+                let (_, mut tx) = harness.open(&claim(&key)).await;
+                tx.pay(&key).await;
+                tx.commit().await
             });
         }
     }
-    for closed in others.join_all().await {
-        assert!(matches!(closed, Ok(Closed::Recorded { .. })), "{closed:?}");
+    for result in others.join_all().await {
+        assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
     }
-    assert!(duplicates.join_all().await.iter().all(|told| told == "busy"));
-    assert!(matches!(slow.commit().await, Ok(Closed::Recorded { .. })));
-    assert_eq!((stage.rows().await, stage.torn().await), (21, 0));
+    assert!(duplicates.join_all().await.iter().all(|result| result == "busy"));
+    assert!(matches!(slow.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!((harness.rows().await, harness.inconsistencies().await), (21, 0));
 }
 
-/// Another database, another schema, a role without rights: each is told at once, and what is wrong.
-async fn a_pool_elsewhere_is_refused(driver: Driver, place: Where) {
-    let stage = Stage::new(driver, place).await;
-    let refusal =
-        async |url: &str| match transactions(driver, &stage.store, url, 2, TransactionOptions::default()).await {
+/// Covers another database, a missing schema and missing privileges.
+async fn misconfigured_pool_is_rejected(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
+    let open_error =
+        async |url: &str| match transactions(driver, &harness.store, url, 2, TransactionOptions::default()).await {
             Err(StoreError::Misconfigured(error)) => error.to_string(),
             Err(error) => panic!("{error:?}"),
-            Ok(_) => panic!("refused"),
+            Ok(_) => panic!("expected an error"),
         };
-    let other = migrated(place.server()).await;
-    assert!(refusal(&place.url(&other)).await.contains("other tables"));
-    let empty = place.server().database().await.expect("a database");
-    assert!(refusal(&place.url(&empty)).await.contains("don't see oncekey's tables"));
+    let other = migrated(target.server()).await;
+    assert!(open_error(&target.url(&other)).await.contains("different tables"));
+    let empty = target.server().database().await.expect("a database");
+    assert!(open_error(&target.url(&empty)).await.contains("cannot see oncekey's tables"));
     let role = format!(
         "bare_{}",
-        stage.raw.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
+        harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
     );
-    stage
-        .raw
+    harness
+        .db
         .client
         .batch_execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT ON idempotency_nodes TO {role}"))
         .await
         .expect("a role");
-    // PgBouncer knows one user only.
-    if place != Where::Pooled {
-        assert!(refusal(&stage.url.replace("postgres@", &format!("{role}@"))).await.contains("may not write"));
+    // PgBouncer is configured with only one user.
+    if target != Target::Pooled {
+        assert!(open_error(&harness.url.replace("postgres@", &format!("{role}@"))).await.contains("cannot write"));
     }
-    stage.raw.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
+    harness.db.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
 }
 
-/// Another node's sweep comes between the mark that is put into the store's database and the look for it.
+/// A sweep runs between inserting the marker and reading it.
 #[tokio::test]
-async fn a_pool_is_the_stores_own_whoever_sweeps() {
+async fn pool_check_survives_concurrent_sweep() {
     let database = migrated(&POSTGRES_15).await;
     let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    let sweeping = Arc::clone(&store);
+    let sweeper = Arc::clone(&store);
     let sweep = Hook::async_fn(move |_, _| {
-        let store = Arc::clone(&sweeping);
+        let store = Arc::clone(&sweeper);
         Box::pin(async move {
             store.sweep(START, 100).await.map_err(|error| HookError::message(error.to_string()))?;
             Ok(())
@@ -110,22 +110,24 @@ async fn a_pool_is_the_stores_own_whoever_sweeps() {
     });
     let manager = Manager::new(POSTGRES_15.url(&database).parse().expect("a URL"), NoTls);
     let pool = Pool::builder(manager).post_create(sweep).build().expect("a pool");
-    let made = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await;
-    assert!(made.is_ok(), "{:?}", made.err());
+    let result = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await;
+    assert!(result.is_ok(), "{:?}", result.err());
 }
 
-/// What a handler sets for its session is gone with it, on the store's own pool.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_own_pool_gives_connections_as_new() {
-    let stage = Stage::new(Driver::TokioPostgres, Where::Old).await;
-    let own = PgTransactions::open(&stage.store, 1, TransactionOptions::default()).await.expect("a pool");
-    let stage = Stage { transactions: Arc::new(own), ..stage };
-    let mine = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()";
+async fn owned_pool_resets_session_state() {
+    let harness = Harness::new(Driver::TokioPostgres, Target::Postgres15).await;
+    let own = PgTransactions::open(&harness.store, 1, TransactionOptions::default()).await.expect("a pool");
+    let harness = Harness { transactions: Arc::new(own), ..harness };
+    let application_name = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()";
     for key in ["one", "two"] {
-        let (_, running) = stage.open(&claim(key)).await;
-        let super::Handle::TokioPostgres(handle) = &running.handle else { panic!("tokio-postgres") };
-        assert_eq!(handle.query_one(mine, &[]).await.expect("a name").get::<_, &str>(0), "oncekey");
+        let (_, tx) = harness.open(&claim(key)).await;
+        let super::Handle::TokioPostgres(handle) = &tx.handle else { panic!("tokio-postgres") };
+        assert_eq!(handle.query_one(application_name, &[]).await.expect("a name").get::<_, &str>(0), "oncekey");
         handle.batch_execute("SET application_name = 'dirty'; CREATE TEMP TABLE left_behind ()").await.expect("set");
-        assert!(matches!(running.end(Ending::Commit(samples::completed("done"))).await, Ok(Closed::Recorded { .. })));
+        assert!(matches!(
+            tx.finish(TransactionAction::Commit(samples::completed("done"))).await,
+            Ok(TransactionResult::Recorded { .. })
+        ));
     }
 }

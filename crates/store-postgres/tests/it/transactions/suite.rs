@@ -1,66 +1,66 @@
-//! The suite that every store's transactions must pass, with each driver in each place.
+//! The transaction conformance suite, with each driver and target.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_store::{Closed, Ending, Store, StoreError, Transaction};
+use oncekey_store::{Store, StoreError, Transaction, TransactionAction, TransactionResult};
 use oncekey_store_postgres::TransactionOptions;
 use oncekey_store_test::{Fixture, Rows, TransactionFixture};
 use parking_lot::Mutex;
 
-use super::{Driver, Running, Where, transactions};
-use crate::place::{Dropped, Raw, open, wait};
+use super::{Driver, Target, TestTransaction, transactions};
+use crate::fixture::{SqlClient, TestDatabase, block_on, open};
 
-/// The ledger as the suite sees it.
+/// Gives the suite access to the `ledger` table.
 struct Ledger {
     driver: Driver,
-    raw: Raw,
+    db: SqlClient,
 }
 
 #[async_trait]
 impl Rows for Ledger {
-    async fn write_and_end(
+    async fn write_and_finish(
         &self,
         transaction: Box<dyn Transaction>,
         row: &str,
-        ending: Ending,
-    ) -> Result<Closed, StoreError> {
-        let mut running = Running::new(self.driver, transaction);
-        running.pay(row).await;
-        running.end(ending).await
+        action: TransactionAction,
+    ) -> Result<TransactionResult, StoreError> {
+        let mut tx = TestTransaction::new(self.driver, transaction);
+        tx.pay(row).await;
+        tx.finish(action).await
     }
 
     async fn count(&self, row: &str) -> u64 {
-        let count = self.raw.count(&format!("SELECT count(*) FROM ledger WHERE key = '{row}'")).await;
+        let count = self.db.count(&format!("SELECT count(*) FROM ledger WHERE key = '{row}'")).await;
         u64::try_from(count).expect("a count")
     }
 }
 
-fn fixture(driver: Driver, place: Where) -> TransactionFixture {
-    let dropped = Dropped::new(place.server());
-    let (url, direct) = (place.url(&dropped.name), place.server().url(&dropped.name));
-    let raw = wait(Raw::connect_to(&direct));
-    wait(raw.client.batch_execute("CREATE TABLE ledger (key TEXT NOT NULL)")).expect("a table");
-    let begun = Mutex::new(Vec::new());
-    let base = Fixture::shared(dropped, |_, clock| -> Arc<dyn Store> {
-        let store = wait(open(&url, clock));
+fn fixture(driver: Driver, target: Target) -> TransactionFixture {
+    let database = TestDatabase::new(target.server());
+    let (url, direct) = (target.url(&database.name), target.server().url(&database.name));
+    let db = block_on(SqlClient::connect_to(&direct));
+    block_on(db.client.batch_execute("CREATE TABLE ledger (key TEXT NOT NULL)")).expect("a table");
+    let stores = Mutex::new(Vec::new());
+    let base = Fixture::shared(database, |_, clock| -> Arc<dyn Store> {
+        let store = block_on(open(&url, clock));
         let options = TransactionOptions { wait: Duration::from_mins(1), ..TransactionOptions::default() };
-        begun.lock().push(wait(transactions(driver, &store, &url, 5, options)).expect("transactions"));
+        stores.lock().push(block_on(transactions(driver, &store, &url, 5, options)).expect("transactions"));
         Arc::new(store)
     });
-    let mut begun = begun.into_inner();
-    let (elsewhere, transactions) = (begun.pop().expect("two"), begun.pop().expect("two"));
-    TransactionFixture { base, transactions, elsewhere, rows: Arc::new(Ledger { driver, raw }) }
+    let mut stores = stores.into_inner();
+    let (other, transactions) = (stores.pop().expect("two"), stores.pop().expect("two"));
+    TransactionFixture { base, transactions, other, rows: Arc::new(Ledger { driver, db }) }
 }
 
 macro_rules! suites {
-    ($($name:ident: $driver:expr, $place:expr;)+) => {
+    ($($name:ident: $driver:expr, $target:expr;)+) => {
         $(mod $name {
-            use super::{Driver, TransactionFixture, Where};
+            use super::{Driver, TransactionFixture, Target};
 
             fn fixture() -> TransactionFixture {
-                super::fixture($driver, $place)
+                super::fixture($driver, $target)
             }
 
             oncekey_store_test::transaction_suite!(fixture);
@@ -69,10 +69,10 @@ macro_rules! suites {
 }
 
 suites! {
-    tokio_postgres_15: Driver::TokioPostgres, Where::Old;
-    tokio_postgres_18: Driver::TokioPostgres, Where::New;
-    tokio_postgres_pooled: Driver::TokioPostgres, Where::Pooled;
-    sqlx_15: Driver::Sqlx, Where::Old;
-    sqlx_18: Driver::Sqlx, Where::New;
-    sqlx_pooled: Driver::Sqlx, Where::Pooled;
+    tokio_postgres_15: Driver::TokioPostgres, Target::Postgres15;
+    tokio_postgres_18: Driver::TokioPostgres, Target::Postgres18;
+    tokio_postgres_pooled: Driver::TokioPostgres, Target::Pooled;
+    sqlx_15: Driver::Sqlx, Target::Postgres15;
+    sqlx_18: Driver::Sqlx, Target::Postgres18;
+    sqlx_pooled: Driver::Sqlx, Target::Pooled;
 }

@@ -1,110 +1,118 @@
-//! Ends of transactions that share a commit: none fails for another's fault.
+//! Failure isolation between transactions that share a batch.
 
-use oncekey_store::{Closed, Ending, Store, StoreError};
+use oncekey_store::{Store, StoreError, TransactionAction, TransactionResult};
 use oncekey_store_test::{granted, samples, written};
 use rusqlite::Connection;
 
-use super::{identity, insert, kept, met, open, opened, ordering, recorded, together, work};
-use crate::place::{Place, clock};
+use super::{
+    assert_recorded, begin, callback, committed_keys, expect_existing, finish_in_one_batch, identity, insert,
+    insert_and_commit, open_store,
+};
+use crate::fixture::{TestDatabase, clock};
 
 #[tokio::test]
-async fn a_hundred_requests_share_a_few_commits() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn transactions_share_commits() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let keys: Vec<&'static str> = (0..100).map(|n| &*format!("key-{n:02}").leak()).collect();
     let before = store.commits();
-    let ends = together(&store, keys.iter().map(|key| (*key, ordering(key))).collect()).await;
-    assert_eq!(ends.len(), 100);
-    ends.into_iter().for_each(recorded);
-    // 64 of them fill a batch.
+    let results = finish_in_one_batch(&store, keys.iter().map(|key| (*key, insert_and_commit(key))).collect()).await;
+    assert_eq!(results.len(), 100);
+    results.into_iter().for_each(assert_recorded);
+    // A batch holds 64 callbacks.
     assert_eq!(store.commits() - before, 2);
-    let (rows, records) = kept(&place);
+    let (rows, records) = committed_keys(&database);
     assert_eq!((rows.len(), rows), (100, records));
 }
 
 #[tokio::test]
-async fn what_fails_in_a_batch_fails_alone() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn failed_callback_does_not_affect_batch() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let before = store.commits();
-    let refusing = |connection: &Connection| {
-        insert(connection, "declined").expect("a row");
-        Ending::CommitRecord(samples::completed("no"))
+    let declining = |connection: &Connection| {
+        insert(connection, "declined").expect("insert row");
+        TransactionAction::CommitRecord(samples::completed("no"))
     };
     let failing = |connection: &Connection| {
-        insert(connection, "failed").expect("a row");
-        Ending::RollBack
+        insert(connection, "failed").expect("insert row");
+        TransactionAction::RollBack
     };
     let constrained = |connection: &Connection| {
-        insert(connection, "constrained").expect("a row");
-        insert(connection, "first").expect_err("it is there");
-        Ending::RollBack
+        insert(connection, "constrained").expect("insert row");
+        insert(connection, "first").expect_err("duplicate key");
+        TransactionAction::RollBack
     };
-    let panicking = |connection: &Connection| -> Ending {
-        insert(connection, "panicked").expect("a row");
+    let panicking = |connection: &Connection| -> TransactionAction {
+        insert(connection, "panicked").expect("insert row");
         connection.execute_batch("SAVEPOINT a; SAVEPOINT b").expect("savepoints");
-        panic!("as the test wants it")
+        panic!("injected panic")
     };
-    let closed = together(
+    let results = finish_in_one_batch(
         &store,
         vec![
-            ("first", ordering("first")),
-            ("declined", work(refusing)),
-            ("failed", work(failing)),
-            ("constrained", work(constrained)),
-            ("panicked", work(panicking)),
-            ("last", ordering("last")),
+            ("first", insert_and_commit("first")),
+            ("declined", callback(declining)),
+            ("failed", callback(failing)),
+            ("constrained", callback(constrained)),
+            ("panicked", callback(panicking)),
+            ("last", insert_and_commit("last")),
         ],
     )
     .await;
-    let [first, declined, failed, constrained, panicked, last] = closed.try_into().expect("six ends");
-    [first, declined, last].into_iter().for_each(recorded);
+    let [first, declined, failed, constrained, panicked, last] = results.try_into().expect("six results");
+    [first, declined, last].into_iter().for_each(assert_recorded);
     for rolled_back in [failed, constrained, panicked] {
-        assert!(matches!(rolled_back, Ok(Closed::RolledBack)), "{rolled_back:?}");
+        assert!(matches!(rolled_back, Ok(TransactionResult::RolledBack)), "{rolled_back:?}");
     }
     assert_eq!(
-        kept(&place),
+        committed_keys(&database),
         (vec!["first".into(), "last".into()], vec!["declined".into(), "first".into(), "last".into()])
     );
-    assert_eq!(store.commits() - before, 1, "one for all");
+    assert_eq!(store.commits() - before, 1, "the batch should commit once");
 }
 
-/// `ON CONFLICT ROLLBACK` ends the batch's transaction, and nobody is asked before.
+/// `ON CONFLICT ROLLBACK` aborts the batch without consulting the authorizer.
 #[tokio::test]
-async fn work_that_takes_its_batch_down_keeps_nothing_and_takes_nobody_with_it() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    recorded(open(&store, samples::claim(&identity("there"), samples::owner())).await.end(ordering("there")).await);
-    let taking_down = |open_savepoint: bool| {
-        work(move |connection| {
+async fn aborting_callback_commits_nothing_and_others_recover() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    assert_recorded(
+        begin(&store, samples::claim(&identity("there"), samples::owner()))
+            .await
+            .finish(insert_and_commit("there"))
+            .await,
+    );
+    let aborting = |open_savepoint: bool| {
+        callback(move |connection| {
             connection.execute("INSERT OR ROLLBACK INTO orders (key) VALUES ('there')", []).expect_err("a conflict");
             if open_savepoint {
-                connection.execute_batch("SAVEPOINT mine").expect("a transaction of its own");
-                insert(connection, "alone").expect("a row that must not be kept");
+                connection.execute_batch("SAVEPOINT mine").expect("start a new transaction");
+                insert(connection, "alone").expect("insert row");
             } else {
-                insert(connection, "alone").expect_err("it would commit by itself");
+                insert(connection, "alone").expect_err("autocommit is rejected");
             }
-            Ending::Commit(samples::completed("done"))
+            TransactionAction::Commit(samples::completed("done"))
         })
     };
-    let closed = together(
+    let results = finish_in_one_batch(
         &store,
         vec![
-            ("before", ordering("before")),
-            ("one", taking_down(false)),
-            ("plain", Ending::Commit(samples::completed("done"))),
-            ("two", taking_down(true)),
-            ("after", ordering("after")),
+            ("before", insert_and_commit("before")),
+            ("one", aborting(false)),
+            ("plain", TransactionAction::Commit(samples::completed("done"))),
+            ("two", aborting(true)),
+            ("after", insert_and_commit("after")),
         ],
     )
     .await;
-    let [before, one, plain, two, after] = closed.try_into().expect("five ends");
-    assert!(matches!(before, Ok(Closed::Again)), "it had run: {before:?}");
-    for told in [one, two] {
-        assert!(matches!(told, Err(StoreError::NotApplied(_))), "{told:?}");
+    let [before, one, plain, two, after] = results.try_into().expect("five results");
+    assert!(matches!(before, Ok(TransactionResult::RetryableConflict)), "the callback had already run: {before:?}");
+    for result in [one, two] {
+        assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     }
-    [plain, after].into_iter().for_each(recorded);
-    let (rows, records) = kept(&place);
+    [plain, after].into_iter().for_each(assert_recorded);
+    let (rows, records) = committed_keys(&database);
     assert_eq!(
         (rows, records),
         (
@@ -114,63 +122,70 @@ async fn work_that_takes_its_batch_down_keeps_nothing_and_takes_nobody_with_it()
     );
 }
 
-/// A transaction that was told of another's record isn't recorded when its batch runs again after that record is gone: its caller
-/// has been answered.
+/// The caller was told that a record exists. Even if that record is deleted, retrying the batch
+/// must not write a new one.
 #[tokio::test]
-async fn what_was_answered_is_not_run_again_with_its_batch() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
-    let there = samples::claim(&identity("there"), samples::owner());
-    let late = open(&store, samples::claim(&there.identity, samples::owner())).await;
-    granted(&store.claim(there.clone()).await);
-    written(&store.record(there.identity.id(), there.token, samples::completed("theirs")).await);
-    recorded(open(&store, samples::claim(&identity("order"), samples::owner())).await.end(ordering("order")).await);
-    let taking_down = open(&store, samples::claim(&identity("one"), samples::owner())).await;
-    let (tell, told) = tokio::sync::oneshot::channel();
+async fn replied_operation_is_skipped_when_batch_is_retried() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
+    let existing = samples::claim(&identity("there"), samples::owner());
+    let late = begin(&store, samples::claim(&existing.identity, samples::owner())).await;
+    granted(&store.claim(existing.clone()).await);
+    written(&store.record_outcome(existing.identity.id(), existing.token, samples::completed("theirs")).await);
+    assert_recorded(
+        begin(&store, samples::claim(&identity("order"), samples::owner()))
+            .await
+            .finish(insert_and_commit("order"))
+            .await,
+    );
+    let aborting = begin(&store, samples::claim(&identity("one"), samples::owner())).await;
+    let (notify_started, started) = tokio::sync::oneshot::channel();
     let (release, released) = std::sync::mpsc::channel::<()>();
-    let busy = open(&store, samples::claim(&identity("busy"), samples::owner())).await.end(work(move |_| {
-        tell.send(()).expect("a test that waits");
-        released.recv().expect("a release");
-        Ending::RollBack
+    let busy = begin(&store, samples::claim(&identity("busy"), samples::owner())).await.finish(callback(move |_| {
+        notify_started.send(()).expect("signal test");
+        released.recv().expect("wait for release");
+        TransactionAction::RollBack
     }));
-    let resolved = place.raw();
+    let admin = database.raw();
     let batch = async {
-        told.await.expect("the writer is busy");
-        let late = late.end(Ending::Commit(samples::completed("mine")));
-        let end = taking_down.end(work(move |connection| {
+        started.await.expect("the writer is busy");
+        let late = late.finish(TransactionAction::Commit(samples::completed("mine")));
+        let aborted = aborting.finish(callback(move |connection| {
             connection.execute("INSERT OR ROLLBACK INTO orders (key) VALUES ('order')", []).expect_err("a conflict");
-            // What an operator's program does in the moment between.
-            resolved.execute("DELETE FROM records WHERE key = 'there'", []).expect("nobody holds the lock");
-            Ending::Commit(samples::completed("done"))
+            // Simulate a purge between the rollback and the retry.
+            admin.execute("DELETE FROM records WHERE key = 'there'", []).expect("write lock is free");
+            TransactionAction::Commit(samples::completed("done"))
         }));
         let release = async { release.send(()).expect("the writer is busy") };
-        tokio::join!(biased; late, end, release)
+        tokio::join!(biased; late, aborted, release)
     };
-    let (_, (late, end, ())) = tokio::join!(busy, batch);
-    assert_eq!(met(late).record.token, there.token);
-    assert!(matches!(end, Err(StoreError::NotApplied(_))), "{end:?}");
-    // Behind the batch.
+    let (_, (late, aborted, ())) = tokio::join!(busy, batch);
+    assert_eq!(expect_existing(late).record.token, existing.token);
+    assert!(matches!(aborted, Err(StoreError::NotApplied(_))), "{aborted:?}");
+    // Wait for the batch to finish.
     granted(&store.claim(samples::claim(&identity("later"), samples::owner())).await);
-    assert!(store.read(there.identity.id()).await.unwrap().is_none(), "recorded for nobody");
+    assert!(store.get(existing.identity.id()).await.unwrap().is_none(), "the operation ran again after its reply");
 }
 
-/// A constraint that is checked at the COMMIT fails the batch; handed over again, each is apart, and only the one at fault fails.
+/// The violation first fails the whole batch at COMMIT. The retries then run separately.
 #[tokio::test]
-async fn a_constraint_that_is_checked_late_fails_its_own_request_the_second_time() {
-    let place = Place::migrated();
-    let store = opened(&place, clock()).await;
+async fn deferred_constraint_fails_only_its_request_on_retry() {
+    let database = TestDatabase::migrated();
+    let store = open_store(&database, clock()).await;
     let orphan = || {
-        work(|connection| {
-            connection.execute("INSERT INTO orders (key, parent) VALUES ('orphan', 99)", []).expect("checked later");
-            Ending::Commit(samples::completed("done"))
+        callback(|connection| {
+            connection
+                .execute("INSERT INTO orders (key, parent) VALUES ('orphan', 99)", [])
+                .expect("constraint is deferred");
+            TransactionAction::Commit(samples::completed("done"))
         })
     };
-    let ends = || vec![("one", ordering("one")), ("orphan", orphan()), ("two", ordering("two"))];
-    for lost in together(&store, ends()).await {
-        assert!(matches!(lost, Ok(Closed::Again)), "{lost:?}");
+    let actions = || vec![("one", insert_and_commit("one")), ("orphan", orphan()), ("two", insert_and_commit("two"))];
+    for lost in finish_in_one_batch(&store, actions()).await {
+        assert!(matches!(lost, Ok(TransactionResult::RetryableConflict)), "{lost:?}");
     }
-    let [one, orphan, two] = together(&store, ends()).await.try_into().expect("three ends");
+    let [one, orphan, two] = finish_in_one_batch(&store, actions()).await.try_into().expect("three results");
     assert!(matches!(orphan, Err(StoreError::NotApplied(_))), "{orphan:?}");
-    [one, two].into_iter().for_each(recorded);
-    assert_eq!(kept(&place), (vec!["one".into(), "two".into()], vec!["one".into(), "two".into()]));
+    [one, two].into_iter().for_each(assert_recorded);
+    assert_eq!(committed_keys(&database), (vec!["one".into(), "two".into()], vec!["one".into(), "two".into()]));
 }

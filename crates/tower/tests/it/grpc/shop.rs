@@ -1,4 +1,4 @@
-//! A gRPC service and its client, as a generator would write them: one method, `shop.Orders/Place`.
+//! A handwritten gRPC service and client for `shop.Orders/Place`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -33,38 +33,39 @@ pub(crate) struct Order {
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct Placed {
+pub(crate) struct Receipt {
     #[prost(uint32, tag = "1")]
     pub(crate) number: u32,
     #[prost(string, tag = "2")]
     pub(crate) sku: String,
 }
 
-/// Answers the n-th call, from 1.
-pub(crate) type Handler = Arc<dyn Fn(u32, Order) -> BoxFuture<'static, Result<Response<Placed>, Status>> + Send + Sync>;
+/// Receives the call number, starting at 1.
+pub(crate) type Handler =
+    Arc<dyn Fn(u32, Order) -> BoxFuture<'static, Result<Response<Receipt>, Status>> + Send + Sync>;
 
 #[derive(Clone)]
 pub(crate) struct Shop {
     handler: Handler,
     runs: Arc<AtomicU32>,
-    in_the_end: Arc<Mutex<Option<Status>>>,
+    trailer_status: Arc<Mutex<Option<Status>>>,
 }
 
 impl Shop {
     pub(crate) fn new(handler: Handler) -> Self {
-        Self { handler, runs: Arc::default(), in_the_end: Arc::default() }
+        Self { handler, runs: Arc::default(), trailer_status: Arc::default() }
     }
 
     pub(crate) fn runs(&self) -> u32 {
         self.runs.load(Ordering::SeqCst)
     }
 
-    /// Ends every answer with this status instead of its own.
-    pub(crate) fn fail_after_the_message(&self, status: Status) {
-        *self.in_the_end.lock() = Some(status);
+    /// Overrides the status in the trailers of every response.
+    pub(crate) fn fail_after_message(&self, status: Status) {
+        *self.trailer_status.lock() = Some(status);
     }
 
-    /// Serves it on a port of its own, and connects to it.
+    /// Starts the server on a free port and returns a connected client.
     pub(crate) async fn serve(self, layer: IdempotencyLayer) -> Client {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -89,14 +90,14 @@ impl Service<http::Request<Body>> for Shop {
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         assert_eq!(request.uri().path(), "/shop.Orders/Place");
-        assert!(!request.headers().contains_key("grpc-timeout"), "the client's deadline isn't the execution's");
+        assert!(!request.headers().contains_key("grpc-timeout"), "the client deadline must not be forwarded");
         let shop = self.clone();
         async move {
-            let in_the_end = shop.in_the_end.lock().clone();
-            let answer = tonic::server::Grpc::new(ProstCodec::default()).unary(shop, request).await;
-            Ok(match in_the_end {
-                Some(status) => answer.map(|body| ended_by(body, &status)),
-                None => answer,
+            let trailer_status = shop.trailer_status.lock().clone();
+            let response = tonic::server::Grpc::new(ProstCodec::default()).unary(shop, request).await;
+            Ok(match trailer_status {
+                Some(status) => response.map(|body| with_trailer_status(body, &status)),
+                None => response,
             })
         }
         .boxed()
@@ -104,9 +105,9 @@ impl Service<http::Request<Body>> for Shop {
 }
 
 impl Service<Request<Order>> for Shop {
-    type Response = Response<Placed>;
+    type Response = Response<Receipt>;
     type Error = Status;
-    type Future = BoxFuture<'static, Result<Response<Placed>, Status>>;
+    type Future = BoxFuture<'static, Result<Response<Receipt>, Status>>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
         Poll::Ready(Ok(()))
@@ -115,13 +116,17 @@ impl Service<Request<Order>> for Shop {
     fn call(&mut self, request: Request<Order>) -> Self::Future {
         let (keyed, attempt) =
             (request.metadata().contains_key("idempotency-key"), request.extensions().get::<Attempt>());
-        assert_eq!(attempt.map(|attempt| attempt.number >= 1), keyed.then_some(true), "a handler sees its attempt");
+        assert_eq!(
+            attempt.map(|attempt| attempt.number >= 1),
+            keyed.then_some(true),
+            "keyed calls have an Attempt extension"
+        );
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         (self.handler)(number, request.into_inner())
     }
 }
 
-fn ended_by(body: Body, status: &Status) -> Body {
+fn with_trailer_status(body: Body, status: &Status) -> Body {
     let (code, message) = (i32::from(status.code()), HeaderValue::from_str(status.message()).unwrap());
     let body = body.map_frame(move |frame| {
         frame.into_data().map_or_else(
@@ -141,11 +146,11 @@ fn ended_by(body: Body, status: &Status) -> Body {
 pub(crate) struct Client(Channel);
 
 impl Client {
-    pub(crate) async fn place(&mut self, request: Request<Order>) -> Result<Response<Placed>, Status> {
+    pub(crate) async fn place(&mut self, request: Request<Order>) -> Result<Response<Receipt>, Status> {
         self.stream(request.map(|order| futures_util::stream::iter([order]))).await
     }
 
-    pub(crate) async fn stream<S>(&mut self, request: Request<S>) -> Result<Response<Placed>, Status>
+    pub(crate) async fn stream<S>(&mut self, request: Request<S>) -> Result<Response<Receipt>, Status>
     where
         S: Stream<Item = Order> + Send + 'static,
     {

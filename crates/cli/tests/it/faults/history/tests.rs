@@ -1,73 +1,74 @@
-//! The judge itself: it lets right stories pass, and finds each kind of wrong one.
+//! Tests of the history checker.
 
 use http::{HeaderMap, StatusCode};
-use oncekey_testkit::Answer;
+use oncekey_testkit::TestResponse;
 
-use super::{Ran, RecordRow, Seen, Tally, judge};
+use super::{Counts, Observation, RecordRow, Stats, check_key};
 
-/// An answer: the upstream's, if there is no problem's code.
-fn answer(body: &str, replay: bool, problem: Option<&str>) -> Answer {
+/// Builds an upstream response, or a problem response if `problem` is set.
+fn response(body: &str, replay: bool, problem: Option<&str>) -> TestResponse {
     let mut headers = HeaderMap::new();
     if replay {
-        headers.insert("idempotent-replayed", "true".parse().expect("a value"));
+        headers.insert("idempotent-replayed", "true".parse().expect("value"));
     }
     if let Some(code) = problem {
-        headers.insert("oncekey-problem", code.parse().expect("a value"));
+        headers.insert("oncekey-problem", code.parse().expect("value"));
     }
     let status = if problem.is_some() { StatusCode::GATEWAY_TIMEOUT } else { StatusCode::CREATED };
-    Answer { status, headers, body: body.to_owned().into(), trailers: HeaderMap::new() }
+    TestResponse { status, headers, body: body.to_owned().into(), trailers: HeaderMap::new() }
 }
 
-fn judged(seen: &[Seen], executions: u32, state: &str) -> Result<(), String> {
+fn check(observations: &[Observation], executions: u32, state: &str) -> Result<(), String> {
     let response_status = (state == "completed").then_some(201);
     let record = RecordRow { state: state.to_owned(), response_status, ..RecordRow::default() };
-    let ran = Ran { executions, effects: executions.min(1), most: 1 };
-    judge(seen, ran, &record, &mut Tally::default())
+    let counts = Counts { executions, effects: executions.min(1), max_executions: 1 };
+    check_key(observations, counts, &record, &mut Stats::default())
 }
 
 #[test]
-fn the_judge_tells_effects_from_executions() {
-    let seen = [Some(answer("1", false, None)), Some(answer("1", true, None))];
+fn distinguishes_effects_from_executions() {
+    let observations = [Some(response("1", false, None)), Some(response("1", true, None))];
     let record = RecordRow { state: "completed".to_owned(), response_status: Some(201), ..RecordRow::default() };
-    let judged =
-        |executions, effects| judge(&seen, Ran { executions, effects, most: 3 }, &record, &mut Tally::default());
-    assert_eq!(judged(3, 1), Ok(()));
-    assert!(judged(4, 1).is_err_and(|why| why.contains("executed 4 times")));
-    assert!(judged(2, 2).is_err_and(|why| why.contains("took effect 2 times")));
+    let check = |executions, effects| {
+        check_key(&observations, Counts { executions, effects, max_executions: 3 }, &record, &mut Stats::default())
+    };
+    assert_eq!(check(3, 1), Ok(()));
+    assert!(check(4, 1).is_err_and(|error| error.contains("executed 4 times")));
+    assert!(check(2, 2).is_err_and(|error| error.contains("took effect 2 times")));
 }
 
 #[test]
-fn the_judge_lets_right_stories_pass() {
-    let (first, replay) = (Some(answer("1", false, None)), Some(answer("1", true, None)));
-    let unknown = Some(answer("", false, Some("outcome-unknown")));
-    for (seen, executions, state) in [
+fn accepts_valid_histories() {
+    let (first, replay) = (Some(response("1", false, None)), Some(response("1", true, None)));
+    let unknown = Some(response("", false, Some("outcome-unknown")));
+    for (observations, executions, state) in [
         (vec![first.clone(), replay.clone()], 1, "completed"),
         (vec![None, replay.clone()], 1, "completed"),
         (vec![unknown.clone(), first, replay], 1, "completed"),
         (vec![None, unknown.clone()], 1, "unknown"),
         (vec![unknown], 0, "unknown"),
     ] {
-        assert_eq!(judged(&seen, executions, state), Ok(()), "{seen:?}");
+        assert_eq!(check(&observations, executions, state), Ok(()), "{observations:?}");
     }
 }
 
 #[test]
-fn the_judge_finds_each_kind_of_wrong_story() {
-    let (first, replay) = (Some(answer("1", false, None)), Some(answer("1", true, None)));
-    let unknown = Some(answer("", false, Some("outcome-unknown")));
-    for (seen, executions, state, why) in [
+fn rejects_invalid_histories() {
+    let (first, replay) = (Some(response("1", false, None)), Some(response("1", true, None)));
+    let unknown = Some(response("", false, Some("outcome-unknown")));
+    for (observations, executions, state, expected) in [
         (vec![first.clone(), replay.clone()], 2, "completed", "executed 2 times"),
-        (vec![first.clone(), Some(answer("2", true, None))], 1, "completed", "the answer changed"),
-        (vec![first.clone(), first.clone(), replay.clone()], 1, "completed", "claim to be the first"),
-        (vec![first.clone(), unknown.clone()], 1, "unknown", "given, and then called unknown"),
+        (vec![first.clone(), Some(response("2", true, None))], 1, "completed", "response changed"),
+        (vec![first.clone(), first.clone(), replay.clone()], 1, "completed", "not marked as replays"),
+        (vec![first.clone(), unknown.clone()], 1, "unknown", "unknown after a response was sent"),
         (vec![first.clone(), None, replay.clone()], 1, "unknown", "after 1 executions"),
         (vec![first, replay.clone()], 0, "completed", "after 0 executions"),
         (vec![replay.clone()], 1, "processing", "after 1 executions"),
         (vec![unknown.clone()], 1, "completed", "after 1 executions"),
-        (vec![replay, None], 1, "completed", "not answered"),
-        (vec![Some(answer("", false, Some("overloaded"))), unknown], 1, "unknown", "nothing here calls for"),
+        (vec![replay, None], 1, "completed", "got no response"),
+        (vec![Some(response("", false, Some("overloaded"))), unknown], 1, "unknown", "unexpected problem"),
     ] {
-        let found = judged(&seen, executions, state).expect_err(why);
-        assert!(found.contains(why), "{found} instead of {why}");
+        let error = check(&observations, executions, state).expect_err(expected);
+        assert!(error.contains(expected), "{error} instead of {expected}");
     }
 }

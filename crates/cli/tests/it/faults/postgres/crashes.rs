@@ -1,5 +1,5 @@
-//! Servers that crash under load (`pg_ctl restart -m immediate`): what was acknowledged is there when they are back. And what
-//! becomes of a server that acknowledges what it hasn't flushed (G1, G2).
+//! Server crashes under load (`pg_ctl restart -m immediate`). Acknowledged writes survive unless
+//! `synchronous_commit` is off.
 
 use std::sync::Arc;
 
@@ -8,101 +8,99 @@ use oncekey_testkit::{PostgresServer, Release, by_tier};
 use tokio::task::spawn_blocking;
 
 use super::load::Load;
-use crate::faults::history::{History, Tally, assert_eventually_caught};
-use crate::faults::site::Site;
+use crate::faults::fixture::Fixture;
+use crate::faults::history::{History, Stats, assert_eventually_caught};
 
-/// Crashes of a scenario.
-fn crashes() -> u32 {
+fn crash_count() -> u32 {
     by_tier(2, 4)
 }
 
-/// Executions between two crashes.
-const BETWEEN: u32 = 40;
+const EXECUTIONS_PER_CRASH: u32 = 40;
 
-/// A server that flushes what it acknowledges, with further settings.
-async fn server(settings: &'static str) -> Arc<PostgresServer> {
+/// Starts a server with `fsync` on and additional settings.
+async fn start_server(settings: &'static str) -> Arc<PostgresServer> {
     let start = move || PostgresServer::start_with(Release::V15, &format!("fsync = on\n{settings}"), &[]);
-    Arc::new(spawn_blocking(start).await.expect("no panic").expect("starts"))
+    Arc::new(spawn_blocking(start).await.expect("join task").expect("start server"))
 }
 
 async fn crash(server: &Arc<PostgresServer>) {
     let server = Arc::clone(server);
-    spawn_blocking(move || server.crash()).await.expect("no panic").expect("crashed and back");
+    spawn_blocking(move || server.crash()).await.expect("join task").expect("crash and restart server");
 }
 
-async fn site(server: &PostgresServer) -> Site {
-    Site::on_store(server.url(&server.database().await.expect("a new database"))).await
+async fn fixture(server: &PostgresServer) -> Fixture {
+    Fixture::on_store(server.url(&server.database().await.expect("create database"))).await
 }
 
 #[tokio::test]
-async fn crashes_under_load_execute_nothing_twice_and_lose_no_outcome() {
-    let server = server("").await;
-    let site = site(&server).await;
-    // Longer than any crash: nothing may count as unknown here, and no answer goes out before it is recorded.
-    let plan = site.gateway().set("lease", "1m").set("record_timeout", "1m").set("require", "at_most_once");
-    let (one, two) = (plan.start().await, plan.start().await);
+async fn crashes_under_load_preserve_outcomes() {
+    let server = start_server("").await;
+    let fixture = fixture(&server).await;
+    // Both outlast a crash, so no claim expires and every response is recorded before it is sent.
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("require", "at_most_once");
+    let (one, two) = (builder.start().await, builder.start().await);
     let load = Load::default();
-    let crashing = async {
-        for _ in 0..crashes() {
-            site.upstream.arrived(site.upstream.total() + BETWEEN).await;
+    let crashes = async {
+        for _ in 0..crash_count() {
+            fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_CRASH).await;
             crash(&server).await;
         }
     };
-    let ((), keys) = load.during(&[one.front, two.front], crashing).await;
-    load.retry(&[&one, &two], &keys).await.expect("every answer becomes final");
-    let tally = load.check(&site).expect("nothing is wrong");
-    eprintln!("{} crashes of the server: {tally}", crashes());
-    assert_eq!(tally.executions as usize, tally.keys);
-    tally.all_completed().expect("no outcome is lost");
+    let ((), keys) = load.run_during(&[one.address, two.address], crashes).await;
+    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
+    let stats = load.check(&fixture).expect("history should be consistent");
+    eprintln!("{} crashes of the server: {stats}", crash_count());
+    assert_eq!(stats.executions as usize, stats.keys);
+    stats.all_completed().expect("all operations should complete");
 }
 
-/// Commits that are acknowledged before they are flushed, for as long as the server lets them lie.
-const UNFLUSHED: &str = "synchronous_commit = off\nwal_writer_delay = 10s\nwal_writer_flush_after = 1GB\n";
+/// Acknowledges commits before flushing and delays the flush as long as possible.
+const ASYNC_COMMIT: &str = "synchronous_commit = off\nwal_writer_delay = 10s\nwal_writer_flush_after = 1GB\n";
 
 #[tokio::test]
-async fn a_server_that_acknowledges_what_it_has_not_flushed_is_refused() {
-    let server = server(UNFLUSHED).await;
-    let site = site(&server).await;
-    let (code, stderr) = site.gateway().set("require", "at_most_once").refused().await;
+async fn async_commit_fails_required_guarantee() {
+    let server = start_server(ASYNC_COMMIT).await;
+    let fixture = fixture(&server).await;
+    let (code, stderr) = fixture.gateway().set("require", "at_most_once").run_to_exit().await;
     assert_eq!(code, Some(64), "{stderr}");
     assert!(stderr.contains("`synchronous_commit` is off"), "{stderr}");
 }
 
-/// Operations that the upstream is at when the server crashes, and that are asked for again when it is back.
-async fn crashed_while_executing(settings: &'static str) -> Result<Tally, String> {
-    let server = server(settings).await;
-    let (site, history) = (site(&server).await, History::default());
-    let plan = site.gateway().set("lease", "1m").set("record_timeout", "1m");
-    let (one, two) = (plan.start().await, plan.start().await);
+/// Crashes the server during execution and retries after it restarts.
+async fn crash_during_execution(settings: &'static str) -> Result<Stats, String> {
+    let server = start_server(settings).await;
+    let (fixture, history) = (fixture(&server).await, History::default());
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
+    let (one, two) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..64).map(|number| format!("key-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| history.send(one.front, key, &[("x-test-gate", "shut")])));
-    let again = async {
-        site.upstream.arrived(64).await;
+    let first = join_all(keys.iter().map(|key| history.send(one.address, key, &[("x-test-gate", "shut")])));
+    let retries = async {
+        fixture.upstream.wait_for_requests(64).await;
         crash(&server).await;
-        let again = join_all(keys.iter().map(|key| history.send(two.front, key, &[])));
+        let retries = join_all(keys.iter().map(|key| history.send(two.address, key, &[])));
         let open = async {
-            // Whatever the crash took is executed anew by now, or else waited for.
-            two.says("/readyz?store", 200).await;
-            history.send(two.front, "other", &[]).await;
-            site.upstream.open("shut");
+            // After these round trips, each retry is either waiting or has executed again.
+            two.wait_for_status("/readyz?store", 200).await;
+            history.send(two.address, "other", &[]).await;
+            fixture.upstream.open_gate("shut");
         };
-        tokio::join!(again, open);
+        tokio::join!(retries, open);
     };
-    tokio::join!(first, again);
+    tokio::join!(first, retries);
     for key in keys.iter().chain([&"other".to_owned()]) {
-        history.send(two.front, key, &[]).await;
+        history.send(two.address, key, &[]).await;
     }
-    history.check(&site.upstream, &site.records())?.all_completed()
+    history.check(&fixture.upstream, &fixture.records())?.all_completed()
 }
 
 #[tokio::test]
-async fn what_was_executing_when_the_server_crashed_is_not_executed_again() {
-    let tally = crashed_while_executing("").await.expect("nothing is wrong");
-    eprintln!("crashed while executing: {tally}");
-    assert_eq!(tally.executions, 65);
+async fn crash_during_execution_causes_no_duplicates() {
+    let stats = crash_during_execution("").await.expect("history should be consistent");
+    eprintln!("crashed while executing: {stats}");
+    assert_eq!(stats.executions, 65);
 }
 
 #[tokio::test]
-async fn control_claims_that_a_crash_takes_back_are_executed_twice() {
-    assert_eventually_caught(async || crashed_while_executing(UNFLUSHED).await, "executed 2 times").await;
+async fn control_losing_claims_in_crash() {
+    assert_eventually_caught(async || crash_during_execution(ASYNC_COMMIT).await, "executed 2 times").await;
 }

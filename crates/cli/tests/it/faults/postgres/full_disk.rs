@@ -1,97 +1,106 @@
-//! The server's disk is full (53100): claims are refused, the outcomes of what runs are kept, and written once there is room (D1,
-//! D3). The tables are on a small file system of their own; the log isn't, whose full disk stops a server as a crash does.
+//! The server's disk is full (SQLSTATE 53100). Claims are rejected, and pending outcomes are
+//! written once space is available. Only the tables are on the small file system, because a full
+//! WAL disk would crash the server.
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PATIENCE, PostgresServer, Release};
+use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 
-use crate::faults::history::{History, Tally, assert_caught};
-use crate::faults::site::{Gateway, Site};
+use crate::faults::fixture::{Fixture, Gateway};
+use crate::faults::history::{History, Stats, assert_caught};
 
-/// A new database takes 7 MiB of it.
-const DISK: u64 = 24 << 20;
+/// A new database uses 7 MiB.
+const DISK_BYTES: u64 = 24 << 20;
 
-/// Operations that run when the disk fills up. Their answers are too large for any page that has room.
+/// Operations running when the disk fills. Their responses do not fit in any existing page.
 const RUNNING: u32 = 8;
 const LARGE: &[(&str, &str)] = &[("x-test-gate", "shut"), ("x-test-status", "201"), ("x-test-body-bytes", "65536")];
 
-/// Claims that are tried: the first may find room in pages that are there.
-const CLAIMS: usize = 400;
+/// The first claims may still fit in existing pages.
+const MAX_CLAIMS: usize = 400;
 
-/// Claims one operation after the other until there is no room for one; their keys.
-async fn claim_until_refused(site: &Site, history: &History, gateway: &Gateway) -> Result<Vec<String>, String> {
+/// Sends new keys until a claim is rejected. Returns the keys.
+async fn claim_until_rejected(fixture: &Fixture, history: &History, gateway: &Gateway) -> Result<Vec<String>, String> {
     let mut keys = Vec::new();
-    for number in 0..CLAIMS {
-        let (key, executed) = (format!("claimed-{number}"), site.upstream.total());
-        let answer = history.send(gateway.front, &key, &[]).await.expect("an answer");
-        if site.upstream.total() > executed && gateway.records().await.state(&key) == "absent" {
+    for number in 0..MAX_CLAIMS {
+        let (key, executed) = (format!("claimed-{number}"), fixture.upstream.total());
+        let response = history.send(gateway.address, &key, &[]).await.expect("response");
+        if fixture.upstream.total() > executed && gateway.records().await.state(&key) == "absent" {
             return Err("executed without a claim".to_owned());
         }
         keys.push(key);
-        if answer.status != 201 {
-            assert_eq!((answer.status.as_u16(), answer.problem()), (503, Some("store-unavailable")), "{answer:?}");
-            assert!(answer.header("retry-after").is_some());
-            return if site.upstream.total() > executed { Err("executed and refused".to_owned()) } else { Ok(keys) };
+        if response.status != 201 {
+            assert_eq!(
+                (response.status.as_u16(), response.problem()),
+                (503, Some("store-unavailable")),
+                "{response:?}"
+            );
+            assert!(response.header("retry-after").is_some());
+            return if fixture.upstream.total() > executed {
+                Err("rejected request was executed".to_owned())
+            } else {
+                Ok(keys)
+            };
         }
     }
-    Err(format!("{CLAIMS} claims found room"))
+    Err(format!("all {MAX_CLAIMS} claims succeeded"))
 }
 
-async fn full(release: Release, broken: &str) -> Result<Tally, String> {
-    let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK));
-    let server = server.await.expect("no panic").expect("starts");
-    let site = Site::on_store(server.url(&server.database_on_small_disk().await.expect("a new database"))).await;
+async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stats, String> {
+    let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK_BYTES));
+    let server = server.await.expect("join task").expect("start server");
+    let fixture = Fixture::on_store(server.url(&server.database_on_small_disk().await.expect("create database"))).await;
     let history = History::default();
-    let lease = if broken.is_empty() { "1m" } else { "5s" };
-    let plan = site.gateway().set("lease", lease).set("record_timeout", "300ms").breaking(broken);
-    let (one, two) = (plan.start().await, plan.start().await);
+    let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
+    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
+    let (one, two) = (builder.start().await, builder.start().await);
 
     let mut keys: Vec<_> = (0..RUNNING).map(|number| format!("running-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| history.send(one.front, key, LARGE)));
-    let filled = async {
-        site.upstream.arrived(RUNNING).await;
-        server.fill_disk(true).await.expect("filled");
-        let claimed = claim_until_refused(&site, &history, &two).await;
-        site.upstream.open("shut");
+    let first = join_all(keys.iter().map(|key| history.send(one.address, key, LARGE)));
+    let fill = async {
+        fixture.upstream.wait_for_requests(RUNNING).await;
+        server.fill_disk(true).await.expect("fill disk");
+        let claimed = claim_until_rejected(&fixture, &history, &two).await;
+        fixture.upstream.open_gate("shut");
         claimed
     };
-    let (answers, claimed) = tokio::join!(first, filled);
+    let (responses, claimed) = tokio::join!(first, fill);
     keys.extend(claimed?);
-    assert!(answers.iter().flatten().all(|answer| answer.status == 201), "they are given all the same (D3)");
+    assert!(responses.iter().flatten().all(|response| response.status == 201), "responses should be sent");
     let records = two.records().await;
-    let kept = keys.iter().take(RUNNING as usize).filter(|key| records.state(key) == "processing").count();
-    assert_eq!(kept, RUNNING as usize, "none of them found room");
+    let pending = keys.iter().take(RUNNING as usize).filter(|key| records.state(key) == "processing").count();
+    assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");
 
-    server.fill_disk(false).await.expect("there is room again");
-    if !broken.is_empty() {
-        // The owner's end shows that nobody would have recorded them.
+    server.fill_disk(false).await.expect("free disk space");
+    if !broken_rules.is_empty() {
+        // Stop the owner so that its unrecorded claims expire.
         drop(one);
     }
     for key in &keys {
-        let answered =
-            async { while history.send(two.front, key, &[]).await.is_none_or(|answer| answer.status == 503) {} };
-        tokio::time::timeout(PATIENCE, answered).await.map_err(|_| format!("{key}: no final answer"))?;
-        history.send(two.front, key, &[]).await;
+        let retry =
+            async { while history.send(two.address, key, &[]).await.is_none_or(|response| response.status == 503) {} };
+        tokio::time::timeout(TEST_TIMEOUT, retry).await.map_err(|_| format!("{key}: no final response"))?;
+        history.send(two.address, key, &[]).await;
     }
-    let tally = history.check(&site.upstream, &site.records())?;
-    eprintln!("{release:?}, a full disk: {tally}, {} refused", tally.unavailable);
-    tally.all_completed()
+    let stats = history.check(&fixture.upstream, &fixture.records())?;
+    eprintln!("{release:?}, full disk: {stats}, {} rejected", stats.unavailable);
+    stats.all_completed()
 }
 
 #[tokio::test]
-async fn a_full_disk_refuses_claims_and_loses_no_outcome() {
+async fn full_disk_rejects_claims_and_preserves_outcomes() {
     for release in Release::for_tier() {
-        let tally = full(release, "").await.expect("nothing is wrong");
-        assert_eq!(tally.executions as usize, tally.keys, "{release:?}");
+        let stats = run_with_full_disk(release, "").await.expect("history should be consistent");
+        assert_eq!(stats.executions as usize, stats.keys, "{release:?}");
     }
 }
 
 #[tokio::test]
-async fn control_an_outcome_that_is_given_up_on_a_full_disk_is_caught() {
-    assert_caught(full(Release::V15, "forget_outcomes").await, "given, and then called unknown");
+async fn control_dropping_unrecorded_outcome() {
+    assert_caught(run_with_full_disk(Release::V15, "forget_outcomes").await, "unknown after a response was sent");
 }
 
 #[tokio::test]
-async fn control_an_execution_without_a_claim_on_a_full_disk_is_caught() {
-    assert_caught(full(Release::V15, "execute_unclaimed").await, "executed without a claim");
+async fn control_executing_without_claim() {
+    assert_caught(run_with_full_disk(Release::V15, "execute_unclaimed").await, "executed without a claim");
 }

@@ -1,5 +1,5 @@
-//! A server whose processes all stand still for longer than `store_timeout`, as on a host that hangs: nothing is executed without
-//! its claim (D1), a claim that was given up is never executed (D2), and no outcome is lost (D3).
+//! The server hangs for longer than `store_timeout`. No request runs without a claim, abandoned
+//! claims never execute, and no outcome is lost.
 
 use std::sync::Arc;
 
@@ -7,64 +7,68 @@ use futures_util::future::join_all;
 use oncekey_testkit::{PostgresServer, Release};
 use tokio::task::spawn_blocking;
 
-use crate::faults::history::{History, Tally, assert_caught};
-use crate::faults::site::Site;
+use crate::faults::fixture::Fixture;
+use crate::faults::history::{History, Stats, assert_caught};
 
 const RUNNING: u32 = 8;
 
 async fn pause(server: &Arc<PostgresServer>, paused: bool) {
     let server = Arc::clone(server);
-    spawn_blocking(move || server.pause(paused)).await.expect("no panic").expect("signalled");
+    spawn_blocking(move || server.pause(paused)).await.expect("join task").expect("signal server");
 }
 
-async fn stalled(broken: &str) -> Result<Tally, String> {
-    let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
+async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
+    let server =
+        spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("join task").expect("start server");
     let server = Arc::new(server);
-    let site = Site::on_store(server.url(&server.database().await.expect("a new database"))).await;
+    let fixture = Fixture::on_store(server.url(&server.database().await.expect("create database"))).await;
     let history = History::default();
-    let plan = site.gateway().set("lease", "5m").set("record_timeout", "300ms").breaking(broken);
-    let (one, two) = (plan.start().await, plan.set("store_timeout", "500ms").start().await);
-    let names = |what: &str| (0..RUNNING).map(|number| format!("{what}-{number}")).collect::<Vec<_>>();
+    let builder = fixture.gateway().set("lease", "5m").set("record_timeout", "300ms").break_rules(broken_rules);
+    let (one, two) = (builder.start().await, builder.set("store_timeout", "500ms").start().await);
+    let names = |prefix: &str| (0..RUNNING).map(|number| format!("{prefix}-{number}")).collect::<Vec<_>>();
     let (running, claimed) = (names("running"), names("claimed"));
 
-    let first = join_all(running.iter().map(|key| history.send(one.front, key, &[("x-test-gate", "shut")])));
-    let standing = async {
-        site.upstream.arrived(RUNNING).await;
+    let first = join_all(running.iter().map(|key| history.send(one.address, key, &[("x-test-gate", "shut")])));
+    let stall = async {
+        fixture.upstream.wait_for_requests(RUNNING).await;
         pause(&server, true).await;
-        let refused = join_all(claimed.iter().map(|key| history.send(two.front, key, &[]))).await;
-        let executed = site.upstream.total();
-        site.upstream.open("shut");
-        (refused, executed)
+        let rejected = join_all(claimed.iter().map(|key| history.send(two.address, key, &[]))).await;
+        let executed = fixture.upstream.total();
+        fixture.upstream.open_gate("shut");
+        (rejected, executed)
     };
-    let (given, (refused, executed)) = tokio::join!(first, standing);
+    let (responses, (rejected, executed)) = tokio::join!(first, stall);
     pause(&server, false).await;
     if executed > RUNNING {
         return Err("executed without a claim".to_owned());
     }
-    assert!(given.iter().flatten().all(|answer| answer.status == 201), "they are given all the same (D3): {given:?}");
-    for answer in refused.iter().flatten() {
-        assert_eq!((answer.status.as_u16(), answer.problem()), (503, Some("store-unavailable")), "{answer:?}");
+    assert!(
+        responses.iter().flatten().all(|response| response.status == 201),
+        "responses should be sent: {responses:?}"
+    );
+    for response in rejected.iter().flatten() {
+        assert_eq!((response.status.as_u16(), response.problem()), (503, Some("store-unavailable")), "{response:?}");
     }
-    one.says("/readyz?store", 200).await;
-    two.says("/readyz?store", 200).await;
+    one.wait_for_status("/readyz?store", 200).await;
+    two.wait_for_status("/readyz?store", 200).await;
     for key in running.iter().chain(&claimed) {
-        // What is being released is waited for.
-        while history.send(two.front, key, &[]).await.is_none_or(|answer| answer.status != 201) {}
-        history.send(one.front, key, &[]).await;
+        // Retry until the abandoned claim has been released.
+        while history.send(two.address, key, &[]).await.is_none_or(|response| response.status != 201) {}
+        history.send(one.address, key, &[]).await;
     }
-    let tally = history.check(&site.upstream, &site.records())?;
-    eprintln!("a server that stood still: {tally}, {} refused", tally.unavailable);
-    assert!(tally.unavailable >= RUNNING as usize, "{tally:?}");
-    tally.all_completed()
+    let stats = history.check(&fixture.upstream, &fixture.records())?;
+    eprintln!("stalled server: {stats}, {} rejected", stats.unavailable);
+    assert!(stats.unavailable >= RUNNING as usize, "{stats:?}");
+    stats.all_completed()
 }
 
 #[tokio::test]
-async fn a_server_that_stands_still_costs_a_refusal_and_no_outcome() {
-    let tally = stalled("").await.expect("nothing is wrong");
-    assert_eq!(tally.executions as usize, tally.keys);
+async fn stall_rejects_claims_and_preserves_outcomes() {
+    let stats = stall_server("").await.expect("history should be consistent");
+    assert_eq!(stats.executions as usize, stats.keys);
 }
 
 #[tokio::test]
-async fn control_an_execution_without_a_claim_on_a_standing_server_is_caught() {
-    assert_caught(stalled("execute_unclaimed").await, "executed without a claim");
+async fn control_executing_without_claim() {
+    assert_caught(stall_server("execute_unclaimed").await, "executed without a claim");
 }

@@ -1,29 +1,30 @@
-//! `on_unknown = "probe"` before an upstream that executes whatever it is sent, and tells what took effect.
+//! `on_unknown = "probe"` with a non-idempotent upstream that reports its side effects.
 
 use futures_util::future::join_all;
 
-use super::{KEY, Loop};
-use crate::faults::history::{SCOPE, Tally, assert_caught};
-use crate::faults::site::{Plan, Site};
+use super::{CrashLoop, KEY};
+use crate::faults::fixture::{Fixture, GatewayBuilder};
+use crate::faults::history::{SCOPE, Stats, assert_caught};
 
 /// Longer than any test takes.
 const NEVER: &str = "1h";
 
-/// Soon, and no sooner than a lease has passed.
+/// Slightly longer than the lease.
 const SOON: &str = "1500ms";
 
-fn plan(site: &Site, settle: &str) -> Plan {
-    site.gateway()
+fn configure(fixture: &Fixture, settle: &str) -> GatewayBuilder {
+    fixture
+        .gateway()
         .set("on_unknown", "probe")
-        .set("probe_url", &format!("{}/effects/{{scope}}/{{key}}", site.upstream.url()))
+        .set("probe_url", &format!("{}/effects/{{scope}}/{{key}}", fixture.upstream.url()))
         .set("probe_settle", settle)
 }
 
-/// Where one gateway after the other dies, and how often the operation is then executed.
+/// Sequences of kill points, each with the expected execution count.
 const KILLS: [(&[&str], u32); 6] = [
-    // It took effect: each retry asks, and nothing is executed again.
+    // The request took effect, so retries probe and do not execute.
     (&["before_record", "before_probe", "after_probe", "before_reply"], 1),
-    // Nothing was sent: once that has settled it is executed.
+    // The request was not sent, so it executes after `probe_settle`.
     (&["after_claim", "before_probe", "after_probe"], 1),
     (&["after_check@2", "before_probe", "before_record", "after_probe"], 1),
     (&["before_send@2", "after_claim", "after_check@2"], 1),
@@ -32,81 +33,90 @@ const KILLS: [(&[&str], u32); 6] = [
 ];
 
 #[tokio::test]
-async fn whatever_kills_it_the_operation_completes_and_is_executed_once() {
-    let stories = KILLS.map(|(places, executions)| async move {
-        let story = Loop::new(Site::new().await, 1);
-        let plan = plan(&story.site, SOON);
-        story.kills(&plan, places).await;
-        let tally = story.end(&plan).await.0.and_then(Tally::all_completed);
-        let tally = tally.unwrap_or_else(|why| panic!("{places:?}: {why}"));
-        eprintln!("killed at {places:?} under probe: {tally}, asked {} times", story.site.upstream.asked());
-        assert_eq!((tally.executions, story.site.upstream.effects(SCOPE, KEY)), (executions, 1), "{places:?}");
+async fn operation_executes_once_despite_kills() {
+    let scenarios = KILLS.map(|(points, executions)| async move {
+        let scenario = CrashLoop::new(Fixture::new().await, 1);
+        let builder = configure(&scenario.fixture, SOON);
+        scenario.kill_at(&builder, points).await;
+        let stats = scenario.finish(&builder).await.0.and_then(Stats::all_completed);
+        let stats = stats.unwrap_or_else(|error| panic!("{points:?}: {error}"));
+        eprintln!("killed at {points:?}: {stats}, {} probes", scenario.fixture.upstream.probes());
+        assert_eq!((stats.executions, scenario.fixture.upstream.effects(SCOPE, KEY)), (executions, 1), "{points:?}");
     });
-    join_all(stories).await;
+    join_all(scenarios).await;
 }
 
-/// The gateway dies while the upstream works, which goes on to take effect. A successor is asked before that, and after.
-async fn asked_while_the_upstream_works(broken: &str) -> Result<Tally, String> {
-    let story = Loop { script: &[("x-test-effect-gate", "work")], ..Loop::new(Site::new().await, 1) };
-    let upstream = &story.site.upstream;
-    let plan = plan(&story.site, NEVER);
-    let mut victim = plan.start().await;
-    tokio::join!(story.history.send(victim.front, KEY, story.script), async {
-        upstream.received(1).await;
-        victim.process.kill9().await.expect("it lives until it is killed");
+/// Kills the gateway during execution. Retries on a successor before and after the upstream applies
+/// the effect.
+async fn probe_during_execution(broken_rules: &str) -> Result<Stats, String> {
+    let scenario = CrashLoop { script: &[("x-test-effect-gate", "work")], ..CrashLoop::new(Fixture::new().await, 1) };
+    let upstream = &scenario.fixture.upstream;
+    let builder = configure(&scenario.fixture, NEVER);
+    let mut victim = builder.start().await;
+    tokio::join!(scenario.history.send(victim.address, KEY, scenario.script), async {
+        upstream.wait_for_bodies(1).await;
+        victim.process.kill9().await.expect("SIGKILL");
     });
 
-    let successor = plan.clone().breaking(broken).start().await;
+    let successor = builder.clone().break_rules(broken_rules).start().await;
     let early = async {
         for _ in 0..3 {
-            let told = story.history.send(successor.front, KEY, story.script).await.expect("an answer");
-            if !broken.is_empty() {
+            let response = scenario.history.send(successor.address, KEY, scenario.script).await.expect("response");
+            if !broken_rules.is_empty() {
                 continue;
             }
-            assert_eq!((told.problem(), told.header("retry-after")), (Some("outcome-unknown"), Some("2")), "{told:?}");
+            assert_eq!(
+                (response.problem(), response.header("retry-after")),
+                (Some("outcome-unknown"), Some("2")),
+                "{response:?}"
+            );
         }
     };
-    let opened = async {
-        if broken.is_empty() {
+    let release = async {
+        if broken_rules.is_empty() {
             return;
         }
-        upstream.received(2).await; // it was executed again before the first took effect
-        upstream.open("work");
+        upstream.wait_for_bodies(2).await; // The duplicate arrived before the first effect.
+        upstream.open_gate("work");
     };
-    tokio::join!(early, opened);
-    upstream.open("work");
-    upstream.took_effect(1).await;
-    let (judged, records) = story.end(&plan).await;
+    tokio::join!(early, release);
+    upstream.open_gate("work");
+    upstream.wait_for_effects(1).await;
+    let (result, records) = scenario.finish(&builder).await;
     assert_eq!(records.state(KEY), "completed");
-    judged
+    result
 }
 
 #[tokio::test]
-async fn an_early_404_executes_nothing_and_the_outcome_that_comes_is_replayed() {
-    let tally = asked_while_the_upstream_works("").await.expect("nothing is wrong");
-    eprintln!("asked while the upstream works: {tally}");
-    assert_eq!((tally.executions, tally.completed, tally.called_unknown), (1, 1, 3), "{tally:?}");
+async fn early_404_does_not_trigger_execution() {
+    let stats = probe_during_execution("").await.expect("history should be consistent");
+    eprintln!("probed during execution: {stats}");
+    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 3), "{stats:?}");
 }
 
 #[tokio::test]
-async fn control_a_gateway_that_believes_an_early_404_is_caught() {
-    assert_caught(asked_while_the_upstream_works("probe_early").await, "took effect 2 times");
+async fn control_trusting_early_404() {
+    assert_caught(probe_during_execution("probe_early").await, "took effect 2 times");
 }
 
 #[tokio::test]
-async fn a_gateway_that_died_before_it_sent_is_not_executed_for_before_that_has_settled() {
-    let story = Loop::new(Site::new().await, 1);
-    // Long enough for its successor to be asked before the lease is over.
-    let patient = plan(&story.site, NEVER).set("lease", "5s");
-    story.kills(&patient, &["after_check@2"]).await;
-    let gateway = patient.start().await;
+async fn unsent_request_executes_only_after_probe_settle() {
+    let scenario = CrashLoop::new(Fixture::new().await, 1);
+    // The first retry must reach the successor before the lease expires.
+    let builder = configure(&scenario.fixture, NEVER).set("lease", "5s");
+    scenario.kill_at(&builder, &["after_check@2"]).await;
+    let gateway = builder.start().await;
     for _ in 0..3 {
-        let told = story.history.send(gateway.front, KEY, &[]).await.expect("an answer");
-        assert_eq!(told.problem(), Some("outcome-unknown"));
+        let response = scenario.history.send(gateway.address, KEY, &[]).await.expect("response");
+        assert_eq!(response.problem(), Some("outcome-unknown"));
     }
-    assert_eq!((story.site.upstream.total(), story.site.upstream.asked()), (0, 2), "the first waited for the lapse");
+    assert_eq!(
+        (scenario.fixture.upstream.total(), scenario.fixture.upstream.probes()),
+        (0, 2),
+        "the first retry should wait for lease expiry without probing"
+    );
     drop(gateway);
-    let (judged, _) = story.end(&plan(&story.site, "0s")).await;
-    assert_eq!(judged.expect("nothing is wrong").completed, 1);
-    assert_eq!(story.site.upstream.total(), 1);
+    let (result, _) = scenario.finish(&configure(&scenario.fixture, "0s")).await;
+    assert_eq!(result.expect("history should be consistent").completed, 1);
+    assert_eq!(scenario.fixture.upstream.total(), 1);
 }

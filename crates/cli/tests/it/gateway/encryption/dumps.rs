@@ -1,18 +1,18 @@
-//! A canary in all that a request and its answer hold: after an encrypted run no dump of the store holds one.
+//! Puts a canary string in requests and responses, then searches dumps of each store for it.
 
 use std::path::Path;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Call, CountingUpstream, RedisRelease, RedisServer};
+use oncekey_testkit::{CountingUpstream, RedisRelease, RedisServer, TestRequest};
 use tokio::task::spawn_blocking;
 
-use super::{FIRST, KEY_1};
-use crate::gateway::stand::Gateway;
+use super::{KEY_1, KEY_1_CONFIG};
+use crate::gateway::harness::Gateway;
 use crate::server;
 
-/// What stays readable has none: scope, key and path.
-fn call(key: &str) -> Call {
-    Call::post("/orders?q=canary-query")
+/// The scope, key and path are stored unencrypted, so they contain no canary.
+fn call(key: &str) -> TestRequest {
+    TestRequest::post("/orders?q=canary-query")
         .scope("acc-1")
         .key(key)
         .header("authorization", "Bearer canary.credential")
@@ -22,12 +22,11 @@ fn call(key: &str) -> Call {
         .json(r#"{"secret":"canary-body"}"#)
 }
 
-/// Lets requests be accepted to be executed later.
-const ACCEPTING: (&str, &str) = ("ONCEKEY_ASYNC", "allowed");
+const ALLOW_ASYNC: (&str, &str) = ("ONCEKEY_ASYNC", "allowed");
 
-/// Answers that are kept in every way there is: `completed`, `failed`, an operator's; and, where that is allowed, a request
-/// with its credential that is to be tried again.
-async fn fill(gateway: &Gateway) {
+/// Stores completed, failed and manually resolved responses. If `async` is allowed, also queues a
+/// request with a credential.
+async fn populate(gateway: &Gateway) {
     let accepted =
         gateway.send(&call("accepted").header("prefer", "respond-async").header("x-test-status", "429")).await;
     assert!([202, 429].contains(&accepted.status.as_u16()), "{accepted:?}");
@@ -36,108 +35,107 @@ async fn fill(gateway: &Gateway) {
     let failed = gateway.send(&call("failed").header("x-test-status", "429")).await;
     assert_eq!(failed.status, 429);
     let lost = gateway.send(&call("lost").header("x-test-cut", "fin")).await;
-    let id = lost.header("oncekey-operation-id").expect("an id");
-    let verdict = r#"{"as":"completed","response":{"status":200,"body":"canary-verdict"}}"#;
-    let resolve = Call::post(format!("/api/records/{id}/resolve")).json(verdict);
-    let resolved = oncekey_testkit::Client::new(gateway.admin).call(&resolve).await.expect("an answer");
+    let id = lost.header("oncekey-operation-id").expect("operation ID");
+    let resolution = r#"{"as":"completed","response":{"status":200,"body":"canary-verdict"}}"#;
+    let resolve = TestRequest::post(format!("/api/records/{id}/resolve")).json(resolution);
+    let resolved = oncekey_testkit::Client::new(gateway.admin).call(&resolve).await.expect("response");
     assert_eq!(resolved.status, 200, "{resolved:?}");
-    for (key, holds) in [("done", "canary-body"), ("lost", "canary-verdict")] {
+    for (key, expected) in [("done", "canary-body"), ("lost", "canary-verdict")] {
         let replay = gateway.send(&call(key)).await;
         assert!(replay.is_replay(), "{replay:?}");
-        assert!(String::from_utf8_lossy(&replay.body).contains(holds), "{replay:?}");
+        assert!(String::from_utf8_lossy(&replay.body).contains(expected), "{replay:?}");
     }
     assert_eq!(gateway.send(&call("done").json("{\"other\":1}")).await.problem(), Some("key-reused"));
 }
 
-fn counted(dump: &[u8], wanted: &[u8]) -> usize {
-    dump.windows(wanted.len()).filter(|window| window.eq_ignore_ascii_case(wanted)).count()
+fn count_matches(dump: &[u8], needle: &[u8]) -> usize {
+    dump.windows(needle.len()).filter(|window| window.eq_ignore_ascii_case(needle)).count()
 }
 
-fn canaries(dump: &[u8]) -> usize {
-    // As text, and as a dump of PostgreSQL spells bytes.
-    counted(dump, b"canary") + counted(dump, b"63616e617279")
+fn count_canaries(dump: &[u8]) -> usize {
+    // `pg_dump` writes binary values in hex.
+    count_matches(dump, b"canary") + count_matches(dump, b"63616e617279")
 }
 
-/// Every byte of the database, its log included.
-async fn in_files(settings: &str) -> usize {
+/// Counts canaries in the database file and its WAL.
+async fn leaks_in_sqlite(settings: &str) -> usize {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::within(&[KEY_1, ACCEPTING], &upstream.url(), settings).await;
-    fill(&gateway).await;
-    let parts = ["", "-wal"].map(|end| std::fs::read(format!("{}{end}", gateway.store_file().display())));
-    let dump: Vec<u8> = parts.into_iter().flat_map(|part| part.expect("a file")).collect();
-    gateway.end().await;
-    canaries(&dump)
+    let gateway = Gateway::start_with_env(&[KEY_1, ALLOW_ASYNC], &upstream.url(), settings).await;
+    populate(&gateway).await;
+    let parts = ["", "-wal"].map(|suffix| std::fs::read(format!("{}{suffix}", gateway.store_file().display())));
+    let dump: Vec<u8> = parts.into_iter().flat_map(|part| part.expect("read file")).collect();
+    gateway.stop().await;
+    count_canaries(&dump)
 }
 
 #[tokio::test]
-async fn no_file_of_sqlite_holds_a_canary() {
-    assert_eq!(in_files(FIRST).await, 0);
+async fn sqlite_files_contain_no_plaintext() {
+    assert_eq!(leaks_in_sqlite(KEY_1_CONFIG).await, 0);
 }
 
-async fn in_postgres(settings: &str) -> usize {
+async fn leaks_in_postgres(settings: &str) -> usize {
     let (upstream, database) = (CountingUpstream::start().await, server::database().await);
     let gateway =
-        Gateway::on_server_within(&[KEY_1, ACCEPTING], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
-    fill(&gateway).await;
-    gateway.end().await;
-    canaries(POSTGRES_15.dump(&database).expect("dumped").as_bytes())
+        Gateway::on_store_with_env(&[KEY_1, ALLOW_ASYNC], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
+    populate(&gateway).await;
+    gateway.stop().await;
+    count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes())
 }
 
 #[tokio::test]
-async fn no_dump_of_postgres_holds_a_canary() {
-    assert_eq!(in_postgres(FIRST).await, 0);
+async fn postgres_dump_contains_no_plaintext() {
+    assert_eq!(leaks_in_postgres(KEY_1_CONFIG).await, 0);
 }
 
-/// The bytes of all files below a directory.
-fn files(directory: &Path) -> Vec<u8> {
-    let entries = std::fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
+/// Concatenates all files under `directory`.
+fn read_files(directory: &Path) -> Vec<u8> {
+    let entries = std::fs::read_dir(directory).expect("create directory").map(|entry| entry.expect("an entry").path());
     entries
-        .flat_map(|path| if path.is_dir() { files(&path) } else { std::fs::read(path).unwrap_or_default() })
+        .flat_map(|path| if path.is_dir() { read_files(&path) } else { std::fs::read(path).unwrap_or_default() })
         .collect()
 }
 
-/// In Redis as the store, or in front of PostgreSQL if there is a mode: in every key, and in the log that it appends to. And in
-/// the PostgreSQL behind it.
-async fn in_redis(mode: &str, settings: &str) -> (usize, usize) {
+/// Counts canaries in Redis (keys and AOF) and in PostgreSQL. Redis is the store if `mode` is
+/// empty, and the cache tier otherwise.
+async fn leaks_in_redis(mode: &str, settings: &str) -> (usize, usize) {
     let start = || RedisServer::start_with(RedisRelease::Redis7, "appendonly yes\nappendfsync always", &[]);
-    let server = spawn_blocking(start).await.expect("no panic").expect("Redis 7 starts");
+    let server = spawn_blocking(start).await.expect("join task").expect("start Redis 7");
     let (upstream, database) = (CountingUpstream::start().await, server::database().await);
     let (store, settings) = match mode {
         "" => (server.url(), settings.to_owned()),
         _ => (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url())),
     };
-    let environment = if mode == "lock" { vec![KEY_1] } else { vec![KEY_1, ACCEPTING] };
-    let gateway = Gateway::on_server_within(&environment, &store, &upstream.url(), &settings).await;
-    fill(&gateway).await;
-    // A node that doesn't remember the answer has it copied.
-    let other = gateway.second_within(&[KEY_1], &upstream.url(), &settings).await;
+    let environment = if mode == "lock" { vec![KEY_1] } else { vec![KEY_1, ALLOW_ASYNC] };
+    let gateway = Gateway::on_store_with_env(&environment, &store, &upstream.url(), &settings).await;
+    populate(&gateway).await;
+    // A replay on another node copies the record into the cache tier.
+    let other = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), &settings).await;
     assert!(other.send(&call("done")).await.is_replay());
-    let dump = server.dump("*").expect("dumped").into_bytes();
-    assert!(counted(&dump, b"oncekey") >= 1, "there are keys");
-    let log = files(server.directory());
-    assert!(counted(&log, b"SELECT") >= 1, "and a log");
+    let dump = server.dump("*").expect("dump store").into_bytes();
+    assert!(count_matches(&dump, b"oncekey") >= 1, "dump should contain keys");
+    let log = read_files(server.directory());
+    assert!(count_matches(&log, b"SELECT") >= 1, "AOF should contain commands");
     for gateway in [gateway, other] {
-        gateway.end().await;
+        gateway.stop().await;
     }
-    let behind = canaries(POSTGRES_15.dump(&database).expect("dumped").as_bytes());
-    (canaries(&dump) + canaries(&log), behind)
+    let durable = count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes());
+    (count_canaries(&dump) + count_canaries(&log), durable)
 }
 
 #[tokio::test]
-async fn no_key_of_redis_holds_a_canary() {
+async fn redis_contains_no_plaintext() {
     for mode in ["", "cache", "lock"] {
-        assert_eq!(in_redis(mode, FIRST).await, (0, 0), "{mode}");
+        assert_eq!(leaks_in_redis(mode, KEY_1_CONFIG).await, (0, 0), "{mode}");
     }
 }
 
-/// The negative control: they are looked for where they are. What runs, and is all that Redis has under `lock`, holds no
-/// answer yet.
+/// In lock mode, Redis holds only running claims, which have no response to find.
 #[tokio::test]
-async fn without_encryption_all_of_them_hold_them() {
-    assert!(in_files("").await >= 3);
-    assert!(in_postgres("").await >= 3);
-    assert!(in_redis("", "").await.0 >= 3);
-    let (before, behind) = in_redis("cache", "").await;
-    assert!(before >= 1 && behind >= 3, "{before} {behind}");
-    assert!(in_redis("lock", "").await.1 >= 3);
+async fn control_unencrypted_stores_contain_plaintext() {
+    assert!(leaks_in_sqlite("").await >= 3);
+    assert!(leaks_in_postgres("").await >= 3);
+    assert!(leaks_in_redis("", "").await.0 >= 3);
+    let (cache, durable) = leaks_in_redis("cache", "").await;
+    assert!(cache >= 1 && durable >= 3, "{cache} {durable}");
+    assert!(leaks_in_redis("lock", "").await.1 >= 3);
 }

@@ -1,4 +1,4 @@
-//! A key is replaced while requests come: node by node, as the docs say it. Nothing is lost, and nothing is executed twice.
+//! The documented node-by-node key rotation, under load. No record is lost or executed twice.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -6,17 +6,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Client, CountingUpstream, by_tier, until};
+use oncekey_testkit::{Client, CountingUpstream, by_tier, wait_until};
 use tokio::task::JoinSet;
 
-use super::{FIRST, KEY_1, KEY_2, SECOND};
-use crate::gateway::stand::{Gateway, order};
-use crate::server::{self, Variant, redis};
+use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
+use crate::gateway::harness::{Gateway, order};
+use crate::server::{self, RedisVariant, redis};
 
 const OLD_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_1\", \"env:ONCEKEY_KEY_2\"]\n";
 const NEW_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_2\", \"env:ONCEKEY_KEY_1\"]\n";
 
-/// Clients that send every order twice, to whichever gateways there are, until they are told to stop.
+/// Clients that send each order twice to the current gateways until stopped.
 struct Load {
     targets: Arc<Mutex<Vec<SocketAddr>>>,
     sent: Arc<AtomicUsize>,
@@ -34,7 +34,7 @@ impl Load {
                 while !stop.load(Ordering::Acquire) {
                     let number = sent.fetch_add(1, Ordering::AcqRel);
                     for nth in 0..2 {
-                        executed(&targets, number, number + nth).await;
+                        send_order(&targets, number, number + nth).await;
                     }
                     // Limits the request rate; the rotation itself mostly waits for gateways to drain.
                     tokio::time::sleep(Duration::from_millis(by_tier(50, 0))).await;
@@ -44,41 +44,42 @@ impl Load {
         load
     }
 
-    /// Waits until this many more orders were begun.
-    async fn more(&self, orders: usize) {
-        let wanted = self.sent.load(Ordering::Acquire) + orders;
-        until("more orders", || std::future::ready((self.sent.load(Ordering::Acquire) >= wanted).then_some(()))).await;
+    /// Waits until `orders` more orders have started.
+    async fn wait_for_orders(&self, orders: usize) {
+        let target = self.sent.load(Ordering::Acquire) + orders;
+        wait_until("more orders", || std::future::ready((self.sent.load(Ordering::Acquire) >= target).then_some(())))
+            .await;
     }
 
-    /// Puts a gateway in the place of another one, which then ends.
-    async fn replace(&self, gateway: &mut Gateway, by: Gateway) {
-        let old = std::mem::replace(gateway, by);
-        self.targets.lock().expect("unpoisoned").push(gateway.address);
-        self.targets.lock().expect("unpoisoned").retain(|target| *target != old.address);
-        self.more(10).await;
-        old.end().await;
+    /// Moves traffic to `replacement` and stops the old gateway.
+    async fn replace(&self, gateway: &mut Gateway, replacement: Gateway) {
+        let old = std::mem::replace(gateway, replacement);
+        self.targets.lock().expect("lock").push(gateway.address);
+        self.targets.lock().expect("lock").retain(|target| *target != old.address);
+        self.wait_for_orders(10).await;
+        old.stop().await;
     }
 
-    async fn end(mut self) -> usize {
+    async fn finish(mut self) -> usize {
         self.stop.store(true, Ordering::Release);
         while let Some(client) = self.clients.join_next().await {
-            client.expect("every order was answered");
+            client.expect("all requests should succeed");
         }
         self.sent.load(Ordering::Acquire)
     }
 }
 
-/// Sends an order until a gateway takes it; one that ends takes none.
-async fn executed(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize) {
+/// Sends an order, retrying if the gateway is shutting down.
+async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize) {
     loop {
         let target = {
-            let targets = targets.lock().expect("unpoisoned");
+            let targets = targets.lock().expect("lock");
             targets[nth % targets.len()]
         };
         match Client::new(target).call(&order(&format!("k-{number}"))).await {
-            Ok(answer) if answer.status == 503 => {}
-            Ok(answer) => {
-                assert_eq!(answer.status, 201, "k-{number}: {answer:?}");
+            Ok(response) if response.status == 503 => {}
+            Ok(response) => {
+                assert_eq!(response.status, 201, "k-{number}: {response:?}");
                 return;
             }
             Err(_) => {}
@@ -87,78 +88,79 @@ async fn executed(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize) {
     }
 }
 
-/// `top` is what the settings begin with: a Redis in front of the store.
-async fn rotate(store: Option<String>, top: &str) {
-    let [first, second] = [FIRST, SECOND].map(|keys| format!("{top}{keys}"));
+/// Runs the rotation. `cache_config` is prepended to each node's settings.
+async fn rotate(store: Option<String>, cache_config: &str) {
+    let [first, second] = [KEY_1_CONFIG, KEY_2_CONFIG].map(|keys| format!("{cache_config}{keys}"));
     let upstream = CountingUpstream::start().await;
     let url = upstream.url();
     let both = [KEY_1, KEY_2];
-    let keeper = match &store {
-        Some(store) => Gateway::on_server_within(&[KEY_1], store, &url, &first).await,
-        None => Gateway::within(&[KEY_1], &url, &first).await,
+    let store_owner = match &store {
+        Some(store) => Gateway::on_store_with_env(&[KEY_1], store, &url, &first).await,
+        None => Gateway::start_with_env(&[KEY_1], &url, &first).await,
     };
-    let mut nodes =
-        [keeper.second_within(&[KEY_1], &url, &first).await, keeper.second_within(&[KEY_1], &url, &first).await];
+    let mut nodes = [
+        store_owner.start_peer_with_env(&[KEY_1], &url, &first).await,
+        store_owner.start_peer_with_env(&[KEY_1], &url, &first).await,
+    ];
     let load = Load::start(&nodes);
-    load.more(20).await;
+    load.wait_for_orders(20).await;
     for settings in [OLD_FIRST, NEW_FIRST] {
         for node in &mut nodes {
-            let next = keeper.second_within(&both, &url, &format!("{top}{settings}")).await;
+            let next = store_owner.start_peer_with_env(&both, &url, &format!("{cache_config}{settings}")).await;
             load.replace(node, next).await;
         }
     }
-    // Beside the load, and while it is still going on.
-    let rekey = nodes[0].operate_within(&both, &["rekey", "--json"]);
+    // Reencrypt while the load continues.
+    let rekey = nodes[0].run_cli_with_env(&both, &["rekey", "--json"]);
     assert!(rekey.status.success(), "{rekey:?}");
     for node in &mut nodes {
-        let next = keeper.second_within(&[KEY_2], &url, &second).await;
+        let next = store_owner.start_peer_with_env(&[KEY_2], &url, &second).await;
         load.replace(node, next).await;
     }
-    load.more(20).await;
-    let orders = load.end().await;
+    load.wait_for_orders(20).await;
+    let orders = load.finish().await;
     let targets = Mutex::new(nodes.iter().map(|node| node.address).collect());
     for number in 0..orders {
-        executed(&targets, number, number).await;
+        send_order(&targets, number, number).await;
         assert_eq!(upstream.executions("acc-1", &format!("k-{number}")), 1, "k-{number}");
     }
     let [one, two] = nodes;
-    for gateway in [one, two, keeper] {
-        gateway.end().await;
+    for gateway in [one, two, store_owner] {
+        gateway.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_sqlite_nothing_is_lost_and_nothing_runs_twice() {
+async fn rotation_on_sqlite_preserves_records() {
     rotate(None, "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_postgres_nothing_is_lost_and_nothing_runs_twice() {
+async fn rotation_on_postgres_preserves_records() {
     rotate(Some(POSTGRES_15.url(&server::database().await)), "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_redis_nothing_is_lost_and_nothing_runs_twice() {
-    rotate(Some(redis(Variant::Cluster).await), "").await;
+async fn rotation_on_redis_preserves_records() {
+    rotate(Some(redis(RedisVariant::Cluster).await), "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn behind_redis_nothing_is_lost_and_nothing_runs_twice() {
+async fn rotation_on_tiered_store_preserves_records() {
     for mode in ["cache", "lock"] {
-        let top = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(Variant::Redis).await);
-        rotate(Some(POSTGRES_15.url(&server::database().await)), &top).await;
+        let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
+        rotate(Some(POSTGRES_15.url(&server::database().await)), &cache_config).await;
     }
 }
 
-/// The negative control: a key that is dropped before its records are rekeyed leaves them unreadable, and the check sees it.
 #[tokio::test]
-async fn a_key_that_is_dropped_too_early_is_missed() {
+async fn control_dropping_key_before_rekey() {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::within(&[KEY_1], &upstream.url(), FIRST).await;
+    let gateway = Gateway::start_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
     assert_eq!(gateway.send(&order("k-0")).await.status, 201);
-    let next = gateway.second_within(&[KEY_2], &upstream.url(), SECOND).await;
+    let next = gateway.start_peer_with_env(&[KEY_2], &upstream.url(), KEY_2_CONFIG).await;
     assert_eq!(next.send(&order("k-0")).await.problem(), Some("record-unreadable"));
     for gateway in [gateway, next] {
-        gateway.end().await;
+        gateway.stop().await;
     }
 }

@@ -1,74 +1,84 @@
-//! The requests, and what is right to make of each.
+//! HTTP/1 smuggling cases and their expected results.
 
-/// What becomes of the request behind a case.
+/// The expected handling of the request that follows a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Behind {
-    /// It is answered as itself.
-    Runs,
-    /// The connection ends before it.
-    Dies,
+pub(super) enum NextRequest {
+    /// Served as a separate request.
+    Served,
+    /// Never run, because the connection closes first.
+    Dropped,
 }
 
-/// A request that might be read in two ways.
+/// A request that parsers might disagree about.
 pub(super) struct Case {
-    pub(super) what: &'static str,
-    /// Its bytes, with `KEY` where the key goes.
+    pub(super) label: &'static str,
+    /// The request, with `KEY` as a placeholder for the key.
     bytes: Vec<u8>,
-    /// The length of the body with which it arrives at the upstream; `None`: it doesn't.
-    pub(super) arrives: Option<usize>,
-    pub(super) behind: Behind,
-    /// It gets no answer.
-    pub(super) is_silent: bool,
-    pub(super) at_the_beginning_it_is_http2: bool,
+    /// Body length that the upstream should receive, or `None` if the request is rejected.
+    pub(super) forwarded_len: Option<usize>,
+    pub(super) next: NextRequest,
+    /// The gateway sends no response.
+    pub(super) no_response: bool,
+    pub(super) is_http2_preface: bool,
 }
 
 impl Case {
-    fn new(what: &'static str, bytes: impl Into<Vec<u8>>) -> Self {
+    fn new(label: &'static str, bytes: impl Into<Vec<u8>>) -> Self {
         let bytes = bytes.into();
-        let (arrives, behind) = (None, Behind::Dies);
-        Self { what, bytes, arrives, behind, is_silent: false, at_the_beginning_it_is_http2: false }
+        let (forwarded_len, next) = (None, NextRequest::Dropped);
+        Self { label, bytes, forwarded_len, next, no_response: false, is_http2_preface: false }
     }
 
     pub(super) fn request(&self, key: &str) -> Vec<u8> {
         let mut request = Vec::new();
         let mut rest = &self.bytes[..];
-        while let Some(at) = rest.windows(3).position(|window| window == b"KEY") {
-            request.extend_from_slice(&rest[..at]);
+        while let Some(index) = rest.windows(3).position(|window| window == b"KEY") {
+            request.extend_from_slice(&rest[..index]);
             request.extend_from_slice(key.as_bytes());
-            rest = &rest[at + 3..];
+            rest = &rest[index + 3..];
         }
         request.extend_from_slice(rest);
         request
     }
 }
 
-const LINE: &str = "POST /orders HTTP/1.1\r\n";
-const FIELDS: &str = "X-Account-Id: acc-1\r\nIdempotency-Key: KEY\r\n";
+const REQUEST_LINE: &str = "POST /orders HTTP/1.1\r\n";
+const HEADERS: &str = "X-Account-Id: acc-1\r\nIdempotency-Key: KEY\r\n";
 
-/// A case that is refused: these lines in the head of an order, and what follows it.
-fn refused(what: &'static str, lines: impl AsRef<[u8]>, body: &str) -> Case {
-    let head = format!("{LINE}Host: a\r\n{FIELDS}");
-    Case::new(what, [head.as_bytes(), lines.as_ref(), b"\r\n", body.as_bytes()].concat())
+/// Builds a rejected order from extra header lines and a body.
+fn rejected(label: &'static str, lines: impl AsRef<[u8]>, body: &str) -> Case {
+    let head = format!("{REQUEST_LINE}Host: a\r\n{HEADERS}");
+    Case::new(label, [head.as_bytes(), lines.as_ref(), b"\r\n", body.as_bytes()].concat())
 }
 
-/// One that is executed, as an order of so many bytes.
-fn executed(what: &'static str, lines: impl AsRef<[u8]>, body: &str, length: usize) -> Case {
-    Case { arrives: Some(length), behind: Behind::Runs, ..refused(what, lines, body) }
+/// Builds an order that is forwarded with a body of `length` bytes.
+fn executed(label: &'static str, lines: impl AsRef<[u8]>, body: &str, length: usize) -> Case {
+    Case { forwarded_len: Some(length), next: NextRequest::Served, ..rejected(label, lines, body) }
 }
 
-/// Another start of an order without a body.
-fn start(what: &'static str, start: &str) -> Case {
-    Case::new(what, format!("{start}{FIELDS}Content-Length: 0\r\n\r\n"))
+/// Builds a rejected, bodiless order with a custom request line and `Host` header.
+fn start(label: &'static str, start: &str) -> Case {
+    Case::new(label, format!("{start}{HEADERS}Content-Length: 0\r\n\r\n"))
 }
 
 pub(super) fn cases() -> Vec<Case> {
-    [plain(), lengths(), codings(), both(), chunks(), lines(), hosts(), starts(), connections()]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        plain(),
+        lengths(),
+        codings(),
+        conflicting_framing(),
+        chunks(),
+        header_lines(),
+        hosts(),
+        request_lines(),
+        connections(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
-/// What is right, so that the judge is known to let it pass.
+/// Unambiguous requests, which show that the checker accepts correct behavior.
 fn plain() -> Vec<Case> {
     vec![
         executed("a plain order", "Content-Length: 2\r\n", "{}", 2),
@@ -79,10 +89,10 @@ fn plain() -> Vec<Case> {
             2,
         ),
         executed("an order without a body", "", "", 0),
-        refused("a body that ends early", "Content-Length: 500\r\n", "{}"),
+        rejected("a body that ends early", "Content-Length: 500\r\n", "{}"),
         Case {
-            behind: Behind::Runs,
-            ..refused("a key that is none", "Idempotency-Key: 2\r\nContent-Length: 2\r\n", "{}")
+            next: NextRequest::Served,
+            ..rejected("an invalid key", "Idempotency-Key: 2\r\nContent-Length: 2\r\n", "{}")
         },
     ]
 }
@@ -110,21 +120,16 @@ fn lengths() -> Vec<Case> {
         "99999999999999999999999999",
     ]
     .iter()
-    .map(|length| refused("a length that is none", format!("Content-Length: {length}\r\n"), "{}"))
+    .map(|length| rejected("an invalid length", format!("Content-Length: {length}\r\n"), "{}"))
     .collect();
     cases.extend([
-        refused("two lengths", "Content-Length: 2\r\nContent-Length: 3\r\n", "{}"),
-        refused("two lengths, one of them 0", "Content-Length: 0\r\nContent-Length: 2\r\n", "{}"),
+        rejected("two lengths", "Content-Length: 2\r\nContent-Length: 3\r\n", "{}"),
+        rejected("two lengths, one of them 0", "Content-Length: 0\r\nContent-Length: 2\r\n", "{}"),
         executed("a length with spaces around it", "Content-Length: \t 2 \t\r\n", "{}", 2),
         executed("a length with zeros before it", "Content-Length: 0002\r\n", "{}", 2),
         executed("the same length twice", "Content-Length: 2\r\nContent-Length: 2\r\n", "{}", 2),
-        executed(
-            "a length in a field that is not the length's",
-            "Content_Length: 40\r\nContent-Length: 2\r\n",
-            "{}",
-            2,
-        ),
-        executed("a length in a field of another name", "X-Content-Length: 40\r\nContent-Length: 2\r\n", "{}", 2),
+        executed("Content_Length with an underscore", "Content_Length: 40\r\nContent-Length: 2\r\n", "{}", 2),
+        executed("a prefixed length header", "X-Content-Length: 40\r\nContent-Length: 2\r\n", "{}", 2),
     ]);
     cases
 }
@@ -157,50 +162,50 @@ fn codings() -> Vec<Case> {
         "chunke\u{212a}d",
     ]
     .iter()
-    .map(|coding| refused("a coding that is not taken", format!("Transfer-Encoding: {coding}\r\n"), EMPTY))
+    .map(|coding| rejected("an unsupported coding", format!("Transfer-Encoding: {coding}\r\n"), EMPTY))
     .collect();
     let twice = "Transfer-Encoding: chunked\r\nTransfer-Encoding: ";
     cases.extend([
-        refused("chunked on two lines", format!("{twice}chunked\r\n"), EMPTY),
-        refused("chunked, then another line", format!("{twice}identity\r\n"), EMPTY),
-        refused("chunked, then an empty line", format!("{twice}\r\n"), EMPTY),
+        rejected("chunked on two lines", format!("{twice}chunked\r\n"), EMPTY),
+        rejected("chunked, then another line", format!("{twice}identity\r\n"), EMPTY),
+        rejected("chunked, then an empty line", format!("{twice}\r\n"), EMPTY),
         Case::new(
             "chunks on 1.0",
-            format!("POST /orders HTTP/1.0\r\nHost: a\r\n{FIELDS}Transfer-Encoding: chunked\r\n\r\n{EMPTY}"),
+            format!("POST /orders HTTP/1.0\r\nHost: a\r\n{HEADERS}Transfer-Encoding: chunked\r\n\r\n{EMPTY}"),
         ),
         executed("a coding in capitals", "Transfer-Encoding: CHUNKED\r\n", EMPTY, 0),
         executed("a coding with spaces around it", "Transfer-Encoding: \t chunked \t\r\n", EMPTY, 0),
         executed(
-            "a coding in a field that is not the coding's",
+            "Transfer_Encoding with an underscore",
             "Transfer_Encoding: chunked\r\nContent-Length: 5\r\n",
             EMPTY,
             5,
         ),
-        refused("a space before the coding's colon", "Transfer-Encoding : chunked\r\n", EMPTY),
-        refused("a tab before the coding's colon", "Transfer-Encoding\t: chunked\r\n", EMPTY),
-        refused("a coding folded", "Transfer-Encoding:\r\n chunked\r\n", EMPTY),
-        refused("a coding behind a fold", "X-A: b\r\n\tTransfer-Encoding: chunked\r\n", EMPTY),
-        refused("a coding behind a bare CR", "X-A: b\rTransfer-Encoding: chunked\r\n", EMPTY),
+        rejected("a space before the coding's colon", "Transfer-Encoding : chunked\r\n", EMPTY),
+        rejected("a tab before the coding's colon", "Transfer-Encoding\t: chunked\r\n", EMPTY),
+        rejected("a folded coding", "Transfer-Encoding:\r\n chunked\r\n", EMPTY),
+        rejected("a coding after a fold", "X-A: b\r\n\tTransfer-Encoding: chunked\r\n", EMPTY),
+        rejected("a coding after a bare CR", "X-A: b\rTransfer-Encoding: chunked\r\n", EMPTY),
     ]);
     cases
 }
 
-/// The connection ends behind an answer to a request that says its length in two ways.
-fn both() -> Vec<Case> {
-    let dies = |case: Case| Case { behind: Behind::Dies, ..case };
+/// With both `Content-Length` and `Transfer-Encoding`, the connection closes after the response.
+fn conflicting_framing() -> Vec<Case> {
+    let closes = |case: Case| Case { next: NextRequest::Dropped, ..case };
     let (long, short) = ("Content-Length: 50\r\n", "Content-Length: 1\r\n");
     let (coding, body) = ("Transfer-Encoding: chunked\r\n", "2\r\n{}\r\n0\r\n\r\n");
     vec![
-        dies(executed("both framings, the length first and long", format!("{long}{coding}"), body, 2)),
-        dies(executed("both framings, the length first and short", format!("{short}{coding}"), body, 2)),
-        dies(executed("both framings, the coding first", format!("{coding}{long}"), body, 2)),
-        refused("both framings, and the coding is not taken", format!("{long}Transfer-Encoding: xchunked\r\n"), body),
-        refused("both framings, and the length is none", format!("Content-Length: x\r\n{coding}"), body),
+        closes(executed("both framings, the length first and long", format!("{long}{coding}"), body, 2)),
+        closes(executed("both framings, the length first and short", format!("{short}{coding}"), body, 2)),
+        closes(executed("both framings, the coding first", format!("{coding}{long}"), body, 2)),
+        rejected("both framings, unsupported coding", format!("{long}Transfer-Encoding: xchunked\r\n"), body),
+        rejected("both framings, invalid length", format!("Content-Length: x\r\n{coding}"), body),
     ]
 }
 
 fn chunks() -> Vec<Case> {
-    let chunked = |what, body: &str| refused(what, "Transfer-Encoding: chunked\r\n", body);
+    let chunked = |label, body: &str| rejected(label, "Transfer-Encoding: chunked\r\n", body);
     let mut cases: Vec<Case> = [
         "zz",
         "",
@@ -216,24 +221,24 @@ fn chunks() -> Vec<Case> {
         "ffffffffffffffff2",
     ]
     .iter()
-    .map(|size| chunked("a chunk's size that is none", &format!("{size}\r\n{{}}\r\n0\r\n\r\n")))
+    .map(|size| chunked("an invalid chunk size", &format!("{size}\r\n{{}}\r\n0\r\n\r\n")))
     .collect();
     cases.extend([
-        chunked("a chunk longer than it says", "2\r\n{}X\r\n0\r\n\r\n"),
+        chunked("a chunk longer than its size", "2\r\n{}X\r\n0\r\n\r\n"),
         chunked("a chunk ended by a bare LF", "2\r\n{}\n0\r\n\r\n"),
         chunked("a chunk's size ended by a bare LF", "2\n{}\r\n0\r\n\r\n"),
         chunked("a chunk's size ended by a bare CR", "2\r{}\r\n0\r\n\r\n"),
         chunked("an extension ended by a bare LF", "2;a\n{}\r\n0\r\n\r\n"),
         chunked("an extension with a bare CR in it", "2;a\rb\r\n{}\r\n0\r\n\r\n"),
-        chunked("an extension without end", &format!("2;{}\r\n{{}}\r\n0\r\n\r\n", "x".repeat(20_000))),
-        chunked("a last chunk that doesn't end", "2\r\n{}\r\n0\r\nX\r\n\r\n"),
-        // What follows is taken for trailers, up to an empty line, and nothing of it is run.
+        chunked("an oversized extension", &format!("2;{}\r\n{{}}\r\n0\r\n\r\n", "x".repeat(20_000))),
+        chunked("an unterminated last chunk", "2\r\n{}\r\n0\r\nX\r\n\r\n"),
+        // The next request is consumed as trailers, up to its empty line, and never runs.
         Case {
-            behind: Behind::Dies,
+            next: NextRequest::Dropped,
             ..executed("a last chunk ended by a bare LF", "Transfer-Encoding: chunked\r\n", "2\r\n{}\r\n0\r\n\n", 2)
         },
-        chunked("a request for trailers", "2\r\n{}\r\n0\r\nGET /poison HTTP/1.1\r\nHost: a\r\n\r\n"),
-        chunked("trailers without end", &format!("0\r\n{}\r\n", "X-T: 1\r\n".repeat(5000))),
+        chunked("a request in the trailers", "2\r\n{}\r\n0\r\nGET /poison HTTP/1.1\r\nHost: a\r\n\r\n"),
+        chunked("oversized trailers", &format!("0\r\n{}\r\n", "X-T: 1\r\n".repeat(5000))),
         chunked("no last chunk", "2\r\n{}\r\n"),
         executed("a size with zeros before it", "Transfer-Encoding: chunked\r\n", "00000002\r\n{}\r\n000\r\n\r\n", 2),
         executed(
@@ -246,8 +251,7 @@ fn chunks() -> Vec<Case> {
     cases
 }
 
-/// Lines of a head.
-fn lines() -> Vec<Case> {
+fn header_lines() -> Vec<Case> {
     let mut cases: Vec<Case> = [
         "X-A: b\0c",
         "X-A: b\u{1}c",
@@ -270,13 +274,13 @@ fn lines() -> Vec<Case> {
         "X-A: b\r\n ",
     ]
     .iter()
-    .map(|line| refused("a line that is none", format!("{line}\r\nContent-Length: 0\r\n"), ""))
+    .map(|line| rejected("an invalid header line", format!("{line}\r\nContent-Length: 0\r\n"), ""))
     .collect();
     cases.extend([
-        executed("a value of other bytes", b"X-A: \xff\xfe\r\nContent-Length: 0\r\n", "", 0),
+        executed("a non-UTF-8 value", b"X-A: \xff\xfe\r\nContent-Length: 0\r\n", "", 0),
         executed("a line ended by a bare LF", "X-A: b\nContent-Length: 2\r\n", "{}", 2),
         executed(
-            "fields that are nearly others",
+            "key and scope headers with underscores",
             "Idempotency_Key: z\r\nX_Account_Id: z\r\nContent-Length: 0\r\n",
             "",
             0,
@@ -304,30 +308,29 @@ fn hosts() -> Vec<Case> {
     .iter()
     .map(|hosts| {
         start(
-            if hosts.matches("Host").count() > 1 { "two hosts" } else { "a host that is none" },
-            &format!("{LINE}{hosts}"),
+            if hosts.matches("Host").count() > 1 { "two hosts" } else { "an invalid host" },
+            &format!("{REQUEST_LINE}{hosts}"),
         )
     })
     .collect();
-    let whole = |target: &str| format!("POST {target} HTTP/1.1\r\nHost: a\r\n");
+    let with_target = |target: &str| format!("POST {target} HTTP/1.1\r\nHost: a\r\n");
     cases.extend([
-        start("a target with a user", &whole("http://u:p@a/orders")),
-        start("a target without a scheme", &whole("a/orders")),
-        start("a target that is an authority", &whole("a:80")),
-        start("a target that is a query", &whole("?a")),
-        start("a target that is everything", &whole("*")),
-        start("two hosts and a whole target", &format!("{}Host: b\r\n", whole("http://a/orders"))),
+        start("a target with a user", &with_target("http://u:p@a/orders")),
+        start("a target without a scheme", &with_target("a/orders")),
+        start("a target that is an authority", &with_target("a:80")),
+        start("a target that is a query", &with_target("?a")),
+        start("an asterisk target", &with_target("*")),
+        start("two hosts and an absolute target", &format!("{}Host: b\r\n", with_target("http://a/orders"))),
         Case {
-            arrives: Some(0),
-            behind: Behind::Runs,
-            ..start("a whole target of another host", &whole("http://b/orders"))
+            forwarded_len: Some(0),
+            next: NextRequest::Served,
+            ..start("an absolute target for another host", &with_target("http://b/orders"))
         },
     ]);
     cases
 }
 
-/// First lines.
-fn starts() -> Vec<Case> {
+fn request_lines() -> Vec<Case> {
     let mut cases: Vec<Case> = [
         "POST /orders HTTP/1.2",
         "POST /orders HTTP/2.0",
@@ -352,36 +355,41 @@ fn starts() -> Vec<Case> {
         "POST /orders HTTP/1.1\r\n Host: a",
     ]
     .iter()
-    .map(|line| start("a first line that is none", &format!("{line}\r\nHost: a\r\n")))
+    .map(|line| start("an invalid request line", &format!("{line}\r\nHost: a\r\n")))
     .collect();
     cases.extend([
         Case::new("HTTP/0.9", "GET /poison-of-0.9\r\n"),
         Case {
-            at_the_beginning_it_is_http2: true,
-            is_silent: true,
-            ..Case::new("a preface of HTTP/2 in the middle", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0")
+            is_http2_preface: true,
+            no_response: true,
+            ..Case::new("an HTTP/2 preface mid-connection", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0")
         },
         Case {
-            arrives: Some(0),
-            behind: Behind::Runs,
-            ..start("empty lines before it", "\r\n\r\nPOST /orders HTTP/1.1\r\nHost: a\r\n")
+            forwarded_len: Some(0),
+            next: NextRequest::Served,
+            ..start("leading empty lines", "\r\n\r\nPOST /orders HTTP/1.1\r\nHost: a\r\n")
         },
     ]);
     cases
 }
 
-/// What `Connection` may say, and what it may not take away.
+/// `Connection` options, which must not strip required headers.
 fn connections() -> Vec<Case> {
     let named = "idempotency-key, x-account-id, host, content-length, content-type, transfer-encoding, oncekey-attempt";
     let upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 2\r\n";
     let h2c = "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAAAAIAAAAA\r\nContent-Length: 2\r\n";
     vec![
-        executed("fields that Connection names", format!("Connection: {named}\r\nContent-Length: 2\r\n"), "{}", 2),
-        Case { behind: Behind::Runs, ..refused("an upgrade", upgrade, "{}") },
-        executed("an offer of another HTTP", h2c, "{}", 2),
+        executed(
+            "required headers listed in Connection",
+            format!("Connection: {named}\r\nContent-Length: 2\r\n"),
+            "{}",
+            2,
+        ),
+        Case { next: NextRequest::Served, ..rejected("an upgrade", upgrade, "{}") },
+        executed("an h2c upgrade offer", h2c, "{}", 2),
         Case {
-            behind: Behind::Dies,
-            ..executed("a last request", "Connection: close\r\nContent-Length: 2\r\n", "{}", 2)
+            next: NextRequest::Dropped,
+            ..executed("Connection: close", "Connection: close\r\nContent-Length: 2\r\n", "{}", 2)
         },
     ]
 }

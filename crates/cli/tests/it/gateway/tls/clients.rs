@@ -1,29 +1,29 @@
-//! The scope source `client-cert` (S1).
+//! The `client-cert` scope source.
 
 use oncekey_testkit::tls::rcgen::{CertificateParams, DnType, SanType};
-use oncekey_testkit::{Answer, Call, CountingUpstream, Http2Client};
+use oncekey_testkit::{CountingUpstream, Http2Client, TestRequest, TestResponse};
 
 use super::*;
 
-impl Ground {
-    /// A listener that asks for certificates, and routes that take their scope from `sources`.
-    fn asking(&self, sources: &str) -> String {
-        let ca = self.line("ca", "ca.pem");
+impl TlsFixture {
+    /// Returns settings that request client certificates and take the scope from `sources`.
+    fn client_cert_config(&self, sources: &str) -> String {
+        let ca = self.path_setting("ca", "ca.pem");
         format!("{}[client_cert]\n{ca}[defaults]\nscope = {sources}\n", self.tls())
     }
 
-    fn client(&self, change: impl FnOnce(&mut CertificateParams)) -> Trust {
+    fn client(&self, change: impl FnOnce(&mut CertificateParams)) -> TestConnector {
         let issued = self.authority.issue_with(&[], change);
-        self.authority.trusted_by(&issued, "localhost")
+        self.authority.connector_with_cert(&issued, "localhost")
     }
 }
 
-fn order(key: &str) -> Call {
-    Call::post("/orders").key(key).json(r#"{"amount":1200}"#)
+fn order(key: &str) -> TestRequest {
+    TestRequest::post("/orders").key(key).json(r#"{"amount":1200}"#)
 }
 
-async fn send(gateway: &Gateway, trust: &Trust, call: &Call) -> Answer {
-    client(gateway, trust).call(call).await.expect("an answer")
+async fn send(gateway: &Gateway, trust: &TestConnector, call: &TestRequest) -> TestResponse {
+    client(gateway, trust).call(call).await.expect("response")
 }
 
 fn uri(text: &str) -> impl FnOnce(&mut CertificateParams) {
@@ -36,75 +36,77 @@ fn common_name(text: &str) -> impl FnOnce(&mut CertificateParams) {
 }
 
 #[tokio::test]
-async fn one_key_of_two_clients_is_two_operations_and_a_renewed_certificate_is_the_same_client() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &ground.asking(r#"["client-cert"]"#)).await;
-    let (first, second) = (ground.client(uri("spiffe://shop/a")), ground.client(common_name("b, O=shop")));
+async fn certificate_scope_separates_clients_and_survives_renewal() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let gateway = Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert"]"#)).await;
+    let (first, second) = (certs.client(uri("spiffe://shop/a")), certs.client(common_name("b, O=shop")));
     for client in [&first, &second] {
-        let answer = send(&gateway, client, &order("k")).await;
-        assert_eq!((answer.status.as_u16(), answer.is_replay()), (201, false));
+        let response = send(&gateway, client, &order("k")).await;
+        assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
     }
-    let renewed = ground.client(uri("spiffe://shop/a"));
+    let renewed = certs.client(uri("spiffe://shop/a"));
     assert!(send(&gateway, &renewed, &order("k")).await.is_replay());
-    let streams = Http2Client::over_tls(gateway.address, &renewed).await.expect("HTTP/2 is agreed on");
-    assert!(streams.call(&order("k")).await.expect("an answer").is_replay());
+    let http2 = Http2Client::over_tls(gateway.address, &renewed).await.expect("negotiate HTTP/2");
+    assert!(http2.call(&order("k")).await.expect("response").is_replay());
     assert_eq!(upstream.total(), 2);
 
-    let records = gateway.ask("/api/records").await.json();
+    let records = gateway.admin_get("/api/records").await.json();
     let mut scopes: Vec<_> = records["records"]
         .as_array()
-        .expect("a list")
+        .expect("array")
         .iter()
         .map(|record| (record["scope_source"].as_str().unwrap_or(""), record["scope"].as_str().unwrap_or("")))
         .collect();
     scopes.sort_unstable();
     assert_eq!(scopes, [("client-cert", "dn:CN=b\\, O=shop"), ("client-cert", "uri:spiffe://shop/a")]);
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn without_a_certificate_the_next_source_counts_and_else_the_scope_is_missing() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &ground.asking(r#"["client-cert", "header:X-Account-Id"]"#)).await;
-    let bare = ground.trust();
-    // No field of a request can claim a certificate.
-    let claims = order("k").header("client-cert", "uri:spiffe://shop/a").header("x-forwarded-client-cert", "URI=a");
-    let missing = send(&gateway, &bare, &claims).await;
+async fn missing_certificate_falls_back_to_next_source() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let gateway =
+        Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
+    let anonymous = certs.trust();
+    // Headers cannot stand in for a certificate.
+    let forged = order("k").header("client-cert", "uri:spiffe://shop/a").header("x-forwarded-client-cert", "URI=a");
+    let missing = send(&gateway, &anonymous, &forged).await;
     assert_eq!((missing.status.as_u16(), missing.problem()), (400, Some("scope-missing")));
     assert!(missing.json()["detail"].as_str().is_some_and(|detail| detail.contains("client-cert")));
-    let nameless = ground.client(|_| {});
+    let nameless = certs.client(|_| {});
     assert_eq!(send(&gateway, &nameless, &order("k")).await.problem(), Some("scope-missing"));
     assert_eq!(upstream.total(), 0);
-    // The header's value never meets a certificate's.
-    let certified = ground.client(uri("spiffe://shop/a"));
+    // A header scope never collides with a certificate scope.
+    let certified = certs.client(uri("spiffe://shop/a"));
     assert_eq!(send(&gateway, &certified, &order("k").scope("acc-1")).await.status, 201);
-    let by_header = send(&gateway, &bare, &order("k").scope("uri:spiffe://shop/a")).await;
+    let by_header = send(&gateway, &anonymous, &order("k").scope("uri:spiffe://shop/a")).await;
     assert_eq!((by_header.status.as_u16(), by_header.is_replay()), (201, false));
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_name_that_is_too_long_is_no_scope() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &ground.asking(r#"["client-cert"]"#)).await;
-    let fits = ground.client(uri(&"a".repeat(251)));
+async fn overlong_certificate_name_is_invalid_scope() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let gateway = Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert"]"#)).await;
+    let fits = certs.client(uri(&"a".repeat(251)));
     assert_eq!(send(&gateway, &fits, &order("k")).await.status, 201);
-    let long = ground.client(uri(&"a".repeat(252)));
-    let answer = send(&gateway, &long, &order("k")).await;
-    assert_eq!((answer.status.as_u16(), answer.problem()), (400, Some("scope-invalid")));
-    gateway.end().await;
+    let long = certs.client(uri(&"a".repeat(252)));
+    let response = send(&gateway, &long, &order("k")).await;
+    assert_eq!((response.status.as_u16(), response.problem()), (400, Some("scope-invalid")));
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_certificate_that_does_not_verify_ends_the_connection() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &ground.asking(r#"["client-cert", "header:X-Account-Id"]"#)).await;
-    let stranger = Authority::new("the shop's root").issue_with(&[], uri("spiffe://shop/a"));
-    let expired = ground.authority.issue_expired(&["a"]);
-    for issued in [stranger, expired] {
-        let trust = ground.authority.trusted_by(&issued, "localhost");
-        client(&gateway, &trust).call(&order("k").scope("acc-1")).await.expect_err("no answer");
+async fn invalid_certificate_closes_connection() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let gateway =
+        Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
+    let untrusted = TestCa::new("the shop's root").issue_with(&[], uri("spiffe://shop/a"));
+    let expired = certs.authority.issue_expired(&["a"]);
+    for issued in [untrusted, expired] {
+        let trust = certs.authority.connector_with_cert(&issued, "localhost");
+        client(&gateway, &trust).call(&order("k").scope("acc-1")).await.expect_err("handshake should fail");
     }
     assert_eq!(upstream.total(), 0);
-    gateway.end().await;
+    gateway.stop().await;
 }

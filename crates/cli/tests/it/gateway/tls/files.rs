@@ -1,79 +1,79 @@
-//! What `check-config` and `serve` say of TLS files.
+//! Validation of TLS files by `check-config` and `serve`.
 
 use std::process::Output;
 
-use super::super::stand::oncekey;
+use super::super::harness::oncekey;
 use super::*;
 
 fn stderr(output: &Output) -> &str {
     std::str::from_utf8(&output.stderr).expect("UTF-8")
 }
 
-impl Ground {
+impl TlsFixture {
     fn run(&self, arguments: &[&str], settings: &str, environment: &[(&str, &str)]) -> Output {
         self.write("oncekey.toml", settings);
         let mut command = oncekey();
         command.args(arguments).arg(self.path("oncekey.toml")).envs(environment.iter().copied());
-        command.current_dir(self.directory.path()).output().expect("oncekey runs")
+        command.current_dir(self.directory.path()).output().expect("run oncekey")
     }
 }
 
 #[test]
-fn right_files_are_taken_and_doubtful_ones_warned_about() {
-    let ground = Ground::new();
-    let checked = ground.run(&["check-config"], &ground.tls(), &[]);
+fn expired_certificate_is_warning() {
+    let certs = TlsFixture::new();
+    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
     assert_eq!((checked.status.code(), stderr(&checked)), (Some(0), ""));
-    ground.put("server", &ground.authority.issue_expired(&["localhost"]));
-    let checked = ground.run(&["check-config"], &ground.tls(), &[]);
+    certs.write_cert("server", &certs.authority.issue_expired(&["localhost"]));
+    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
     assert_eq!(checked.status.code(), Some(0));
     assert!(stderr(&checked).starts_with("warning: "), "{}", stderr(&checked));
     assert!(stderr(&checked).contains("oncekey.toml:2:8: tls.cert: ") && stderr(&checked).contains(" expired on "));
 }
 
 #[test]
-fn a_wrong_file_is_refused_by_both_with_its_place() {
-    let ground = Ground::new();
-    ground.put("server", &ground.authority.issue(&["localhost"]));
-    ground.write("server.key", &ground.authority.issue(&["localhost"]).key);
+fn mismatched_key_is_reported_with_location() {
+    let certs = TlsFixture::new();
+    certs.write_cert("server", &certs.authority.issue(&["localhost"]));
+    certs.write("server.key", &certs.authority.issue(&["localhost"]).key);
     for command in [&["check-config"][..], &["serve", "--config"]] {
-        let output = ground.run(command, &ground.tls(), &[]);
+        let output = certs.run(command, &certs.tls(), &[]);
         assert_eq!(output.status.code(), Some(64));
         let expected = format!(
-            "{}:3:7: tls.key: {}: its private key isn't that of the certificate in {}\n",
-            ground.path("oncekey.toml").display(),
-            ground.path("server.key").display(),
-            ground.path("server.pem").display()
+            "{}:3:7: tls.key: {}: the private key does not match the certificate in {}\n",
+            certs.path("oncekey.toml").display(),
+            certs.path("server.key").display(),
+            certs.path("server.pem").display()
         );
         assert_eq!(stderr(&output), expected);
     }
 }
 
 #[test]
-fn a_file_that_is_not_there_is_a_warning_to_check_and_a_refusal_to_serve() {
-    let ground = Ground::new();
-    std::fs::remove_file(ground.path("server.key")).expect("removed");
-    let checked = ground.run(&["check-config"], &ground.tls(), &[]);
+fn missing_file_warns_in_check_and_fails_serve() {
+    let certs = TlsFixture::new();
+    std::fs::remove_file(certs.path("server.key")).expect("remove file");
+    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
     assert_eq!(checked.status.code(), Some(0));
     assert!(stderr(&checked).starts_with("warning: ") && stderr(&checked).ends_with("; `serve` needs it\n"));
-    let served = ground.run(&["serve", "--config"], &ground.tls(), &[]);
+    let served = certs.run(&["serve", "--config"], &certs.tls(), &[]);
     assert_eq!(served.status.code(), Some(64));
-    assert!(stderr(&served).contains("tls.key: ") && stderr(&served).contains("can't be read"));
+    assert!(stderr(&served).contains("tls.key: ") && stderr(&served).contains("cannot read file"));
 }
 
 #[test]
-fn a_machine_without_authorities_is_told_to_name_some() {
-    let ground = Ground::new();
+fn missing_system_roots_require_explicit_ca() {
+    let certs = TlsFixture::new();
     let settings = "upstream = \"https://localhost\"\n";
-    std::fs::create_dir(ground.path("empty")).expect("a directory");
-    let empty = ground.path("empty").display().to_string();
-    let none = [("SSL_CERT_DIR", empty.as_str())];
-    let output = ground.run(&["check-config"], settings, &none);
+    std::fs::create_dir(certs.path("empty")).expect("create directory");
+    let empty = certs.path("empty").display().to_string();
+    let no_roots = [("SSL_CERT_DIR", empty.as_str())];
+    let output = certs.run(&["check-config"], settings, &no_roots);
     assert_eq!(output.status.code(), Some(64), "{}", stderr(&output));
     assert!(
         stderr(&output).contains("upstream_tls.ca: the system has no certificate authorities"),
         "{}",
         stderr(&output)
     );
-    let named = format!("{settings}{}", ground.upstream_tls());
-    assert_eq!(ground.run(&["check-config"], &named, &none).status.code(), Some(0));
+    let with_ca = format!("{settings}{}", certs.upstream_tls());
+    assert_eq!(certs.run(&["check-config"], &with_ca, &no_roots).status.code(), Some(0));
 }

@@ -1,111 +1,116 @@
-//! Certificates that change under load.
+//! Certificate renewal under load.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncekey_testkit::CountingUpstream;
-use oncekey_testkit::tls::TlsFront;
+use oncekey_testkit::tls::TlsProxy;
 use tokio::task::JoinSet;
 
-use super::super::stand::order;
+use super::super::harness::order;
 use super::*;
 
 const CLIENTS: usize = 4;
 const RENEWALS: usize = 50;
 
-/// Each client opens a connection for each request, so that handshakes meet every moment of a renewal.
-async fn ask_until(done: Arc<AtomicBool>, address: std::net::SocketAddr, trust: Trust, number: usize) -> usize {
-    let mut asked = 0;
-    while !done.load(Ordering::Relaxed) || asked == 0 {
-        let key = format!("k-{number}-{asked}");
-        let answer = Client::over_tls(address, trust.clone()).call(&order(&key)).await;
-        assert_eq!(answer.expect("no request fails").status, 201);
-        asked += 1;
+/// Opens a connection per request, so that handshakes overlap with every step of a renewal.
+async fn send_until(
+    done: Arc<AtomicBool>,
+    address: std::net::SocketAddr,
+    trust: TestConnector,
+    number: usize,
+) -> usize {
+    let mut sent = 0;
+    while !done.load(Ordering::Relaxed) || sent == 0 {
+        let key = format!("k-{number}-{sent}");
+        let response = Client::over_tls(address, trust.clone()).call(&order(&key)).await;
+        assert_eq!(response.expect("request should succeed").status, 201);
+        sent += 1;
     }
-    asked
+    sent
 }
 
-/// The certificate that a new connection is shown.
-async fn shown(gateway: &Gateway, trust: &Trust) -> Vec<u8> {
-    let stream = tokio::net::TcpStream::connect(gateway.address).await.expect("connected");
-    let stream = trust.connect(stream).await.expect("TLS is established");
-    stream.get_ref().1.peer_certificates().expect("a server shows one")[0].to_vec()
+/// Returns the certificate presented to a new connection.
+async fn served_certificate(gateway: &Gateway, trust: &TestConnector) -> Vec<u8> {
+    let stream = tokio::net::TcpStream::connect(gateway.address).await.expect("connect");
+    let stream = trust.connect(stream).await.expect("TLS handshake");
+    stream.get_ref().1.peer_certificates().expect("server certificate")[0].to_vec()
 }
 
-/// Replaces the certificate and has it read.
-async fn renew(gateway: &mut Gateway, ground: &Ground, trust: &Trust) {
-    let issued = ground.authority.issue(&["localhost"]);
-    ground.put("server", &issued);
-    let (taken, said) = gateway.reload(&ground.tls()).await;
-    assert!(taken, "{said:?}");
-    assert_eq!(shown(gateway, trust).await, issued.chain()[0].to_vec());
+/// Replaces the certificate and reloads the gateway.
+async fn renew(gateway: &mut Gateway, certs: &TlsFixture, trust: &TestConnector) {
+    let issued = certs.authority.issue(&["localhost"]);
+    certs.write_cert("server", &issued);
+    let (reloaded, log) = gateway.reload(&certs.tls()).await;
+    assert!(reloaded, "{log:?}");
+    assert_eq!(served_certificate(gateway, trust).await, issued.chain()[0].to_vec());
 }
 
 #[tokio::test]
-async fn no_request_fails_while_certificates_are_renewed() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let mut gateway = Gateway::start(&upstream.url(), &ground.tls()).await;
+async fn renewal_does_not_fail_requests() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let mut gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
     let done = Arc::new(AtomicBool::new(false));
     let mut clients = JoinSet::new();
     for number in 0..CLIENTS {
-        // Full handshakes: a resumed one isn't shown the certificate.
-        clients.spawn(ask_until(Arc::clone(&done), gateway.address, ground.trust().never_resuming(), number));
+        // Force full handshakes, because resumption skips the certificate.
+        clients.spawn(send_until(Arc::clone(&done), gateway.address, certs.trust().without_resumption(), number));
     }
-    let trust = ground.trust().never_resuming();
+    let trust = certs.trust().without_resumption();
     for _ in 0..RENEWALS {
-        renew(&mut gateway, &ground, &trust).await;
+        renew(&mut gateway, &certs, &trust).await;
     }
     done.store(true, Ordering::Relaxed);
-    let asked: usize = clients.join_all().await.iter().sum();
-    assert_eq!(upstream.total() as usize, asked);
+    let sent: usize = clients.join_all().await.iter().sum();
+    assert_eq!(upstream.total() as usize, sent);
 
-    // The control: a client does fail when what it is shown isn't right.
-    ground.put("server", &Authority::new("another root").issue(&["localhost"]));
-    assert!(gateway.reload(&ground.tls()).await.0);
+    // Negative control: an untrusted certificate does fail requests.
+    certs.write_cert("server", &TestCa::new("another root").issue(&["localhost"]));
+    assert!(gateway.reload(&certs.tls()).await.0);
     Client::over_tls(gateway.address, trust).call(&order("k")).await.expect_err("an unknown authority");
-    gateway.end().await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_wrong_certificate_is_refused_and_the_old_one_stays() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
-    let mut gateway = Gateway::start(&upstream.url(), &ground.tls()).await;
-    let trust = ground.trust().never_resuming();
-    let before = shown(&gateway, &trust).await;
-    ground.write("server.pem", &ground.authority.issue(&["localhost"]).cert);
-    let (taken, said) = gateway.reload(&ground.tls()).await;
-    assert!(!taken);
+async fn invalid_renewal_keeps_old_certificate() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let mut gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let trust = certs.trust().without_resumption();
+    let before = served_certificate(&gateway, &trust).await;
+    certs.write("server.pem", &certs.authority.issue(&["localhost"]).cert);
+    let (reloaded, log) = gateway.reload(&certs.tls()).await;
+    assert!(!reloaded);
     assert!(
-        said.iter().any(|line| line.contains("tls.key: ") && line.contains("isn't that of the certificate")),
-        "{said:?}"
+        log.iter().any(|line| line.contains("tls.key: ") && line.contains("does not match the certificate")),
+        "{log:?}"
     );
-    assert_eq!(shown(&gateway, &trust).await, before);
-    renew(&mut gateway, &ground, &trust).await;
-    gateway.end().await;
+    assert_eq!(served_certificate(&gateway, &trust).await, before);
+    renew(&mut gateway, &certs, &trust).await;
+    gateway.stop().await;
 }
 
 #[tokio::test]
-async fn a_reload_may_move_to_an_upstream_behind_tls() {
-    let (ground, upstream) = (Ground::new(), CountingUpstream::start().await);
+async fn reload_can_switch_to_tls_upstream() {
+    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
     let plain = format!("upstream = \"{}\"\n", upstream.url());
     let mut gateway = Gateway::start("", &plain).await;
     assert_eq!(gateway.send(&order("a")).await.status, 201);
-    let config = Authority::server(&ground.authority.issue(&["localhost"]), None);
-    let front = TlsFront::start(upstream.address(), config).await;
-    let secured = format!("upstream = \"{}\"\n{}", front.local_url(), ground.upstream_tls());
-    let (taken, said) = gateway.reload(&secured).await;
-    assert!(taken, "{said:?}");
+    let config = TestCa::server_config(&certs.authority.issue(&["localhost"]), None);
+    let tls_proxy = TlsProxy::start(upstream.address(), config).await;
+    let tls_config = format!("upstream = \"{}\"\n{}", tls_proxy.local_url(), certs.upstream_tls());
+    let (reloaded, log) = gateway.reload(&tls_config).await;
+    assert!(reloaded, "{log:?}");
     assert_eq!(gateway.send(&order("b")).await.status, 201);
-    assert_eq!((front.established(), upstream.total()), (1, 2));
+    assert_eq!((tls_proxy.handshakes(), upstream.total()), (1, 2));
 
-    // A file that isn't there refuses the reload whole.
-    let (taken, _) = gateway.reload(&secured.replace("ca.pem", "absent.pem")).await;
-    assert!(!taken);
+    // A missing file rejects the whole reload.
+    let (reloaded, _) = gateway.reload(&tls_config.replace("ca.pem", "absent.pem")).await;
+    assert!(!reloaded);
     assert_eq!(gateway.send(&order("c")).await.status, 201);
 
-    // A listener changes to TLS by a restart only.
-    let (taken, said) = gateway.reload(&format!("{secured}{}", ground.tls())).await;
-    assert!(taken && said.iter().any(|line| line.contains("tls.cert, tls.key")), "{said:?}");
+    // Enabling TLS on the listener requires a restart.
+    let (reloaded, log) = gateway.reload(&format!("{tls_config}{}", certs.tls())).await;
+    assert!(reloaded && log.iter().any(|line| line.contains("tls.cert, tls.key")), "{log:?}");
     assert_eq!(gateway.send(&order("d")).await.status, 201);
-    gateway.end().await;
+    gateway.stop().await;
 }

@@ -1,4 +1,4 @@
-//! A collector of spans as a test needs one: it takes OTLP over HTTP or gRPC, and remembers.
+//! An in-memory OTLP collector for HTTP and gRPC.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use axum::routing::post;
-use oncekey_testkit::PATIENCE;
+use oncekey_testkit::TEST_TIMEOUT;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{TraceService, TraceServiceServer};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{KeyValue, any_value};
@@ -15,133 +15,136 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// A span as it was exported.
+/// A span received by the collector.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Exported {
+pub(crate) struct ExportedSpan {
     pub(crate) name: String,
     pub(crate) trace: String,
     pub(crate) span: String,
-    /// Empty where it has none.
+    /// Empty for a root span.
     pub(crate) parent: String,
     pub(crate) kind: i32,
     pub(crate) is_error: bool,
     pub(crate) attributes: BTreeMap<String, String>,
-    /// The trace and span of each link.
+    /// The trace ID and span ID of each link.
     pub(crate) links: Vec<(String, String)>,
-    /// The service that it says it is of.
+    /// The `service.name` resource attribute.
     pub(crate) service: String,
 }
 
-impl Exported {
+impl ExportedSpan {
     pub(crate) fn attribute(&self, name: &str) -> Option<&str> {
         self.attributes.get(name).map(String::as_str)
     }
 }
 
-/// What came, and from whom.
+/// All export requests received so far.
 #[derive(Clone, Debug, Default)]
-struct Taken {
-    spans: Vec<Exported>,
-    /// The messages as they came, in their encoding.
+struct Exports {
+    spans: Vec<ExportedSpan>,
+    /// The protobuf-encoded requests.
     raw: Vec<Vec<u8>>,
     headers: Vec<HeaderMap>,
 }
 
-/// A collector on a free port, until it is dropped.
+/// A collector that listens on a free port until dropped.
 pub(crate) struct Collector {
     pub(crate) address: SocketAddr,
-    taken: watch::Sender<Taken>,
-    _serving: JoinSet<()>,
+    exports: watch::Sender<Exports>,
+    _server: JoinSet<()>,
 }
 
 impl Collector {
-    /// One that takes `http/protobuf`.
+    /// Starts an `http/protobuf` collector.
     pub(crate) async fn http() -> Self {
-        let (listener, taken, mut serving) = prepared().await;
-        let address = listener.local_addr().expect("an address");
-        let noted = taken.clone();
-        let take = move |headers: HeaderMap, body: Bytes| async move {
-            let request = ExportTraceServiceRequest::decode(body).expect("a message of OTLP");
-            note(&noted, request, headers);
+        let (listener, exports, mut server) = bind().await;
+        let address = listener.local_addr().expect("address");
+        let sender = exports.clone();
+        let handler = move |headers: HeaderMap, body: Bytes| async move {
+            let request = ExportTraceServiceRequest::decode(body).expect("OTLP message");
+            record(&sender, request, headers);
             ExportTraceServiceResponse::default().encode_to_vec()
         };
-        let router = axum::Router::new().route("/v1/traces", post(take));
-        serving.spawn(async move { axum::serve(listener, router).await.expect("it serves") });
-        Self { address, taken, _serving: serving }
+        let router = axum::Router::new().route("/v1/traces", post(handler));
+        server.spawn(async move { axum::serve(listener, router).await.expect("server should be running") });
+        Self { address, exports, _server: server }
     }
 
-    /// One that takes gRPC.
+    /// Starts a gRPC collector.
     pub(crate) async fn grpc() -> Self {
-        let (listener, taken, mut serving) = prepared().await;
-        let address = listener.local_addr().expect("an address");
-        let service = TraceServiceServer::new(Grpc(taken.clone()));
-        serving.spawn(async move {
+        let (listener, exports, mut server) = bind().await;
+        let address = listener.local_addr().expect("address");
+        let service = TraceServiceServer::new(GrpcService(exports.clone()));
+        server.spawn(async move {
             let connections = tonic::transport::server::TcpIncoming::from(listener);
-            let served = tonic::transport::Server::builder().add_service(service).serve_with_incoming(connections);
-            served.await.expect("it serves");
+            let serve = tonic::transport::Server::builder().add_service(service).serve_with_incoming(connections);
+            serve.await.expect("server should be running");
         });
-        Self { address, taken, _serving: serving }
+        Self { address, exports, _server: server }
     }
 
     pub(crate) fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// All spans so far.
-    pub(crate) fn spans(&self) -> Vec<Exported> {
-        self.taken.borrow().spans.clone()
+    /// Returns all spans received so far.
+    pub(crate) fn spans(&self) -> Vec<ExportedSpan> {
+        self.exports.borrow().spans.clone()
     }
 
-    /// Everything that came, as one text in which a canary would be found.
+    /// Returns all raw requests as one string, to search for leaked values.
     pub(crate) fn text(&self) -> String {
-        let taken = self.taken.borrow();
-        taken.raw.iter().map(|message| String::from_utf8_lossy(message).into_owned()).collect()
+        let exports = self.exports.borrow();
+        exports.raw.iter().map(|message| String::from_utf8_lossy(message).into_owned()).collect()
     }
 
-    /// The field of the first export.
+    /// Returns a header of the first export request.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
-        let taken = self.taken.borrow();
-        Some(taken.headers.first()?.get(name)?.to_str().ok()?.to_owned())
+        let exports = self.exports.borrow();
+        Some(exports.headers.first()?.get(name)?.to_str().ok()?.to_owned())
     }
 
-    /// Waits until so many spans of a name have come, and gives them.
-    pub(crate) async fn named(&self, name: &str, count: usize) -> Vec<Exported> {
-        let mut taken = self.taken.subscribe();
-        let is_named = |taken: &Taken| taken.spans.iter().filter(|span| span.name == name).cloned().collect::<Vec<_>>();
-        let came = tokio::time::timeout(PATIENCE, taken.wait_for(|taken| is_named(taken).len() >= count)).await;
-        let came =
-            came.unwrap_or_else(|_| panic!("waited {PATIENCE:?} for {count} spans {name}")).expect("it is there");
-        is_named(&came)
+    /// Waits for `count` spans named `name` and returns them.
+    pub(crate) async fn wait_for_spans(&self, name: &str, count: usize) -> Vec<ExportedSpan> {
+        let mut exports = self.exports.subscribe();
+        let matching =
+            |exports: &Exports| exports.spans.iter().filter(|span| span.name == name).cloned().collect::<Vec<_>>();
+        let received =
+            tokio::time::timeout(TEST_TIMEOUT, exports.wait_for(|exports| matching(exports).len() >= count)).await;
+        let received = received
+            .unwrap_or_else(|_| panic!("timed out after {TEST_TIMEOUT:?} waiting for {count} {name} spans"))
+            .expect("collector should be running");
+        matching(&received)
     }
 }
 
-async fn prepared() -> (TcpListener, watch::Sender<Taken>, JoinSet<()>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+async fn bind() -> (TcpListener, watch::Sender<Exports>, JoinSet<()>) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
     (listener, watch::Sender::default(), JoinSet::new())
 }
 
-struct Grpc(watch::Sender<Taken>);
+struct GrpcService(watch::Sender<Exports>);
 
 #[tonic::async_trait]
-impl TraceService for Grpc {
+impl TraceService for GrpcService {
     async fn export(
         &self,
         request: tonic::Request<ExportTraceServiceRequest>,
     ) -> Result<tonic::Response<ExportTraceServiceResponse>, tonic::Status> {
         let headers = request.metadata().clone().into_headers();
-        note(&self.0, request.into_inner(), headers);
+        record(&self.0, request.into_inner(), headers);
         Ok(tonic::Response::new(ExportTraceServiceResponse::default()))
     }
 }
 
-fn note(taken: &watch::Sender<Taken>, request: ExportTraceServiceRequest, headers: HeaderMap) {
+fn record(exports: &watch::Sender<Exports>, request: ExportTraceServiceRequest, headers: HeaderMap) {
     let raw = request.encode_to_vec();
     let mut spans = Vec::new();
     for resource in request.resource_spans {
         let attributes = attributes(&resource.resource.unwrap_or_default().attributes);
         let service = attributes.get("service.name").cloned().unwrap_or_default();
         for span in resource.scope_spans.into_iter().flat_map(|scope| scope.spans) {
-            spans.push(Exported {
+            spans.push(ExportedSpan {
                 name: span.name,
                 trace: hex(&span.trace_id),
                 span: hex(&span.span_id),
@@ -154,10 +157,10 @@ fn note(taken: &watch::Sender<Taken>, request: ExportTraceServiceRequest, header
             });
         }
     }
-    taken.send_modify(|taken| {
-        taken.spans.extend(spans);
-        taken.raw.push(raw);
-        taken.headers.push(headers);
+    exports.send_modify(|exports| {
+        exports.spans.extend(spans);
+        exports.raw.push(raw);
+        exports.headers.push(headers);
     });
 }
 
@@ -173,7 +176,7 @@ fn attributes(attributes: &[KeyValue]) -> BTreeMap<String, String> {
 fn hex(bytes: &[u8]) -> String {
     use std::fmt::Write as _;
     bytes.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("to memory");
+        write!(text, "{byte:02x}").expect("write to string");
         text
     })
 }

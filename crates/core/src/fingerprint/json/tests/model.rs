@@ -1,18 +1,16 @@
-//! A model of JSON values in which equality is what rule F3 says it is, and renderings of it that differ in everything that
-//! must not count.
+//! A reference model of JSON equality, and a renderer that randomizes all insignificant formatting.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use proptest::prelude::*;
 
-/// A value. Derived equality is equality of what is said.
+/// A JSON value whose derived equality is semantic equality.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Model {
     Null,
     Bool(bool),
-    /// The digits, without zeros at either end and with a minus before a negative number, times ten to the exponent. Zero
-    /// is no digits and exponent 0.
+    /// Signed significant digits and a power of ten. Zero has no digits and exponent 0.
     Number(String, i64),
     String(String),
     Array(Vec<Model>),
@@ -41,10 +39,10 @@ fn text() -> impl Strategy<Value = String> {
     prop_oneof![3 => "[a-c\\\\\"\\n/é😀\u{301}]{0,3}", 1 => any::<String>()]
 }
 
-/// A source of choices that a seed determines, so that a failing case can be repeated.
-pub(super) struct Choices(u64);
+/// A seeded generator, so that failures are reproducible.
+pub(super) struct Rng(u64);
 
-impl Choices {
+impl Rng {
     pub(super) fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -58,81 +56,81 @@ impl Choices {
     }
 }
 
-/// `value` with one thing in it changed.
-pub(super) fn changed(value: &Model, choices: &mut Choices) -> Model {
+/// Returns `value` with one random change.
+pub(super) fn mutate(value: &Model, rng: &mut Rng) -> Model {
     match value {
         Model::Null => Model::Bool(false),
         Model::Bool(value) => Model::Bool(!value),
         Model::Number(digits, _) if digits.is_empty() => Model::String(String::new()),
-        Model::Number(digits, exponent) if choices.below(2) == 0 => Model::Number(digits.clone(), exponent + 1),
+        Model::Number(digits, exponent) if rng.below(2) == 0 => Model::Number(digits.clone(), exponent + 1),
         Model::Number(digits, exponent) => Model::Number(format!("{digits}1"), *exponent),
         Model::String(text) => Model::String(format!("{text} ")),
         Model::Array(values) if values.is_empty() => Model::Object(BTreeMap::new()),
         Model::Array(values) => {
             let mut values = values.clone();
-            let at = choices.below(values.len());
-            match choices.below(3) {
-                0 => drop(values.remove(at)),
-                1 => values[at] = Model::Array(vec![values[at].clone()]),
-                _ => values[at] = changed(&values[at], choices),
+            let index = rng.below(values.len());
+            match rng.below(3) {
+                0 => drop(values.remove(index)),
+                1 => values[index] = Model::Array(vec![values[index].clone()]),
+                _ => values[index] = mutate(&values[index], rng),
             }
             Model::Array(values)
         }
         Model::Object(members) if members.is_empty() => Model::Null,
         Model::Object(members) => {
             let mut members = members.clone();
-            let name = members.keys().nth(choices.below(members.len())).unwrap().clone();
+            let name = members.keys().nth(rng.below(members.len())).unwrap().clone();
             let value = members.remove(&name).unwrap();
-            match choices.below(3) {
+            match rng.below(3) {
                 0 => {}
                 1 => drop(members.insert(format!("{name}~"), value)),
-                _ => drop(members.insert(name, changed(&value, choices))),
+                _ => drop(members.insert(name, mutate(&value, rng))),
             }
             Model::Object(members)
         }
     }
 }
 
-/// `value` as JSON text, with white space, escapes, member order and number spellings as chosen.
-pub(super) fn render(value: &Model, choices: &mut Choices) -> String {
+/// Renders `value` with random whitespace, escapes, member order and number formats.
+pub(super) fn render(value: &Model, rng: &mut Rng) -> String {
     let body = match value {
         Model::Null => "null".to_owned(),
         Model::Bool(value) => value.to_string(),
-        Model::Number(digits, exponent) => render_number(digits, *exponent, choices),
-        Model::String(text) => render_string(text, choices),
+        Model::Number(digits, exponent) => render_number(digits, *exponent, rng),
+        Model::String(text) => render_string(text, rng),
         Model::Array(values) => {
-            let values: Vec<_> = values.iter().map(|value| render(value, choices)).collect();
-            format!("[{}{}]", blank(choices), values.join(","))
+            let values: Vec<_> = values.iter().map(|value| render(value, rng)).collect();
+            format!("[{}{}]", whitespace(rng), values.join(","))
         }
         Model::Object(members) => {
             let mut rendered = Vec::new();
             for (name, value) in members {
-                let name = render_string(name, choices);
-                let member = format!("{}{name}{}:{}", blank(choices), blank(choices), render(value, choices));
-                rendered.insert(choices.below(rendered.len() + 1), member);
+                let name = render_string(name, rng);
+                let member = format!("{}{name}{}:{}", whitespace(rng), whitespace(rng), render(value, rng));
+                rendered.insert(rng.below(rendered.len() + 1), member);
             }
-            format!("{{{}{}}}", blank(choices), rendered.join(","))
+            format!("{{{}{}}}", whitespace(rng), rendered.join(","))
         }
     };
-    format!("{}{body}{}", blank(choices), blank(choices))
+    format!("{}{body}{}", whitespace(rng), whitespace(rng))
 }
 
-fn blank(choices: &mut Choices) -> &'static str {
-    ["", "", "", " ", "\t", "\r\n", "  "][choices.below(7)]
+fn whitespace(rng: &mut Rng) -> &'static str {
+    ["", "", "", " ", "\t", "\r\n", "  "][rng.below(7)]
 }
 
-fn render_string(text: &str, choices: &mut Choices) -> String {
+fn render_string(text: &str, rng: &mut Rng) -> String {
     let mut rendered = String::from('"');
     for character in text.chars() {
         let short = "\"\\/\u{8}\u{c}\n\r\t".chars().zip("\"\\/bfnrt".chars()).find(|(plain, _)| *plain == character);
         let must_escape = character < ' ' || character == '"' || character == '\\';
-        match (choices.below(3), short) {
+        match (rng.below(3), short) {
             (0, Some((_, letter))) => rendered.extend(['\\', letter]),
             (1, _) if !must_escape => rendered.push(character),
             _ => {
                 for unit in character.encode_utf16(&mut [0; 2]) {
                     let digits = format!("{unit:04x}");
-                    let digits = if choices.below(2) == 0 { digits } else { digits.to_uppercase() };
+                    let digits = if rng.below(2) == 0 { digits } else { digits.to_uppercase() };
                     write!(rendered, "\\u{digits}").unwrap();
                 }
             }
@@ -141,28 +139,27 @@ fn render_string(text: &str, choices: &mut Choices) -> String {
     rendered + "\""
 }
 
-/// Moves the point to anywhere within or before the digits, adds zeros that change nothing, and makes up for it in the
-/// exponent.
-fn render_number(digits: &str, exponent: i64, choices: &mut Choices) -> String {
+/// Moves the decimal point and adds zeros at random, adjusting the exponent to preserve the value.
+fn render_number(digits: &str, exponent: i64, rng: &mut Rng) -> String {
     if digits.is_empty() {
-        return ["0", "-0", "0.0", "0e7", "-0.000E-12"][choices.below(5)].to_owned();
+        return ["0", "-0", "0.0", "0e7", "-0.000E-12"][rng.below(5)].to_owned();
     }
     let (sign, digits) = digits.strip_prefix('-').map_or(("", digits), |digits| ("-", digits));
-    let zeros = |choices: &mut Choices| "0".repeat(choices.below(4));
-    let padding = zeros(choices);
+    let zeros = |rng: &mut Rng| "0".repeat(rng.below(4));
+    let padding = zeros(rng);
     let digits = format!("{digits}{padding}");
-    let (whole, fraction) = match choices.below(digits.len() + 1) {
-        0 => ("0".to_owned(), format!("{}{digits}", zeros(choices))),
+    let (integer, fraction) = match rng.below(digits.len() + 1) {
+        0 => ("0".to_owned(), format!("{}{digits}", zeros(rng))),
         point => (digits[..point].to_owned(), digits[point..].to_owned()),
     };
     let exponent = exponent - i64::try_from(padding.len()).unwrap() + i64::try_from(fraction.len()).unwrap();
-    let mut rendered = format!("{sign}{whole}");
+    let mut rendered = format!("{sign}{integer}");
     if !fraction.is_empty() {
         write!(rendered, ".{fraction}").unwrap();
     }
-    if exponent != 0 || choices.below(2) == 0 {
-        let (sign, size) = if exponent < 0 { ("-", -exponent) } else { (["", "+"][choices.below(2)], exponent) };
-        write!(rendered, "{}{sign}{}{size}", ["e", "E"][choices.below(2)], zeros(choices)).unwrap();
+    if exponent != 0 || rng.below(2) == 0 {
+        let (sign, size) = if exponent < 0 { ("-", -exponent) } else { (["", "+"][rng.below(2)], exponent) };
+        write!(rendered, "{}{sign}{}{size}", ["e", "E"][rng.below(2)], zeros(rng)).unwrap();
     }
     rendered
 }

@@ -1,0 +1,112 @@
+//! Query parsing for list endpoints. Parsing is strict, because ignoring a misspelled filter could
+//! lead an operator to change the wrong records.
+
+use oncekey_core::State;
+use oncekey_store::{Cursor, Filter};
+use sha2::{Digest, Sha256};
+
+use crate::response::ApiError;
+
+/// The default page size.
+pub(crate) const DEFAULT_LIMIT: u32 = 100;
+const MAX_LIMIT: u32 = 1000;
+
+/// The parsed query of `GET /api/records`.
+#[derive(Debug)]
+pub(crate) struct ListQuery {
+    pub(crate) filter: Filter,
+    pub(crate) cursor: Option<Cursor>,
+    pub(crate) limit: u32,
+}
+
+impl ListQuery {
+    pub(crate) fn parse(pairs: Vec<(String, String)>) -> Result<Self, ApiError> {
+        let mut query = Self { filter: Filter::default(), cursor: None, limit: DEFAULT_LIMIT };
+        for (name, value) in validate_params(pairs, &PARAMETERS)? {
+            match name.as_str() {
+                "limit" => query.limit = parse_limit(&value)?,
+                "cursor" => query.cursor = Some(decode_cursor(CURSOR_KIND, &value)?),
+                _ => set_filter(&mut query.filter, &name, value)?,
+            }
+        }
+        Ok(query)
+    }
+}
+
+/// Rejects repeated and unknown parameters, and drops those with an empty value.
+pub(crate) fn validate_params(pairs: Vec<(String, String)>, names: &[&str]) -> Result<Vec<(String, String)>, ApiError> {
+    let mut params: Vec<(String, String)> = Vec::new();
+    let mut seen = Vec::new();
+    for (name, value) in pairs {
+        if seen.contains(&name) {
+            return Err(ApiError::bad_request(format!("`{name}` is given twice.")));
+        }
+        if !names.contains(&name.as_str()) {
+            return Err(unknown_parameter(&name, names));
+        }
+        if value.contains('\0') {
+            return Err(ApiError::bad_request(format!("`{name}` must not contain a NUL character.")));
+        }
+        seen.push(name.clone());
+        if !value.is_empty() {
+            params.push((name, value));
+        }
+    }
+    Ok(params)
+}
+
+/// Parses `value` into the filter field called `name`.
+pub(crate) fn set_filter(filter: &mut Filter, name: &str, value: String) -> Result<(), ApiError> {
+    match name {
+        "namespace" => filter.namespace = Some(value),
+        "scope" => filter.scope = Some(value),
+        "key" => filter.key = Some(value),
+        "route" => filter.route = Some(value),
+        "state" => filter.state = Some(parse_state(&value)?),
+        "older_than" => filter.older_than = Some(parse_duration(&value)?),
+        _ => return Err(unknown_parameter(name, &PARAMETERS)),
+    }
+    Ok(())
+}
+
+/// Distinguishes record cursors from audit cursors.
+pub(crate) const CURSOR_KIND: &str = "records";
+
+const PARAMETERS: [&str; 8] = ["namespace", "scope", "key", "state", "route", "older_than", "limit", "cursor"];
+
+fn unknown_parameter(name: &str, names: &[&str]) -> ApiError {
+    ApiError::bad_request(format!("Unknown parameter `{name}`; allowed: {}.", names.join(", ")))
+}
+
+fn parse_state(value: &str) -> Result<State, ApiError> {
+    let allowed = State::ALL.map(State::name).join(", ");
+    value.parse().map_err(|()| ApiError::bad_request(format!("`state` is `{value}`; allowed: {allowed}.")))
+}
+
+fn parse_duration(value: &str) -> Result<std::time::Duration, ApiError> {
+    humantime::parse_duration(value).map_err(|_| {
+        ApiError::bad_request(format!("`older_than` is `{value}`; allowed: a duration like 90s, 10m, 48h, 30d."))
+    })
+}
+
+pub(crate) fn parse_limit(value: &str) -> Result<u32, ApiError> {
+    let limit = value.parse().ok().filter(|limit| (1..=MAX_LIMIT).contains(limit));
+    limit.ok_or_else(|| ApiError::bad_request(format!("`limit` is `{value}`; allowed: 1 to {MAX_LIMIT}.")))
+}
+
+/// Prefixes a store cursor with a checksum, so that a corrupt cursor is reported as a bad request
+/// instead of a store failure. `kind` prevents use with a different endpoint.
+pub(crate) fn encode_cursor(kind: &str, Cursor(text): &Cursor) -> String {
+    let checksum = Sha256::digest(format!("{kind} {text}"));
+    format!("{:02x}{:02x}{:02x}{:02x}-{text}", checksum[0], checksum[1], checksum[2], checksum[3])
+}
+
+pub(crate) fn decode_cursor(kind: &str, encoded: &str) -> Result<Cursor, ApiError> {
+    let cursor = encoded.split_once('-').map(|(_, text)| Cursor(text.to_owned()));
+    let verified = cursor.filter(|cursor| encode_cursor(kind, cursor) == encoded);
+    verified.ok_or_else(|| {
+        ApiError::bad_request(
+            "`cursor` is invalid; use the `next` value of the previous page, or omit it to start over.",
+        )
+    })
+}

@@ -1,0 +1,282 @@
+//! The last 30 minutes of this node's metrics, held in memory for the dashboard. Samples are parsed
+//! from the `/metrics` output so that the two always agree.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics_exporter_prometheus::PrometheusHandle;
+use oncekey_core::GuaranteeLevel;
+use oncekey_store::Clock;
+use parking_lot::Mutex;
+use serde::Serialize;
+use tokio::sync::watch;
+use tokio::time::{MissedTickBehavior, interval};
+
+use crate::options::Readiness;
+use crate::view::Guarantees;
+
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+/// Covers 30 minutes.
+const MAX_SAMPLES: usize = 360;
+
+/// Metrics that are summed across routes, and their field names in a sample.
+const SUMS: [(&str, &str); 11] = [
+    ("oncekey_wait_seconds_sum", "wait_sum"),
+    ("oncekey_wait_seconds_count", "wait_count"),
+    ("oncekey_execution_seconds_sum", "execution_sum"),
+    ("oncekey_execution_seconds_count", "execution_count"),
+    ("oncekey_overhead_seconds_sum", "overhead_sum"),
+    ("oncekey_overhead_seconds_count", "overhead_count"),
+    ("oncekey_store_errors_total", "store_errors"),
+    ("oncekey_swept_total", "swept"),
+    ("oncekey_fenced_writes_total", "fenced"),
+    ("oncekey_inflight", "inflight"),
+    ("oncekey_waiters", "waiters"),
+];
+
+/// Metric values at one point in time. Metrics that have no value yet are omitted.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct Sample {
+    /// Unix time in seconds, from this node's clock.
+    pub(crate) at: u64,
+    /// Requests since the start, by outcome.
+    pub(crate) requests: BTreeMap<String, f64>,
+    /// Problems since the start, by code.
+    pub(crate) problems: BTreeMap<String, f64>,
+    /// See [`SUMS`].
+    #[serde(flatten)]
+    pub(crate) sums: BTreeMap<&'static str, f64>,
+    /// Whether the last heartbeat succeeded.
+    pub(crate) store_up: Option<bool>,
+}
+
+/// A state and the time it was entered.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct TimedState<T> {
+    pub(crate) state: T,
+    /// Unix time in seconds, from this node's clock. Accurate to one sample interval.
+    pub(crate) since: u64,
+}
+
+impl<T: PartialEq> TimedState<T> {
+    fn update(&mut self, state: T, at: u64) {
+        if self.state != state {
+            *self = Self { state, since: at };
+        }
+    }
+}
+
+/// The observed health of the upstream or the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum DependencyStatus {
+    /// No call has been observed yet.
+    Unseen,
+    /// It responded in the last interval in which it was called.
+    Ok,
+    /// No call produced an outcome in the last interval in which it was called.
+    Failing,
+}
+
+/// A rolling window of this node's metrics and status.
+pub struct RecentMetrics {
+    clock: Arc<dyn Clock>,
+    inner: Mutex<MetricsSnapshot>,
+}
+
+#[derive(Clone)]
+pub(crate) struct MetricsSnapshot {
+    pub(crate) samples: VecDeque<Sample>,
+    pub(crate) started: u64,
+    pub(crate) upstream: TimedState<DependencyStatus>,
+    pub(crate) store: TimedState<DependencyStatus>,
+    /// The lowest effective guarantee level, once known.
+    pub(crate) guarantee: Option<TimedState<&'static str>>,
+    pub(crate) node: TimedState<Readiness>,
+}
+
+impl RecentMetrics {
+    /// Creates an empty window that starts now.
+    pub fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
+        let at = unix_seconds(&*clock);
+        let inner = MetricsSnapshot {
+            samples: VecDeque::with_capacity(MAX_SAMPLES),
+            started: at,
+            upstream: TimedState { state: DependencyStatus::Unseen, since: at },
+            store: TimedState { state: DependencyStatus::Unseen, since: at },
+            guarantee: None,
+            node: TimedState { state: Readiness::Starting, since: at },
+        };
+        Arc::new(Self { clock, inner: Mutex::new(inner) })
+    }
+
+    /// Takes a sample every five seconds. Never returns.
+    pub async fn run(
+        self: Arc<Self>,
+        metrics: PrometheusHandle,
+        readiness: watch::Receiver<Readiness>,
+        guarantees: watch::Receiver<Guarantees>,
+    ) {
+        let mut ticks = interval(SAMPLE_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            self.record_sample(&metrics.render());
+            self.record_status(*readiness.borrow(), guarantees.borrow().lowest());
+        }
+    }
+
+    pub(crate) fn record_status(&self, node: Readiness, guarantee: GuaranteeLevel) {
+        let at = unix_seconds(&*self.clock);
+        let mut inner = self.inner.lock();
+        inner.node.update(node, at);
+        inner.guarantee.get_or_insert(TimedState { state: guarantee.name(), since: at }).update(guarantee.name(), at);
+    }
+
+    pub(crate) fn snapshot(&self) -> MetricsSnapshot {
+        self.inner.lock().clone()
+    }
+
+    /// Adds a sample, read from the text of `/metrics`.
+    pub(crate) fn record_sample(&self, text: &str) {
+        let sample = Sample { at: unix_seconds(&*self.clock), ..parse_sample(text) };
+        let mut inner = self.inner.lock();
+        let at = sample.at;
+        if let Some(up) = sample.store_up {
+            inner.store.update(if up { DependencyStatus::Ok } else { DependencyStatus::Failing }, at);
+        }
+        let delta = |count: fn(&Sample) -> f64| count(&sample) - inner.samples.back().map_or(0.0, count);
+        // The upstream is failing if it was unreachable or an execution ended as unknown. Retries
+        // of an unknown record are also counted as `unknown`, but never call the upstream.
+        let responded = delta(|sample| sample.requests.get("executed").copied().unwrap_or(0.0)) > 0.0;
+        let unreachable = delta(|sample| {
+            let count = |code: &str| sample.problems.get(code).copied().unwrap_or(0.0);
+            count("upstream-unreachable")
+        }) > 0.0;
+        let attempted = delta(|sample| sample.sums.get("execution_count").copied().unwrap_or(0.0)) > 0.0;
+        let unknown = delta(|sample| sample.requests.get("unknown").copied().unwrap_or(0.0)) > 0.0;
+        match (responded, unreachable || attempted && unknown) {
+            (true, _) => inner.upstream.update(DependencyStatus::Ok, at),
+            (false, true) => inner.upstream.update(DependencyStatus::Failing, at),
+            (false, false) => {}
+        }
+        if inner.samples.len() == MAX_SAMPLES {
+            inner.samples.pop_front();
+        }
+        inner.samples.push_back(sample);
+    }
+}
+
+fn unix_seconds(clock: &dyn Clock) -> u64 {
+    u64::try_from(clock.now().as_micros() / 1_000_000).unwrap_or(0)
+}
+
+/// Parses only oncekey's metrics, whose label values contain no quotes.
+fn parse_sample(text: &str) -> Sample {
+    let mut sample = Sample::default();
+    for line in text.lines().filter(|line| line.starts_with("oncekey_")) {
+        let Some((series, value)) = line.rsplit_once(' ') else { continue };
+        let Ok(value) = value.parse::<f64>() else { continue };
+        let name = series.split('{').next().unwrap_or_default();
+        match name {
+            "oncekey_requests_total" => add(&mut sample.requests, label(series, "outcome"), value),
+            "oncekey_problems_total" => add(&mut sample.problems, label(series, "code"), value),
+            "oncekey_store_up" => sample.store_up = Some(value > 0.0),
+            _ => {
+                if let Some((_, short)) = SUMS.iter().find(|(long, _)| *long == name) {
+                    *sample.sums.entry(short).or_default() += value;
+                }
+            }
+        }
+    }
+    sample
+}
+
+fn add(sums: &mut BTreeMap<String, f64>, label: Option<&str>, value: f64) {
+    if let Some(label) = label {
+        *sums.entry(label.to_owned()).or_default() += value;
+    }
+}
+
+fn label<'a>(series: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = series.split_once(&format!("{name}=\""))?;
+    rest.split('"').next()
+}
+
+#[cfg(test)]
+mod tests {
+    use oncekey_core::Timestamp;
+    use oncekey_store::ManualClock;
+
+    use super::*;
+
+    const TEXT: &str = "# HELP oncekey_requests_total Requests.\n\
+        oncekey_requests_total{route=\"/orders\",outcome=\"executed\"} 3\n\
+        oncekey_requests_total{route=\"/refunds\",outcome=\"executed\"} 2\n\
+        oncekey_requests_total{route=\"-\",outcome=\"unguarded\"} 7\n\
+        oncekey_problems_total{route=\"/orders\",code=\"upstream-unreachable\"} 1\n\
+        oncekey_wait_seconds_sum{route=\"/orders\"} 0.5\n\
+        oncekey_store_up 1\n";
+
+    #[test]
+    fn sample_sums_across_routes() {
+        let sample = parse_sample(TEXT);
+        assert_eq!(sample.requests["executed"].to_bits(), 5f64.to_bits());
+        assert_eq!(sample.requests["unguarded"].to_bits(), 7f64.to_bits());
+        assert_eq!(sample.sums["wait_sum"].to_bits(), 0.5f64.to_bits());
+        assert_eq!(sample.store_up, Some(true));
+    }
+
+    #[test]
+    fn status_records_time_of_last_change() {
+        let clock = Arc::new(ManualClock::at(Timestamp::from_micros(1_000_000_000_000_000)));
+        let history = RecentMetrics::new(clock.clone());
+        let sample = |text: &str| {
+            clock.advance(Duration::from_secs(5));
+            history.record_sample(text);
+            let snapshot = history.snapshot();
+            (snapshot.upstream, snapshot.store)
+        };
+        let start = history.snapshot().started;
+        let (upstream, store) = sample("oncekey_store_up 1\n");
+        assert_eq!(upstream, TimedState { state: DependencyStatus::Unseen, since: start });
+        assert_eq!(store, TimedState { state: DependencyStatus::Ok, since: start + 5 });
+        let executed = |count: u32, unreachable: u32| {
+            format!(
+                "oncekey_requests_total{{route=\"/\",outcome=\"executed\"}} {count}\n\
+                 oncekey_problems_total{{route=\"/\",code=\"upstream-unreachable\"}} {unreachable}\noncekey_store_up 0\n"
+            )
+        };
+        let (upstream, store) = sample(&executed(1, 0));
+        assert_eq!(upstream, TimedState { state: DependencyStatus::Ok, since: start + 10 });
+        assert_eq!(store, TimedState { state: DependencyStatus::Failing, since: start + 10 });
+        assert_eq!(sample(&executed(1, 0)).0.since, start + 10, "the upstream was not called");
+        assert_eq!(sample(&executed(1, 2)).0, TimedState { state: DependencyStatus::Failing, since: start + 20 });
+        assert_eq!(sample(&executed(1, 3)).0.since, start + 20);
+        assert_eq!(sample(&executed(2, 3)).0, TimedState { state: DependencyStatus::Ok, since: start + 30 });
+        let unknown = |count: u32, executions: u32| {
+            executed(2, 3)
+                + &format!(
+                    "oncekey_requests_total{{route=\"/\",outcome=\"unknown\"}} {count}\n\
+                     oncekey_execution_seconds_count{{route=\"/\"}} {executions}\n"
+                )
+        };
+        assert_eq!(
+            sample(&unknown(1, 0)).0.state,
+            DependencyStatus::Ok,
+            "a retry of an unknown record does not call the upstream"
+        );
+        assert_eq!(sample(&unknown(2, 1)).0, TimedState { state: DependencyStatus::Failing, since: start + 40 });
+    }
+
+    #[test]
+    fn old_samples_are_dropped() {
+        let clock = Arc::new(ManualClock::at(Timestamp::from_micros(1_000_000_000_000_000)));
+        let history = RecentMetrics::new(clock.clone());
+        for _ in 0..MAX_SAMPLES + 10 {
+            history.record_sample(TEXT);
+        }
+        assert_eq!(history.snapshot().samples.len(), MAX_SAMPLES);
+    }
+}

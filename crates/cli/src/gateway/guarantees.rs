@@ -1,0 +1,182 @@
+//! Computes the effective guarantee levels, enforces `require`, and monitors the store for changes
+//! (protocol rules G1, G2 and G4).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_admin::view::Guarantees;
+use oncekey_admin::{publish_declared, publish_guarantee};
+use oncekey_core::GuaranteeLevel;
+use oncekey_core::policy::GuaranteeLimit;
+use oncekey_store::{Guarantee, Store};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use crate::config::RouteConfig;
+use crate::exit::CliError;
+use crate::store_factory;
+
+/// How often the store's durability settings are polled.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Tracks and publishes the current guarantee levels.
+pub(super) struct GuaranteeMonitor {
+    store: Arc<dyn Store>,
+    /// The store's last reported guarantee and the current routes.
+    state: Mutex<(Guarantee, Routes)>,
+    current: watch::Sender<Guarantees>,
+}
+
+/// Routes grouped by mode. Shadow routes guarantee nothing.
+#[derive(Default)]
+struct Routes {
+    enforcing: Vec<RouteLimits>,
+    shadow: Vec<String>,
+}
+
+impl Routes {
+    fn new(routes: &[RouteConfig]) -> Self {
+        let (shadow, enforcing): (Vec<_>, Vec<_>) = routes.iter().partition(|route_config| route_config.is_shadow());
+        let names = shadow.into_iter().map(|route_config| route_config.route.policy.route.to_string());
+        Self { enforcing: enforcing.into_iter().map(RouteLimits::new).collect(), shadow: names.collect() }
+    }
+}
+
+/// The limits that a route's policy places on its guarantee level.
+struct RouteLimits {
+    route: String,
+    limits: Vec<GuaranteeLimit>,
+}
+
+impl RouteLimits {
+    fn new(route_config: &RouteConfig) -> Self {
+        let policy = &route_config.route.policy;
+        Self { route: policy.route.to_string(), limits: policy.guarantee_limits() }
+    }
+
+    /// Returns the route's level, given the level of the store.
+    fn level(&self, store: GuaranteeLevel) -> GuaranteeLevel {
+        self.limits.iter().map(|limit| limit.level).chain([store]).min().unwrap_or(store)
+    }
+}
+
+impl GuaranteeMonitor {
+    /// Computes and logs the levels. Fails with status 64 if a route's `require` is not met.
+    pub(super) async fn new(store: Arc<dyn Store>, routes: &[RouteConfig]) -> Result<Self, CliError> {
+        let guarantee = store.guarantee().await.map_err(|error| store_factory::to_cli_error(&error))?;
+        let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
+        let guarantees = Self { store, state: Mutex::new((guarantee, Routes::default())), current };
+        guarantees.set_routes(routes)?;
+        Ok(guarantees)
+    }
+
+    /// Replaces the routes and logs their levels. Fails without changing anything if the store's
+    /// last reported guarantee does not meet a route's `require`.
+    pub(super) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), CliError> {
+        let mut state = self.state.lock();
+        let (guarantee, current) = &mut *state;
+        check_requirements(routes, guarantee)?;
+        *current = Routes::new(routes);
+        for route in &current.shadow {
+            tracing::warn!(route, "shadow mode: requests are observed but not protected");
+        }
+        for route_limits in &current.enforcing {
+            let (route, class) = (&route_limits.route, route_limits.level(guarantee.level));
+            tracing::info!(route, %class, "guarantee level");
+            for GuaranteeLimit { level: class, setting } in &route_limits.limits {
+                tracing::warn!(route, %class, "{setting} limits the route's guarantee level");
+            }
+        }
+        for (setting, value) in &guarantee.declared {
+            tracing::info!("store setting `{setting}` is {value} (declared, not verified)");
+        }
+        for limit in &guarantee.limits {
+            tracing::warn!(class = %guarantee.level, "{limit}");
+        }
+        self.publish(compute_levels(current, guarantee));
+        Ok(())
+    }
+
+    fn publish(&self, levels: Guarantees) {
+        publish_guarantee(levels.lowest());
+        for setting in self.current.borrow().declared().keys() {
+            publish_declared(setting, levels.declared().contains_key(setting));
+        }
+        for setting in levels.declared().keys() {
+            publish_declared(setting, true);
+        }
+        self.current.send_replace(levels);
+    }
+
+    pub(super) fn subscribe(&self) -> watch::Receiver<Guarantees> {
+        self.current.subscribe()
+    }
+
+    /// Polls the store's settings forever. A level change is logged and exported as a metric, but
+    /// never stops the gateway.
+    pub(super) async fn run(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            match self.store.guarantee().await {
+                Ok(guarantee) => self.update(guarantee),
+                Err(error) => tracing::debug!(%error, "cannot refresh the store's guarantee level"),
+            }
+        }
+    }
+
+    fn update(&self, guarantee: Guarantee) {
+        let mut state = self.state.lock();
+        let (before, now) = (state.0.level, guarantee.level);
+        if now < before {
+            let shortfalls = guarantee.limits.join(" ");
+            tracing::error!(%before, %now, shortfalls, "the store's guarantee level decreased");
+        } else if now > before {
+            tracing::info!(%before, %now, "the store's guarantee level increased");
+        }
+        self.publish(compute_levels(&state.1, &guarantee));
+        state.0 = guarantee;
+    }
+}
+
+/// Returns the guarantee levels of `routes` on a store with the given guarantee.
+pub(crate) fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Guarantees {
+    compute_levels(&Routes::new(routes), store)
+}
+
+fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
+    let route_levels =
+        routes.enforcing.iter().map(|route_limits| (route_limits.route.clone(), route_limits.level(store.level)));
+    let levels = Guarantees::new(store.level, route_levels.collect()).with_declared(store.declared.clone());
+    levels.with_shadow_routes(routes.shadow.clone())
+}
+
+/// Fails on the first route whose `require` is not met.
+pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), CliError> {
+    let enforcing = || routes.iter().filter(|route_config| !route_config.is_shadow());
+    enforcing().try_for_each(|route_config| {
+        check_requirement(route_config.require, &RouteLimits::new(route_config), guarantee)
+    })
+}
+
+/// Checks one route. The error names the store or route setting that lowers the level.
+fn check_requirement(
+    required: Option<GuaranteeLevel>,
+    route_limits: &RouteLimits,
+    guarantee: &Guarantee,
+) -> Result<(), CliError> {
+    let route = &route_limits.route;
+    let Some(required) = required else { return Ok(()) };
+    if guarantee.level < required {
+        return Err(CliError::usage(format_args!(
+            "route {route}: require = \"{required}\", but the store only guarantees {}. {}",
+            guarantee.level,
+            guarantee.limits.join(" ")
+        )));
+    }
+    match route_limits.limits.iter().find(|limit| limit.level < required) {
+        Some(GuaranteeLimit { level: class, setting }) => Err(CliError::usage(format_args!(
+            "route {route}: require = \"{required}\", but {setting} limits the guarantee to {class}"
+        ))),
+        None => Ok(()),
+    }
+}

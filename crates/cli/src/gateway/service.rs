@@ -1,0 +1,102 @@
+//! Builds the service stack: the idempotency layer on top of the upstream client. Each reload
+//! builds a new stack that shares the engine, memory budget and drain state.
+
+use std::sync::{Arc, Once};
+
+use http::Response;
+use oncekey_engine::Engine;
+use oncekey_store::Clock;
+use oncekey_tower::{Idempotency, IdempotencyLayer, MemoryBudget, Observers, ResponseBody, Route, Routes};
+use tower::Layer;
+
+use crate::config::{Config, RouteConfig};
+use crate::drain::Drain;
+use crate::exit::CliError;
+use crate::headers::ProtectedHeaders;
+use crate::jwt::JwtVerifier;
+use crate::probe;
+use crate::server::{ErrorResponses, Handler, SharedHandler};
+use crate::tls::Tls;
+use crate::traces::Traced;
+use crate::upstream::{self, Upstream, UpstreamOptions};
+
+/// The gateway's service stack.
+pub(super) type Service = Traced<Idempotency<Upstream>>;
+
+/// Builds service stacks from the state that persists across reloads.
+pub(super) struct ServiceFactory {
+    layer: IdempotencyLayer,
+    clock: Arc<dyn Clock>,
+    drain: Drain,
+    workers_started: Once,
+}
+
+impl ServiceFactory {
+    /// Creates a factory. `budget` limits buffered bodies, in bytes.
+    pub(super) fn new(
+        engine: Engine<Response<ResponseBody>>,
+        config: &Config,
+        budget: u64,
+        clock: Arc<dyn Clock>,
+        drain: Drain,
+        observers: Observers,
+    ) -> Self {
+        let namespace = config.store.namespace.clone();
+        let layer = IdempotencyLayer::with_observers(
+            engine,
+            namespace,
+            Routes::default(),
+            MemoryBudget::new(budget),
+            observers,
+        )
+        .with_operations_path(&config.operations_path)
+        .before_enqueue(upstream::persist_client_info);
+        Self { layer, clock, drain, workers_started: Once::new() }
+    }
+
+    /// Starts the queue workers, unless they are already running. Each operation runs on the
+    /// service that is current when a worker reserves it.
+    pub(super) fn spawn_workers(
+        &self,
+        engine: &Engine<Response<ResponseBody>>,
+        workers: usize,
+        current: &SharedHandler<Service>,
+    ) {
+        let current = current.clone();
+        self.workers_started.call_once(|| {
+            engine.spawn_workers(workers, Arc::new(move |operation| current.get().service.0.resume()(operation)))
+        });
+    }
+
+    /// Builds the service for `config` and registers the metrics of its routes.
+    pub(super) fn build(
+        &self,
+        config: &Config,
+        verifier: Option<&Arc<JwtVerifier>>,
+        tls: &Tls,
+    ) -> Result<Handler<Service>, CliError> {
+        let route = |route_config: &RouteConfig| {
+            Ok(Route { probe: probe::for_route(route_config)?, ..route_config.to_route(verifier) })
+        };
+        let routes = config.routes.iter().map(route).collect::<Result<_, String>>().map_err(CliError::failed)?;
+        let routes = Routes::new(routes).map_err(CliError::usage)?;
+        let rejections =
+            ErrorResponses { response_options: config.response_options.clone(), retry_after: config.retry_after };
+        let upstream = self::build_upstream(config, tls, Arc::clone(&self.clock), self.drain.clone());
+        let service = self.layer.with_routes(routes).layer(upstream);
+        Ok(Handler { service: Traced(service), errors: rejections })
+    }
+}
+
+/// Builds the upstream client for `config`.
+pub(crate) fn build_upstream(config: &Config, tls: &Tls, clock: Arc<dyn Clock>, drain: Drain) -> Upstream {
+    let options = UpstreamOptions {
+        http: config.upstream.http,
+        tls: tls.upstream.clone(),
+        idle_timeout: config.upstream.max_idle,
+        connect_timeout: config.upstream.connect_timeout,
+        protected: ProtectedHeaders::new(config.routes.iter().flat_map(RouteConfig::identity_headers)),
+        ..UpstreamOptions::new(config.upstream.url.authority.clone())
+    };
+    Upstream::new(options, clock, drain)
+}

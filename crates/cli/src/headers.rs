@@ -1,0 +1,118 @@
+//! Hop-by-hop and forwarding headers (RFC 9110, section 7.6; protocol rule H2).
+//!
+//! The sender of a message sets its framing. The layer handles `Oncekey-*`, `Idempotent-Replayed`
+//! and the key header.
+
+#[cfg(test)]
+mod tests;
+
+use bytes::Bytes;
+use http::header::{CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, TE, UPGRADE, VIA};
+use http::{Version, header};
+
+/// Headers that apply to a single connection. `Trailer` is excluded because trailers are forwarded.
+const HOP_BY_HOP: [HeaderName; 9] = [
+    CONNECTION,
+    HeaderName::from_static("keep-alive"),
+    HeaderName::from_static("proxy-connection"),
+    header::PROXY_AUTHENTICATE,
+    header::PROXY_AUTHORIZATION,
+    HeaderName::from_static("proxy-authentication-info"),
+    TE,
+    header::TRANSFER_ENCODING,
+    UPGRADE,
+];
+
+const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
+
+/// Headers that are forwarded even if `Connection` lists them. Otherwise a client could hide the
+/// key, scope or framing from the upstream after the gateway has acted on it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ProtectedHeaders(Vec<HeaderName>);
+
+impl ProtectedHeaders {
+    /// Protects the given key and scope headers in addition to the built-in set.
+    pub(crate) fn new(names: impl IntoIterator<Item = HeaderName>) -> Self {
+        Self(names.into_iter().collect())
+    }
+
+    fn contains(&self, name: &HeaderName) -> bool {
+        [HOST, header::CONTENT_LENGTH, header::CONTENT_TYPE, header::AUTHORIZATION].contains(name)
+            || name.as_str().starts_with("x-forwarded-")
+            || name.as_str().starts_with("oncekey-")
+            || name == "idempotency-key"
+            || self.0.contains(name)
+    }
+}
+
+/// Removes the hop-by-hop headers and any unprotected headers listed in `Connection`.
+pub(crate) fn strip_hop_by_hop(headers: &mut HeaderMap, protected: &ProtectedHeaders) {
+    let named: Vec<HeaderName> = named_by_connection(headers).filter(|name| !protected.contains(name)).collect();
+    for name in named.iter().chain(&HOP_BY_HOP) {
+        headers.remove(name);
+    }
+}
+
+/// Returns the headers listed in `Connection`. Skips `close`, which is not a header, and
+/// `keep-alive` and `upgrade`, which are always removed.
+fn named_by_connection(headers: &HeaderMap) -> impl Iterator<Item = HeaderName> {
+    let tokens = headers.get_all(CONNECTION).into_iter().flat_map(tokens);
+    let is_option =
+        |token: &&[u8]| [&b"close"[..], b"keep-alive", b"upgrade"].iter().any(|w| token.eq_ignore_ascii_case(w));
+    tokens.filter(move |token| !is_option(token)).filter_map(|token| HeaderName::from_bytes(token).ok())
+}
+
+/// Splits a comma-separated list and trims each member.
+pub(crate) fn tokens(value: &HeaderValue) -> impl Iterator<Item = &[u8]> {
+    value.as_bytes().split(|byte| *byte == b',').map(<[u8]>::trim_ascii).filter(|token| !token.is_empty())
+}
+
+/// Returns whether the list header `name` contains `token`, ignoring case.
+pub(crate) fn has_token(headers: &HeaderMap, name: HeaderName, token: &str) -> bool {
+    headers.get_all(name).into_iter().flat_map(tokens).any(|found| found.eq_ignore_ascii_case(token.as_bytes()))
+}
+
+/// Appends this proxy to `Via`. `version` is the HTTP version of the received message.
+pub(crate) fn add_via(headers: &mut HeaderMap, version: Version) {
+    let via = match version {
+        Version::HTTP_10 => "1.0 oncekey",
+        Version::HTTP_2 => "2.0 oncekey",
+        _ => "1.1 oncekey",
+    };
+    extend_list(headers, VIA, &HeaderValue::from_static(via));
+}
+
+/// Appends the client to `X-Forwarded-For`. Sets `X-Forwarded-Proto` and `X-Forwarded-Host` if they
+/// are absent.
+pub(crate) fn add_forwarded(headers: &mut HeaderMap, client: Option<&HeaderValue>, scheme: &'static str) {
+    if let Some(client) = client {
+        extend_list(headers, FORWARDED_FOR, client);
+    }
+    if !headers.contains_key(FORWARDED_PROTO) {
+        headers.insert(FORWARDED_PROTO, HeaderValue::from_static(scheme));
+    }
+    if !headers.contains_key(FORWARDED_HOST)
+        && let Some(host) = headers.get(HOST).cloned()
+    {
+        headers.insert(FORWARDED_HOST, host);
+    }
+}
+
+/// Appends to a list header and merges it into one line, because many servers read only one line of
+/// `X-Forwarded-For`.
+fn extend_list(headers: &mut HeaderMap, name: HeaderName, member: &HeaderValue) {
+    let mut joined = Vec::new();
+    for line in headers.get_all(&name) {
+        joined.extend_from_slice(line.as_bytes());
+        joined.extend_from_slice(b", ");
+    }
+    let value = if joined.is_empty() {
+        member.clone()
+    } else {
+        joined.extend_from_slice(member.as_bytes());
+        HeaderValue::from_maybe_shared(Bytes::from(joined)).expect("joined header values are valid")
+    };
+    headers.insert(name, value);
+}

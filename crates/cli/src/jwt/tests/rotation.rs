@@ -1,0 +1,218 @@
+//! Key rotation and refresh failures.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+
+use bytes::Bytes;
+use http::{Request, Response};
+use http_body_util::Full;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
+use oncekey_store_test::advance_time;
+use parking_lot::Mutex;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+use super::super::fetch::Fetcher;
+use super::super::refresh::{RefreshResult, Refresher};
+use super::super::start;
+use super::*;
+
+/// Serves a key set until dropped.
+struct JwksServer {
+    address: SocketAddr,
+    response: Arc<Mutex<(u16, Vec<u8>)>>,
+    _tasks: JoinSet<()>,
+}
+
+impl JwksServer {
+    async fn bind(address: SocketAddr, keys: &[Value]) -> Self {
+        let listener = TcpListener::bind(address).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let response = Arc::new(Mutex::new((200, key_set(keys))));
+        let (mut tasks, shared) = (JoinSet::new(), Arc::clone(&response));
+        tasks.spawn(async move {
+            let mut connections = JoinSet::new();
+            loop {
+                let (stream, _) = listener.accept().await.unwrap();
+                let shared = Arc::clone(&shared);
+                let response = service_fn(move |_: Request<Incoming>| {
+                    let (status, body) = shared.lock().clone();
+                    let response = Response::builder().status(status).header("Connection", "close");
+                    async move { Ok::<_, Infallible>(response.body(Full::new(Bytes::from(body))).unwrap()) }
+                });
+                connections.spawn(async move {
+                    let _ = http1::Builder::new().serve_connection(TokioIo::new(stream), response).await;
+                });
+            }
+        });
+        Self { address, response, _tasks: tasks }
+    }
+
+    async fn start(keys: &[Value]) -> Self {
+        Self::bind("127.0.0.1:0".parse().unwrap(), keys).await
+    }
+
+    fn publish(&self, status: u16, body: impl Into<Vec<u8>>) {
+        *self.response.lock() = (status, body.into());
+    }
+
+    fn config(&self) -> JwtConfig {
+        JwtConfig { jwks: format!("http://{}/jwks", self.address).parse().unwrap(), ..config() }
+    }
+}
+
+fn clock() -> Arc<ManualClock> {
+    Arc::new(ManualClock::at(START))
+}
+
+#[tokio::test]
+async fn failed_refresh_keeps_current_keys() {
+    let (old, new) = (Issuer::new(Algorithm::ES256, Some("old")), Issuer::new(Algorithm::RS256, Some("new")));
+    let server = JwksServer::start(&[old.public()]).await;
+    let (verifier, mut refresher) = start(&server.config(), clock(), Duration::ZERO).await.expect("valid key set");
+    let (old_token, new_token) = (old.sign(&claims()), new.sign(&claims()));
+    let verified = || [&old_token, &new_token].map(|token| verifier.verify(token.as_bytes()).is_ok());
+    assert_eq!(refresher.refresh().await, RefreshResult::Unchanged);
+    server.publish(500, key_set(&[new.public()]));
+    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]));
+    for invalid in ["", "<html>", "{\"keys\":[]}"] {
+        server.publish(200, invalid);
+        assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "{invalid}");
+    }
+    server.publish(200, vec![b' '; 1024 * 1024 + 1]);
+    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "too large");
+    let address = server.address;
+    drop(server);
+    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "server is down");
+    let server = JwksServer::bind(address, &[old.public(), new.public()]).await;
+    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Changed, [true, true]));
+    server.publish(200, key_set(&[new.public()]));
+    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Changed, [false, true]), "rotated out");
+}
+
+#[tokio::test]
+async fn redirects_are_not_followed() {
+    let issuer = Issuer::new(Algorithm::ES256, None);
+    let other_server = JwksServer::start(&[issuer.public()]).await;
+    let server = JwksServer::start(&[issuer.public()]).await;
+    server.publish(302, "");
+    let error = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
+    assert!(error.to_string().ends_with("unexpected status 302"), "{error}");
+    assert!(start(&other_server.config(), clock(), Duration::ZERO).await.is_ok());
+}
+
+#[tokio::test]
+async fn startup_fails_without_keys() {
+    let server = JwksServer::start(&[]).await;
+    let empty = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
+    assert_eq!(empty.exit_status(), crate::exit::ExitStatus::Unavailable);
+    let config = server.config();
+    drop(server);
+    let unreachable = start(&config, clock(), Duration::ZERO).await.expect_err("server is down");
+    assert_eq!(unreachable.exit_status(), crate::exit::ExitStatus::Unavailable);
+    let file = JwtConfig { jwks: "file:/nowhere/jwks.json".parse().unwrap(), ..config };
+    let missing = start(&file, clock(), Duration::from_mins(1)).await.expect_err("no file");
+    assert_eq!(missing.exit_status(), crate::exit::ExitStatus::Usage);
+    assert!(missing.to_string().starts_with("jwt.jwks: file:/nowhere/jwks.json: cannot read file"), "{missing}");
+}
+
+/// A key set file with a running refresher.
+struct FileFixture {
+    directory: tempfile::TempDir,
+    verifier: Arc<JwtVerifier>,
+    tasks: JoinSet<()>,
+}
+
+impl FileFixture {
+    async fn new(keys: &[Value]) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let jwks = Jwks::File(directory.path().join("jwks.json"));
+        let Jwks::File(path) = &jwks else { unreachable!() };
+        std::fs::write(path, key_set(keys)).unwrap();
+        let (verifier, refresher) =
+            start(&JwtConfig { jwks, ..config() }, clock(), Duration::ZERO).await.expect("valid key set");
+        let mut tasks = JoinSet::new();
+        tasks.spawn(refresher.run());
+        Self { directory, verifier, tasks }
+    }
+
+    fn write(&self, keys: &[Value]) {
+        std::fs::write(self.directory.path().join("jwks.json"), key_set(keys)).unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_file_is_reloaded() {
+    let (old, new) = (Issuer::new(Algorithm::ES256, None), Issuer::new(Algorithm::ES256, None));
+    let file = FileFixture::new(&[old.public()]).await;
+    let token = new.sign(&claims());
+    advance_time(Duration::from_mins(1)).await;
+    assert!(file.verifier.verify(token.as_bytes()).is_err(), "control: the new key is not yet known");
+    file.write(&[new.public()]);
+    advance_time(Duration::from_secs(5)).await;
+    assert!(file.verifier.verify(token.as_bytes()).is_ok());
+    let FileFixture { directory: _directory, verifier, mut tasks } = file;
+    drop(verifier);
+    tasks.join_next().await.expect("task was spawned").expect("task exits once the verifier is dropped");
+}
+
+#[tokio::test(start_paused = true)]
+async fn unknown_key_triggers_rate_limited_refresh() {
+    let (old, new) = (Issuer::new(Algorithm::ES256, Some("old")), Issuer::new(Algorithm::ES256, Some("new")));
+    let published = Arc::new(Mutex::new((0, key_set(&[old.public()]))));
+    let fetch = {
+        let published = Arc::clone(&published);
+        Fetcher::Test(Box::new(move || {
+            let mut published = published.lock();
+            published.0 += 1;
+            Ok(published.1.clone())
+        }))
+    };
+    let verifier = Arc::new(JwtVerifier::new(&config(), KeySet::parse(&key_set(&[old.public()])).unwrap(), clock()));
+    let mut tasks = JoinSet::new();
+    tasks.spawn(Refresher::new(&verifier, fetch, key_set(&[old.public()])).run());
+    let fetches = || published.lock().0;
+    let unknown = new.sign(&claims());
+    advance_time(Duration::from_mins(4)).await;
+    assert_eq!(fetches(), 0, "not yet due");
+
+    // After a rotation, the first token is rejected and triggers a refresh.
+    published.lock().1 = key_set(&[old.public(), new.public()]);
+    assert!(verifier.verify(unknown.as_bytes()).is_err());
+    advance_time(Duration::from_secs(2)).await;
+    assert!(verifier.verify(unknown.as_bytes()).is_ok());
+    assert_eq!(fetches(), 1);
+
+    // Send four tokens per second with an unknown key for an hour.
+    let forged = Issuer::new(Algorithm::ES256, Some("nobody's")).sign(&claims());
+    for _ in 0..3600 * 4 {
+        assert!(verifier.verify(forged.as_bytes()).is_err());
+        advance_time(Duration::from_millis(250)).await;
+    }
+    assert!((30..=75).contains(&fetches()), "expected about one fetch per minute, got {} in an hour", fetches());
+}
+
+#[test]
+fn jwks_url_requires_tls_or_loopback() {
+    for valid in
+        ["https://issuer.example/jwks", "http://127.0.0.1:1/j", "http://[::1]/j", "http://localhost/j", "file:j.json"]
+    {
+        assert_eq!(valid.parse::<Jwks>().map(|jwks| jwks.to_string()).as_deref(), Ok(valid));
+    }
+    for invalid in [
+        "http://issuer.example/jwks",
+        "http://10.0.0.1/jwks",
+        "http://localhost.example/j",
+        "https://user:secret@issuer.example/",
+        "ftp://issuer.example/",
+        "file:",
+        "jwks.json",
+        "",
+    ] {
+        let reason = invalid.parse::<Jwks>().expect_err(invalid);
+        assert!(!reason.contains("secret"), "{reason}");
+    }
+}

@@ -1,0 +1,246 @@
+//! Token verification and scope extraction.
+
+use http::Request;
+use oncekey_tower::{InvalidScope, RequestRules};
+
+use super::super::verify::JwtError;
+use super::*;
+
+const ALL: [Algorithm; 12] = [
+    Algorithm::HS256,
+    Algorithm::HS384,
+    Algorithm::HS512,
+    Algorithm::RS256,
+    Algorithm::RS384,
+    Algorithm::RS512,
+    Algorithm::PS256,
+    Algorithm::PS384,
+    Algorithm::PS512,
+    Algorithm::ES256,
+    Algorithm::ES384,
+    Algorithm::EdDSA,
+];
+
+fn verify_error(verifier: &JwtVerifier, token: &str) -> JwtError {
+    verifier.verify(token.as_bytes()).expect_err("token should be rejected")
+}
+
+#[test]
+fn token_verifies_only_with_matching_key() {
+    let issuers = ALL.map(|algorithm| Issuer::new(algorithm, None));
+    for (index, issuer) in issuers.iter().enumerate() {
+        let (verifier, _) = new_verifier(&[issuer.public()]);
+        let verified = verifier.verify(issuer.sign(&claims()).as_bytes()).expect("matching key");
+        assert_eq!(verified["sub"], "acc-1", "{:?}", issuer.algorithm);
+        // The HMAC issuers share a secret, but each key only accepts its own `alg`.
+        for other in issuers.iter().enumerate().filter(|(other, _)| *other != index).map(|(_, other)| other) {
+            assert_eq!(verify_error(&verifier, &other.sign(&claims())), JwtError::Signature, "{:?}", other.algorithm);
+        }
+        let (all, _) = new_verifier(&issuers.iter().map(Issuer::public).collect::<Vec<_>>());
+        assert!(all.verify(issuer.sign(&claims()).as_bytes()).is_ok(), "key is found among several without IDs");
+    }
+}
+
+/// The algorithm confusion attack: signing with the public key as an HMAC secret.
+#[test]
+fn public_key_is_never_used_as_hmac_secret() {
+    for algorithm in [Algorithm::RS256, Algorithm::ES256, Algorithm::EdDSA] {
+        let issuer = Issuer::new(algorithm, Some("k"));
+        let mut public = issuer.public();
+        public.as_object_mut().unwrap().remove("alg");
+        let (verifier, _) = new_verifier(&[public.clone()]);
+        for secret in [public["n"].as_str(), public["x"].as_str()].into_iter().flatten() {
+            let decoded = URL_SAFE_NO_PAD.decode(secret).unwrap();
+            for secret in [secret.as_bytes(), &decoded] {
+                let forger = Issuer {
+                    algorithm: Algorithm::HS256,
+                    id: Some("k"),
+                    key: EncodingKey::from_secret(secret).unwrap(),
+                    public: Value::Null,
+                };
+                assert_eq!(verify_error(&verifier, &forger.sign(&claims())), JwtError::Signature);
+            }
+        }
+        assert!(verifier.verify(issuer.sign(&claims()).as_bytes()).is_ok(), "control: a genuine token verifies");
+    }
+}
+
+#[test]
+fn unsigned_and_tampered_tokens_are_rejected() {
+    let issuer = Issuer::new(Algorithm::ES256, None);
+    let (verifier, _) = new_verifier(&[issuer.public()]);
+    let signed = issuer.sign(&claims());
+    let (message, signature) = signed.rsplit_once('.').unwrap();
+    let payload = message.split_once('.').unwrap().1;
+    for header in [json!({ "alg": "none" }), json!({ "alg": "NONE" }), json!({ "alg": "XS256" }), json!({})] {
+        let header = URL_SAFE_NO_PAD.encode(header.to_string());
+        for signature in ["", signature] {
+            assert_eq!(verify_error(&verifier, &format!("{header}.{payload}.{signature}")), JwtError::Malformed);
+        }
+    }
+    for text in ["", ".", "..", "a.b.c", message, "\u{e9}"] {
+        assert_eq!(verify_error(&verifier, text), JwtError::Malformed, "{text}");
+    }
+    assert_eq!(verify_error(&verifier, &format!("{message}.")), JwtError::Signature);
+    let forged = URL_SAFE_NO_PAD.encode(json!({ "sub": "acc-2", "exp": now() + 9 }).to_string());
+    let header = message.split_once('.').unwrap().0;
+    assert_eq!(verify_error(&verifier, &format!("{header}.{forged}.{signature}")), JwtError::Signature);
+}
+
+#[test]
+fn key_is_selected_by_id_or_type() {
+    let (a, b) = (Issuer::new(Algorithm::ES256, Some("a")), Issuer::new(Algorithm::ES256, Some("b")));
+    let without_id = Issuer::new(Algorithm::ES256, None);
+    let (verifier, _) = new_verifier(&[a.public(), b.public(), without_id.public()]);
+    let verifies =
+        |issuer: &Issuer, id| verifier.verify(issuer.sign_as(Algorithm::ES256, id, &claims()).as_bytes()).is_ok();
+    assert!(verifies(&a, Some("a")) && verifies(&b, Some("b")));
+    assert!(!verifies(&a, Some("b")) && !verifies(&a, Some("c")), "a mismatched key ID is rejected");
+    assert!(verifies(&a, None) && verifies(&b, None));
+    assert!(verifies(&without_id, Some("c")) && verifies(&without_id, None));
+}
+
+#[test]
+fn unusable_keys_are_skipped() {
+    let issuer = Issuer::new(Algorithm::RS256, None);
+    let with = |name: &str, value: Value| {
+        let mut key = issuer.public();
+        key[name] = value;
+        key
+    };
+    let unusable = [
+        with("use", json!("enc")),
+        with("key_ops", json!(["sign"])),
+        with("alg", json!("RSA-OAEP")),
+        with("alg", json!("ES256")),
+        with("kty", json!("XYZ")),
+        json!({ "kty": "EC", "crv": "P-521", "x": "AA", "y": "AA" }),
+        json!({ "kty": "OKP", "crv": "X25519", "x": "AA" }),
+        json!("key"),
+    ];
+    assert!(KeySet::parse(&key_set(&unusable)).is_err());
+    for text in ["", "{}", "[]", "{\"keys\": {}}", "{\"keys\": []}"] {
+        assert!(KeySet::parse(text.as_bytes()).is_err(), "{text}");
+    }
+    assert!(KeySet::parse(&key_set(&vec![issuer.public(); 101])).is_err());
+    let mut mixed = unusable.to_vec();
+    mixed.push(with("use", json!("sig")));
+    let (verifier, _) = new_verifier(&mixed);
+    assert!(verifier.verify(issuer.sign(&claims()).as_bytes()).is_ok(), "one usable key is enough");
+}
+
+#[test]
+fn exp_and_nbf_allow_leeway() {
+    let issuer = Issuer::new(Algorithm::EdDSA, None);
+    let (verifier, clock) = new_verifier(&[issuer.public()]);
+    let verify_with = |name: &str, value: Value| {
+        let mut claims = claims();
+        claims[name] = value;
+        verifier.verify(issuer.sign(&claims).as_bytes()).err()
+    };
+    assert_eq!(verify_with("exp", json!(now() - 59)), None);
+    assert_eq!(verify_with("exp", json!(now() - 60)), Some(JwtError::Expired));
+    assert_eq!(verify_with("nbf", json!(now() + 60)), None);
+    assert_eq!(verify_with("nbf", json!(now() + 61)), Some(JwtError::TooEarly));
+    assert_eq!(verify_with("exp", json!(0.5)), Some(JwtError::Expired));
+    assert_eq!(verify_with("exp", json!(-1)), Some(JwtError::Expired));
+    for (name, expected) in [("exp", JwtError::NoExpiry), ("nbf", JwtError::TooEarly)] {
+        for value in [json!("tomorrow"), json!(null), json!([])] {
+            assert_eq!(verify_with(name, value), Some(expected), "{name}");
+        }
+    }
+    let mut no_expiry = claims();
+    no_expiry.as_object_mut().unwrap().remove("exp");
+    assert_eq!(verify_error(&verifier, &issuer.sign(&no_expiry)), JwtError::NoExpiry);
+    let token = issuer.sign(&claims());
+    clock.advance(Duration::from_secs(3659));
+    assert!(verifier.verify(token.as_bytes()).is_ok());
+    clock.advance(Duration::from_secs(1));
+    assert_eq!(verify_error(&verifier, &token), JwtError::Expired);
+}
+
+#[test]
+fn issuer_and_audience_must_match() {
+    let issuer = Issuer::new(Algorithm::ES256, None);
+    let (verifier, _) = new_verifier(&[issuer.public()]);
+    let verify_with = |name: &str, value: Value| {
+        let mut claims = claims();
+        claims[name] = value;
+        verifier.verify(issuer.sign(&claims).as_bytes()).err()
+    };
+    for invalid in [json!("https://issuer.example/"), json!(["https://issuer.example"]), json!(null), json!("")] {
+        assert_eq!(verify_with("iss", invalid), Some(JwtError::Issuer));
+    }
+    for valid in [json!("orders"), json!(["payments"]), json!(["x", "orders"])] {
+        assert_eq!(verify_with("aud", valid), None);
+    }
+    for invalid in [json!("Orders"), json!([]), json!(null), json!(["x"]), json!([["orders"]])] {
+        assert_eq!(verify_with("aud", invalid), Some(JwtError::Audience));
+    }
+    let unrestricted = JwtConfig { issuer: None, audience: Vec::new(), ..config() };
+    let keys = KeySet::parse(&key_set(&[issuer.public()])).unwrap();
+    let verifier = JwtVerifier::new(&unrestricted, keys, Arc::new(ManualClock::at(START)));
+    assert!(verifier.verify(issuer.sign(&json!({ "exp": now() + 1 })).as_bytes()).is_ok());
+}
+
+fn extract_scope(
+    verifier: &Arc<JwtVerifier>,
+    claim: &str,
+    authorization: &[&str],
+) -> Result<Option<String>, InvalidScope> {
+    let lines = authorization.iter().fold(Request::builder(), |request, line| request.header("Authorization", *line));
+    let (head, ()) = lines.body(()).unwrap().into_parts();
+    verifier.extract_scope(&head, claim)
+}
+
+#[test]
+fn scope_claim_must_be_string_or_integer() {
+    let issuer = Issuer::new(Algorithm::ES256, None);
+    let (verifier, _) = new_verifier(&[issuer.public()]);
+    let claim = |name: &str, value: Value| {
+        let mut claims = claims();
+        claims[name] = value;
+        extract_scope(&verifier, name, &[&format!("Bearer {}", issuer.sign(&claims))])
+    };
+    assert_eq!(claim("tenant", json!("acc-2")), Ok(Some("acc-2".to_owned())));
+    assert_eq!(claim("tenant", json!(42)), Ok(Some("42".to_owned())));
+    assert_eq!(claim("tenant", json!(u64::MAX)), Ok(Some(u64::MAX.to_string())));
+    assert_eq!(claim("https://x/claim.of", json!("v")), Ok(Some("v".to_owned())), "claim names are not paths");
+    for value in [json!(1.5), json!(1e30), json!(true), json!(null), json!(["a"]), json!({ "a": "b" })] {
+        assert!(claim("tenant", value.clone()).is_err(), "{value}");
+    }
+    let nested =
+        issuer.sign(&json!({ "exp": now() + 1, "iss": "https://issuer.example", "aud": "orders", "a": { "b": "c" } }));
+    assert_eq!(
+        extract_scope(&verifier, "a.b", &[&format!("Bearer {nested}")]),
+        Ok(None),
+        "a missing claim yields no scope"
+    );
+}
+
+#[test]
+fn missing_token_yields_none_and_errors_omit_token() {
+    let issuer = Issuer::new(Algorithm::ES256, None);
+    let (verifier, clock) = new_verifier(&[issuer.public()]);
+    let token = issuer.sign(&claims());
+    for headers in [&[][..], &["Basic YTpi"], &["Bearer"], &["Bearer  "], &[""], &[token.as_str()], &["Bearerx y"]] {
+        assert_eq!(extract_scope(&verifier, "sub", headers), Ok(None), "{headers:?}");
+    }
+    for scheme in ["Bearer ", "bearer  ", "BEARER "] {
+        assert_eq!(extract_scope(&verifier, "sub", &[&format!("{scheme}{token}")]), Ok(Some("acc-1".to_owned())));
+    }
+    let line = format!("Bearer {token}");
+    assert!(extract_scope(&verifier, "sub", &[&line, &line]).is_err());
+    clock.advance(Duration::from_hours(2));
+    let expired = extract_scope(&verifier, "sub", &[&line]).expect_err("expired").to_string();
+    assert_eq!(expired, "Retry with a valid token and the same key: the token has expired.");
+    let garbage = extract_scope(&verifier, "sub", &["Bearer secret-token"]).expect_err("no token").to_string();
+    assert!(!garbage.contains("secret"), "{garbage}");
+}
+
+#[test]
+fn source_name_includes_claim() {
+    let (verifier, _) = new_verifier(&[Issuer::new(Algorithm::ES256, None).public()]);
+    let rules = RequestRules { scope: vec![verifier.extractor("jwt:sub", "sub")], ..RequestRules::default() };
+    assert_eq!(rules.scope[0].source(), "jwt:sub");
+}

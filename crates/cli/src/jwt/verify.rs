@@ -1,0 +1,172 @@
+//! Verifies a token's signature, issuer, audience and validity period.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use http::header::AUTHORIZATION;
+use http::request;
+use jsonwebtoken::{Header, Validation};
+use oncekey_store::Clock;
+use oncekey_tower::{InvalidScope, ScopeExtractor};
+use serde_json::{Map, Value};
+use tokio::sync::Notify;
+
+use super::JwtConfig;
+use super::keys::KeySet;
+
+type Claims = Map<String, Value>;
+
+/// Verifies bearer tokens against the current key set.
+pub(crate) struct JwtVerifier {
+    keys: ArcSwap<KeySet>,
+    /// Notified when no known key verifies a token.
+    pub(super) refresh_requested: Arc<Notify>,
+    clock: Arc<dyn Clock>,
+    issuer: Option<String>,
+    audience: Vec<String>,
+    leeway: Duration,
+}
+
+/// The reason a token was rejected. The message is sent to the client and never includes token contents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum JwtError {
+    #[error("the token is malformed or uses an unsupported signing algorithm")]
+    Malformed,
+    #[error("the token's signature does not match any known key")]
+    Signature,
+    #[error("the token's `exp` claim is missing or invalid")]
+    NoExpiry,
+    #[error("the token has expired")]
+    Expired,
+    #[error("the token is not valid yet")]
+    TooEarly,
+    #[error("the token has the wrong issuer")]
+    Issuer,
+    #[error("the token has the wrong audience")]
+    Audience,
+}
+
+impl JwtVerifier {
+    pub(super) fn new(config: &JwtConfig, keys: KeySet, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            keys: ArcSwap::from_pointee(keys),
+            refresh_requested: Arc::default(),
+            clock,
+            issuer: config.issuer.clone(),
+            audience: config.audience.clone(),
+            leeway: config.leeway,
+        }
+    }
+
+    pub(super) fn replace_keys(&self, keys: KeySet) {
+        self.keys.store(Arc::new(keys));
+    }
+
+    /// Asks the background task to refresh the key set soon.
+    pub(super) fn request_refresh(&self) {
+        self.refresh_requested.notify_one();
+    }
+
+    /// Returns an extractor that reads the scope from a claim of the bearer token.
+    ///
+    /// A missing token or claim yields no value. An invalid token is an error, because falling back
+    /// to another source would turn a retry with an expired token into a new operation.
+    pub(crate) fn extractor(self: &Arc<Self>, source: &str, claim: &str) -> ScopeExtractor {
+        let (verifier, claim) = (Arc::clone(self), claim.to_owned());
+        ScopeExtractor::new(source, move |head| verifier.extract_scope(head, &claim))
+    }
+
+    pub(super) fn extract_scope(&self, head: &request::Parts, claim: &str) -> Result<Option<String>, InvalidScope> {
+        let Some(token) = bearer_token(head)? else { return Ok(None) };
+        let to_error = |reason: JwtError| {
+            InvalidScope::credential(format!("Retry with a valid token and the same key: {reason}."))
+        };
+        claim_value(&self.verify(token).map_err(to_error)?, claim)
+    }
+
+    /// Verifies a token and returns its claims.
+    pub(super) fn verify(&self, token: &[u8]) -> Result<Claims, JwtError> {
+        let header = jsonwebtoken::decode_header(token).map_err(|_| JwtError::Malformed)?;
+        let claims = self.verify_signature(token, &header)?;
+        self.check_times(&claims)?;
+        if self.issuer.as_deref().is_some_and(|issuer| claims.get("iss").and_then(Value::as_str) != Some(issuer)) {
+            return Err(JwtError::Issuer);
+        }
+        if !self.audience.is_empty() && !self.matches_audience(claims.get("aud")) {
+            return Err(JwtError::Audience);
+        }
+        Ok(claims)
+    }
+
+    fn verify_signature(&self, token: &[u8], header: &Header) -> Result<Claims, JwtError> {
+        let keys = self.keys.load();
+        let mut validation = Validation::new(header.alg);
+        // `verify` checks the claims itself so that it can use the injected clock.
+        validation.required_spec_claims.clear();
+        validation.validate_exp = false;
+        validation.validate_aud = false;
+        let mut candidates = keys.for_token(header.kid.as_deref(), header.alg);
+        if let Some(token) = candidates.find_map(|key| jsonwebtoken::decode::<Claims>(token, key, &validation).ok()) {
+            return Ok(token.claims);
+        }
+        self.refresh_requested.notify_one();
+        Err(JwtError::Signature)
+    }
+
+    fn check_times(&self, claims: &Claims) -> Result<(), JwtError> {
+        let now = Duration::from_micros(u64::try_from(self.clock.now().as_micros()).unwrap_or(0)).as_secs_f64();
+        let leeway = self.leeway.as_secs_f64();
+        let expires = claims.get("exp").and_then(Value::as_f64).ok_or(JwtError::NoExpiry)?;
+        if now >= expires + leeway {
+            return Err(JwtError::Expired);
+        }
+        match claims.get("nbf").map(Value::as_f64) {
+            None => Ok(()),
+            Some(Some(not_before)) if now + leeway >= not_before => Ok(()),
+            Some(_) => Err(JwtError::TooEarly),
+        }
+    }
+
+    fn matches_audience(&self, claim: Option<&Value>) -> bool {
+        let is_allowed =
+            |value: &Value| value.as_str().is_some_and(|name| self.audience.iter().any(|allowed| allowed == name));
+        match claim {
+            Some(Value::Array(names)) => names.iter().any(is_allowed),
+            Some(name) => is_allowed(name),
+            None => false,
+        }
+    }
+}
+
+impl fmt::Debug for JwtVerifier {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "JwtVerifier({:?})", self.keys.load())
+    }
+}
+
+/// Returns the token from `Authorization: Bearer TOKEN`, or `None` if the header is missing or uses
+/// another scheme.
+fn bearer_token(head: &request::Parts) -> Result<Option<&[u8]>, InvalidScope> {
+    let mut lines = head.headers.get_all(AUTHORIZATION).iter();
+    let value = match (lines.next(), lines.next()) {
+        (_, Some(_)) => {
+            return Err(InvalidScope::new("Send exactly one `authorization` header; this request has several."));
+        }
+        (None, None) => return Ok(None),
+        (Some(value), None) => value.as_bytes().trim_ascii(),
+    };
+    let (scheme, token) = value.split_at(value.iter().position(|byte| *byte == b' ').unwrap_or(value.len()));
+    let token = token.trim_ascii();
+    Ok(Some(token).filter(|token| scheme.eq_ignore_ascii_case(b"bearer") && !token.is_empty()))
+}
+
+fn claim_value(claims: &Claims, name: &str) -> Result<Option<String>, InvalidScope> {
+    match claims.get(name) {
+        None => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text.clone())),
+        Some(Value::Number(number)) if number.is_i64() || number.is_u64() => Ok(Some(number.to_string())),
+        Some(_) => Err(InvalidScope::new(format!("Send a token whose `{name}` claim is a string or an integer."))),
+    }
+}

@@ -1,0 +1,65 @@
+//! `oncekey sweep` and `oncekey stats`.
+
+use oncekey_admin::view::StatsView;
+use oncekey_admin::{SweepView, store_now};
+use oncekey_store::{Operator, Store, StoreError};
+
+use crate::config::RouteConfig;
+use crate::exit::CliError;
+use crate::gateway::guarantee_levels;
+use crate::operator::console::Console;
+use crate::operator::store_failure;
+use crate::operator::terminal::{escape, table};
+
+/// Deletes all expired records and marks expired claims `unknown`.
+///
+/// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
+/// clock. The sweep is added to the audit log even if it fails partway.
+pub(crate) async fn sweep(store: &dyn Store, operator: &Operator, console: &mut Console<'_>) -> Result<(), CliError> {
+    let mut totals = SweepView::default();
+    let swept = sweep_all(store, &mut totals).await;
+    let logged = store.log_sweep(totals.stats(), operator).await;
+    swept.and(logged).map_err(|error| store_failure(&error))?;
+    if console.json {
+        console.print_json(&totals)?;
+    } else {
+        let rows = [("deleted", totals.deleted), ("lapsed", totals.lapsed)];
+        console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))?;
+    }
+    Ok(())
+}
+
+async fn sweep_all(store: &dyn Store, totals: &mut SweepView) -> Result<(), StoreError> {
+    if let Some(now) = store_now(store).await? {
+        while totals.step(store, now).await? {}
+    }
+    Ok(())
+}
+
+/// Prints record counts, sizes and guarantee levels. If `routes` is empty, it reports the store's level.
+pub(crate) async fn stats(
+    store: &dyn Store,
+    routes: &[RouteConfig],
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    let stats = store.stats().await.map_err(|error| store_failure(&error))?;
+    let guarantee = store.guarantee().await.map_err(|error| store_failure(&error))?;
+    let levels = guarantee_levels(routes, &guarantee);
+    let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
+    if console.json { console.print_json(&view) } else { console.print(&render_table(&view)) }.map(drop)
+}
+
+fn render_table(view: &StatsView) -> String {
+    let states = view.records.iter().map(|(state, number)| [(*state).to_owned(), number.to_string()]);
+    let rest = [
+        ("bytes", view.bytes.to_string()),
+        ("class", view.class.to_owned()),
+        ("store", escape(&view.store)),
+        ("version", view.version.clone()),
+    ];
+    let rest = rest.map(|(name, value)| [name.to_owned(), value]);
+    let levels = view.classes.iter().map(|(route, class)| [format!("class of {}", escape(route)), (*class).to_owned()]);
+    let declared = view.declared.iter().map(|(setting, value)| [format!("declared {setting}"), (*value).to_owned()]);
+    let shadow = view.shadow.iter().map(|route| ["shadow route".to_owned(), escape(route)]);
+    table(&states.chain(rest).chain(levels).chain(declared).chain(shadow).collect::<Vec<_>>())
+}

@@ -1,0 +1,69 @@
+//! Tracks whether a connection is busy or idle.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::task::Waker;
+
+use futures_util::task::AtomicWaker;
+
+/// The activity of one connection, updated by its socket and requests.
+#[derive(Debug, Default)]
+pub(super) struct ActivityTracker {
+    /// Total number of requests started.
+    started: AtomicU64,
+    in_flight: AtomicUsize,
+    /// Bytes were read that do not belong to a started request.
+    received: AtomicBool,
+    /// A write is blocked because the client is not reading.
+    blocked: AtomicBool,
+    waker: AtomicWaker,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    Busy,
+    /// No request is in flight. Holds the sequence number of the next request.
+    Idle(u64),
+}
+
+impl ActivityTracker {
+    /// Counts a request as in flight until the guard is dropped.
+    pub(super) fn begin_request(self: &Arc<Self>) -> RequestGuard {
+        self.in_flight.fetch_add(1, Ordering::AcqRel);
+        self.started.fetch_add(1, Ordering::AcqRel);
+        self.received.store(false, Ordering::Release);
+        RequestGuard(Arc::clone(self))
+    }
+
+    /// Returns the current activity and registers `waker` for the next change from busy to idle.
+    pub(super) fn status(&self, waker: &Waker) -> Activity {
+        self.waker.register(waker);
+        let busy = self.in_flight.load(Ordering::Acquire) > 0 || self.blocked.load(Ordering::Acquire);
+        if busy { Activity::Busy } else { Activity::Idle(self.started.load(Ordering::Acquire)) }
+    }
+
+    pub(super) fn mark_received(&self) {
+        self.received.store(true, Ordering::Release);
+    }
+
+    pub(super) fn has_received(&self) -> bool {
+        self.received.load(Ordering::Acquire)
+    }
+
+    pub(super) fn set_blocked(&self, blocked: bool) {
+        self.blocked.store(blocked, Ordering::Release);
+    }
+}
+
+/// Keeps the connection busy while a request is in flight.
+#[derive(Debug)]
+pub(super) struct RequestGuard(Arc<ActivityTracker>);
+
+impl Drop for RequestGuard {
+    fn drop(&mut self) {
+        if self.0.in_flight.fetch_sub(1, Ordering::AcqRel) == 1 {
+            self.0.received.store(false, Ordering::Release);
+            self.0.waker.wake();
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! A request body with a read timeout that returns any unread remainder to its connection.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body::{Body, Frame, SizeHint};
+use hyper::body::Incoming;
+use tokio::time::{Instant, Sleep};
+
+use super::state::{ConnectionState, UnreadBody};
+
+/// A streaming request body. If it is dropped early, the server drains a limited amount or closes
+/// the connection.
+#[derive(Debug)]
+pub(crate) struct ClientBody {
+    /// `None` after the body is returned to the connection.
+    incoming: Option<Incoming>,
+    /// `None` for a request without a body.
+    state: Option<Arc<ConnectionState>>,
+    /// An HTTP/2 body is complete only after END_STREAM.
+    is_http2: bool,
+    started: bool,
+    /// Runs while waiting for the next frame.
+    timer: Option<Pin<Box<Sleep>>>,
+    timeout: Duration,
+}
+
+/// An error while reading a request body.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ClientBodyError {
+    /// The body was truncated or incorrectly framed.
+    #[error(transparent)]
+    Read(#[from] hyper::Error),
+    /// The client reset the stream with NO_ERROR.
+    #[error("the client reset the stream before the end of the body")]
+    Reset,
+    /// The client stopped sending.
+    #[error("timed out after {0:?} waiting for the request body")]
+    Timeout(Duration),
+}
+
+impl ClientBody {
+    /// `timeout` limits the wait for each frame until the response starts.
+    pub(super) fn new(incoming: Incoming, state: &Arc<ConnectionState>, timeout: Duration) -> Self {
+        let state = (!incoming.is_end_stream()).then(|| {
+            state.begin_body();
+            Arc::clone(state)
+        });
+        Self { incoming: Some(incoming), state, is_http2: false, started: false, timer: None, timeout }
+    }
+
+    /// Marks the body as belonging to an HTTP/2 stream.
+    pub(super) fn with_http2(mut self) -> Self {
+        self.is_http2 = true;
+        self
+    }
+
+    /// Resolves when the read times out. The timeout does not apply after the response starts, so
+    /// bidirectional streams may stay idle.
+    fn poll_timeout(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let Some(state) = &self.state else { return Poll::Pending };
+        let deadline = || Instant::now() + self.timeout;
+        let timer = self.timer.get_or_insert_with(|| Box::pin(tokio::time::sleep_until(deadline())));
+        loop {
+            ready!(timer.as_mut().poll(cx));
+            if !state.has_responded() {
+                return Poll::Ready(());
+            }
+            timer.as_mut().reset(deadline());
+        }
+    }
+}
+
+impl Body for ClientBody {
+    type Data = Bytes;
+    type Error = ClientBodyError;
+
+    fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, ClientBodyError>>> {
+        let this = self.get_mut();
+        let Some(incoming) = &mut this.incoming else { return Poll::Ready(None) };
+        this.started = true;
+        let frame = match Pin::new(&mut *incoming).poll_frame(cx) {
+            // hyper treats a NO_ERROR reset as the end of the body, but clients send it to cancel an upload.
+            Poll::Ready(None) if this.is_http2 && !incoming.is_end_stream() => Some(Err(ClientBodyError::Reset)),
+            Poll::Ready(frame) => frame.map(|frame| frame.map_err(ClientBodyError::Read)),
+            Poll::Pending => {
+                ready!(this.poll_timeout(cx));
+                Some(Err(ClientBodyError::Timeout(this.timeout)))
+            }
+        };
+        this.timer = None;
+        match &frame {
+            Some(Ok(frame)) if !frame.is_trailers() => {}
+            last => {
+                if let Some(state) = this.state.take()
+                    && matches!(last, Some(Err(_)))
+                {
+                    state.set_body_failed();
+                }
+            }
+        }
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.incoming.as_ref().is_none_or(Body::is_end_stream)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.incoming.as_ref().map_or_else(|| SizeHint::with_exact(0), Body::size_hint)
+    }
+}
+
+impl Drop for ClientBody {
+    fn drop(&mut self) {
+        if let (Some(body), Some(state)) = (self.incoming.take(), self.state.take())
+            && !body.is_end_stream()
+        {
+            state.return_body(UnreadBody { body, started: self.started });
+        }
+    }
+}

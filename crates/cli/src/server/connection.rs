@@ -1,0 +1,218 @@
+//! Protocol selection and limits for a client connection.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{Extensions, Request, Response};
+use hyper::body::Incoming;
+use hyper::server::conn::{http1, http2};
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use oncekey_engine::fault;
+use oncekey_tower::{BodyError, ResponseBody};
+use tokio_util::sync::CancellationToken;
+use tower::Service;
+
+use super::activity::ActivityTracker;
+use super::dispatch::Dispatcher;
+use super::driver::{CloseSignals, Timeouts, drive};
+use super::limiter::ConnectionLimiter;
+use super::progress::WriteProgress;
+use super::socket::{Socket, Transport};
+use super::state::ConnectionState;
+use super::streams::StreamExecutor;
+use super::{ClientAddress, ClientBody, ServerOptions, SharedHandler};
+use crate::drain::Drain;
+
+/// The smallest HTTP/1 buffer that hyper allows, in bytes.
+const MIN_BUFFER_SIZE: usize = 8 * 1024;
+
+/// hyper parses this many headers on the stack unless a limit is set explicitly.
+const HYPER_DEFAULT_MAX_HEADERS: usize = 100;
+
+/// Receive window and send buffer size per stream, in bytes.
+const STREAM_WINDOW: u32 = 64 * 1024;
+
+/// The largest window that HTTP/2 allows.
+const MAX_WINDOW: u32 = (1 << 31) - 1;
+
+/// HTTP/2 keep-alive settings.
+const PING_INTERVAL: Duration = Duration::from_secs(30);
+const PING_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Number of streams reset for client protocol errors before the connection is closed.
+const MAX_ERROR_RESETS: usize = 256;
+
+/// Idle timeout for a closing connection. Must exceed the socket's linger timeout.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(12);
+
+/// The HTTP version of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    /// HTTP/2 if the connection starts with the preface, otherwise HTTP/1. Used for plaintext
+    /// connections, which have no ALPN.
+    Detect,
+    /// HTTP/1.1 or 1.0.
+    Http1,
+    /// HTTP/2.
+    Http2,
+}
+
+/// An accepted client connection.
+pub(crate) struct Client<T> {
+    pub(crate) stream: T,
+    pub(crate) peer: SocketAddr,
+    pub(crate) protocol: Protocol,
+    /// Client information added to every request.
+    pub(crate) extensions: Extensions,
+}
+
+/// Serves the connections of one listener.
+pub(crate) struct Server<S> {
+    pub(super) handler: SharedHandler<S>,
+    pub(super) options: ServerOptions,
+    pub(super) drain: Drain,
+    pub(super) limiter: ConnectionLimiter,
+}
+
+impl<S> Clone for Server<S> {
+    fn clone(&self) -> Self {
+        let Self { handler, options, drain, limiter } = self;
+        Self { handler: handler.clone(), options: options.clone(), drain: drain.clone(), limiter: limiter.clone() }
+    }
+}
+
+impl<S> Server<S>
+where
+    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
+    S::Future: Send,
+    S::Error: Into<BodyError>,
+{
+    pub(super) fn new(handler: SharedHandler<S>, options: ServerOptions, drain: Drain) -> Self {
+        Self { handler, limiter: ConnectionLimiter::new(options.max_connections), options, drain }
+    }
+
+    /// Serves a connection until it closes or shutdown aborts it. Dropping the future closes the
+    /// connection, but keyed executions continue.
+    pub(crate) async fn serve<T: Transport>(self, client: Client<T>) {
+        let drain = self.drain.clone();
+        tokio::select! {
+            biased;
+            () = self.serve_http(client) => {}
+            () = drain.aborted() => {}
+        }
+    }
+
+    async fn serve_http<T: Transport>(self, mut client: Client<T>) {
+        client.extensions.insert(ClientAddress::new(client.peer.ip()));
+        let stopping = self.drain.stop_token();
+        let (state, activity) = (Arc::new(ConnectionState::default()), Arc::new(ActivityTracker::default()));
+        let timeout = self.options.write_timeout;
+        let mut socket = Socket::new(client.stream, Arc::clone(&state), Arc::clone(&activity), timeout);
+        let http2 = match client.protocol {
+            Protocol::Http1 => false,
+            Protocol::Http2 => true,
+            Protocol::Detect => {
+                let signals = self.close_signals(&stopping, Some(self.options.head_timeout), Duration::ZERO);
+                match drive(pin!(socket.begins_with_preface()), |_| {}, &activity, signals).await {
+                    Some(Ok(preface)) => preface,
+                    Some(Err(_)) | None => return,
+                }
+            }
+        };
+        if http2 {
+            // The client replies to GOAWAY with its own. Leaving that unread would reset the
+            // connection and discard responses that the client has not read yet.
+            state.set_linger();
+            self.http2(socket, client.extensions, &activity, &stopping).await;
+        } else {
+            self.http1(socket, client.extensions, (state, activity), &stopping).await;
+        }
+    }
+
+    async fn http1<T: Transport>(
+        &self,
+        socket: Socket<T>,
+        extensions: Extensions,
+        (state, activity): (Arc<ConnectionState>, Arc<ActivityTracker>),
+        stopping: &CancellationToken,
+    ) {
+        let (dispatcher, shared, tracker) = (self.dispatcher(extensions), Arc::clone(&state), Arc::clone(&activity));
+        let service = service_fn(move |request: Request<Incoming>| {
+            Arc::clone(&dispatcher).dispatch_http1(
+                request,
+                Arc::clone(&shared),
+                WriteProgress::new(tracker.begin_request()),
+            )
+        });
+        let mut http = http1::Builder::new();
+        http.timer(TokioTimer::new())
+            // `drive` enforces the head and idle timeouts.
+            .header_read_timeout(None)
+            .max_buf_size(self.options.max_header_bytes.max(MIN_BUFFER_SIZE))
+            // A client that half-closes after the request still gets the response.
+            .half_close(!fault::broken("tie_to_client"));
+        if self.options.max_headers != HYPER_DEFAULT_MAX_HEADERS {
+            http.max_headers(self.options.max_headers);
+        }
+        let mut http = Box::pin(http.serve_connection(TokioIo::new(socket), service).with_upgrades());
+        let signals = self.close_signals(stopping, Some(self.options.head_timeout), SHUTDOWN_TIMEOUT);
+        // Ignore client errors such as a malformed head or a disconnect. hyper has already
+        // responded where possible.
+        drive(http.as_mut(), http1::UpgradeableConnection::graceful_shutdown, &activity, signals).await;
+        drop(http);
+        state.close_unused_upgrade().await;
+    }
+
+    async fn http2<T: Transport>(
+        &self,
+        socket: Socket<T>,
+        extensions: Extensions,
+        activity: &Arc<ActivityTracker>,
+        stopping: &CancellationToken,
+    ) {
+        let options = &self.options;
+        let streams = StreamExecutor::new(options.write_timeout, options.max_streams);
+        let (dispatcher, executor, tracker) = (self.dispatcher(extensions), streams.clone(), Arc::clone(activity));
+        let service = service_fn(move |request: Request<Incoming>| {
+            let progress = WriteProgress::new(tracker.begin_request());
+            executor.set_next(&progress);
+            Arc::clone(&dispatcher).dispatch_http2(request, progress)
+        });
+        let mut http = http2::Builder::new(streams.clone());
+        http.timer(TokioTimer::new())
+            .max_concurrent_streams(options.max_streams)
+            .max_local_error_reset_streams(MAX_ERROR_RESETS)
+            .max_header_list_size(u32::try_from(options.max_header_bytes).unwrap_or(u32::MAX))
+            .initial_stream_window_size(STREAM_WINDOW)
+            // Size the window for all streams so that paused bodies cannot block active ones.
+            .initial_connection_window_size(STREAM_WINDOW.saturating_mul(options.max_streams).min(MAX_WINDOW))
+            .max_send_buf_size(STREAM_WINDOW as usize)
+            .keep_alive_interval(PING_INTERVAL)
+            .keep_alive_timeout(PING_TIMEOUT);
+        let mut http = Box::pin(http.serve_connection(TokioIo::new(socket), service));
+        let signals = self.close_signals(stopping, None, SHUTDOWN_TIMEOUT);
+        tokio::select! {
+            biased;
+            _ = drive(http.as_mut(), http2::Connection::graceful_shutdown, activity, signals) => {}
+            () = streams.aborted() => tracing::debug!("closing HTTP/2 connection: the client stopped reading or reset too many streams"),
+        }
+    }
+
+    fn dispatcher(&self, extensions: Extensions) -> Arc<Dispatcher<S>> {
+        let ServerOptions { body_timeout, max_headers, .. } = self.options;
+        Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_timeout, max_headers })
+    }
+
+    fn close_signals<'a>(
+        &'a self,
+        stopping: &'a CancellationToken,
+        head: Option<Duration>,
+        shutdown: Duration,
+    ) -> CloseSignals<'a> {
+        let limits = Timeouts { idle: self.options.idle_timeout, head, shutdown };
+        CloseSignals { stopping, limiter: &self.limiter, timeouts: limits }
+    }
+}

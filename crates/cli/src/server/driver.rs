@@ -1,0 +1,130 @@
+//! Polls a connection and closes it on timeout, eviction or shutdown.
+
+use std::future::Future;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::sync::futures::Notified;
+use tokio::time::{Instant, Sleep};
+use tokio_util::sync::{CancellationToken, WaitForCancellationFuture};
+
+use super::activity::{Activity, ActivityTracker};
+use super::limiter::ConnectionLimiter;
+
+/// Inactivity timeouts for a connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Timeouts {
+    /// Applies between requests.
+    pub(super) idle: Duration,
+    /// Applies from the first byte of a request head. `None` for HTTP/2, where any frame would
+    /// start the timer.
+    pub(super) head: Option<Duration>,
+    /// Applies once graceful shutdown has started.
+    pub(super) shutdown: Duration,
+}
+
+/// The events that make the server close a connection.
+#[derive(Clone, Copy)]
+pub(super) struct CloseSignals<'a> {
+    /// Cancelled when the gateway shuts down.
+    pub(super) stopping: &'a CancellationToken,
+    /// Evicts idle connections at the connection limit.
+    pub(super) limiter: &'a ConnectionLimiter,
+    pub(super) timeouts: Timeouts,
+}
+
+/// Drives `http` to completion.
+///
+/// Calls `graceful_shutdown` at most once: when the gateway shuts down, or when an idle connection
+/// times out or is evicted. In-flight requests continue. Returns `None` if the head or shutdown
+/// timeout expires.
+pub(super) async fn drive<'e, H: Future>(
+    http: Pin<&mut H>,
+    graceful_shutdown: fn(Pin<&mut H>),
+    activity: &'e ActivityTracker,
+    signals: CloseSignals<'e>,
+) -> Option<H::Output> {
+    let stopping = pin!(signals.stopping.cancelled());
+    let eviction = pin!(signals.limiter.eviction());
+    let timer = pin!(tokio::time::sleep(signals.timeouts.idle));
+    let mut driver = Driver {
+        http,
+        graceful_shutdown,
+        activity,
+        signals,
+        stopping,
+        eviction,
+        timer,
+        idle_before: None,
+        in_head: false,
+        closing: false,
+    };
+    std::future::poll_fn(|cx| driver.poll(cx)).await
+}
+
+struct Driver<'p, 'e, H> {
+    http: Pin<&'p mut H>,
+    graceful_shutdown: fn(Pin<&mut H>),
+    activity: &'e ActivityTracker,
+    signals: CloseSignals<'e>,
+    stopping: Pin<&'p mut WaitForCancellationFuture<'e>>,
+    eviction: Pin<&'p mut Notified<'e>>,
+    timer: Pin<&'p mut Sleep>,
+    /// The sequence number of the next request while idle, or `None` while busy.
+    idle_before: Option<u64>,
+    in_head: bool,
+    closing: bool,
+}
+
+impl<H: Future> Driver<'_, '_, H> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<H::Output>> {
+        loop {
+            if let Poll::Ready(output) = self.http.as_mut().poll(cx) {
+                return Poll::Ready(Some(output));
+            }
+            let should_stop = !self.closing && self.stopping.as_mut().poll(cx).is_ready();
+            match self.activity.status(cx.waker()) {
+                Activity::Busy => {
+                    // Leave the eviction queue while busy.
+                    if self.idle_before.take().is_some() {
+                        self.eviction.set(self.signals.limiter.eviction());
+                    }
+                    if !should_stop {
+                        return Poll::Pending;
+                    }
+                }
+                Activity::Idle(next) => {
+                    self.update_idle_timer(next);
+                    if self.timer.as_mut().poll(cx).is_ready() && (self.closing || self.in_head) {
+                        return Poll::Ready(None);
+                    }
+                    let timed_out = self.timer.is_elapsed();
+                    let evicted = !self.closing && self.eviction.as_mut().poll(cx).is_ready();
+                    if !should_stop && !timed_out && !evicted {
+                        return Poll::Pending;
+                    }
+                }
+            }
+            (self.graceful_shutdown)(self.http.as_mut());
+            self.closing = true;
+            self.idle_before = None;
+        }
+    }
+
+    /// Starts the idle timer before request `next` and switches to the head timeout when data arrives.
+    fn update_idle_timer(&mut self, next: u64) {
+        let timeouts = self.signals.timeouts;
+        if self.idle_before != Some(next) {
+            self.idle_before = Some(next);
+            self.in_head = false;
+            self.eviction.set(self.signals.limiter.eviction());
+            let limit = if self.closing { timeouts.shutdown } else { timeouts.idle };
+            self.timer.as_mut().reset(Instant::now() + limit);
+        }
+        if let Some(limit) = timeouts.head.filter(|_| !self.closing && !self.in_head && self.activity.has_received()) {
+            self.in_head = true;
+            self.timer.as_mut().reset(Instant::now() + limit);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Server tests that use raw clients and scripted upstreams.
+
+mod early_responses;
+mod framing;
+mod http10;
+mod http2;
+mod shutdown;
+mod streams;
+mod tunnels;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{Request, Response};
+use http_body_util::BodyExt;
+use oncekey_core::Timestamp;
+use oncekey_store::ManualClock;
+use oncekey_tower::{BodyError, RequestBody, ResponseBody};
+use tokio::net::TcpListener;
+use tokio::sync::mpsc;
+use tower::{Service, ServiceExt};
+
+use super::{ClientBody, ErrorResponses, Handler, ServerOptions, SharedHandler, serve};
+use crate::drain::Drain;
+use crate::scripted::{Message, Peer, spawn_upstream, with_timeout};
+use crate::upstream::{Upstream, UpstreamOptions};
+
+/// The server under test.
+struct Gateway {
+    address: SocketAddr,
+    drain: Drain,
+}
+
+impl Gateway {
+    async fn start<S>(service: S) -> Self
+    where
+        S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+    {
+        Self::with_options(service, options(), Drain::new()).await
+    }
+
+    async fn with_options<S>(service: S, options: ServerOptions, drain: Drain) -> Self
+    where
+        S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+    {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let handler = SharedHandler::new(Handler { service, errors: ErrorResponses::default() });
+        serve((listener, None), handler, &options, &drain);
+        Self { address, drain }
+    }
+
+    async fn proxy_to(upstream: SocketAddr) -> Self {
+        let drain = Drain::new();
+        let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
+        let upstream_options = UpstreamOptions::new(upstream.to_string().parse().unwrap());
+        let upstream = Upstream::new(upstream_options, clock, drain.clone());
+        let proxy = tower::service_fn(move |request: Request<ClientBody>| {
+            let upstream = upstream.clone();
+            async move {
+                upstream.oneshot(request.map(RequestBody::streaming)).await.map(|r| r.map(ResponseBody::streaming))
+            }
+        });
+        Self::with_options(proxy, options(), drain).await
+    }
+
+    /// Proxies to an upstream that runs `serve` for each connection.
+    async fn proxy_to_script<T>(serve: impl Fn(usize, Peer) -> T + Send + 'static) -> Self
+    where
+        T: Future<Output = ()> + Send + 'static,
+    {
+        Self::proxy_to(spawn_upstream(serve).await).await
+    }
+
+    /// Reads each request fully and sends a summary to both the client and the returned channel.
+    async fn echo() -> (Self, mpsc::UnboundedReceiver<String>) {
+        let (sender, received) = mpsc::unbounded_channel();
+        let service = tower::service_fn(move |request: Request<ClientBody>| {
+            let sender = sender.clone();
+            async move {
+                let (head, body) = request.into_parts();
+                let body = body.collect().await?.to_bytes();
+                let host = head.headers.get("host").map_or("-", |host| host.to_str().unwrap());
+                let summary = format!("{} {host} {} {}", head.method, head.uri, String::from_utf8_lossy(&body));
+                sender.send(summary.clone()).unwrap();
+                Ok::<_, BodyError>(Response::new(ResponseBody::whole(Bytes::from(summary))))
+            }
+        });
+        (Self::start(service).await, received)
+    }
+
+    /// Responds 200 to GET and 413 to other methods, without reading the body.
+    async fn reject_uploads() -> Self {
+        let service = tower::service_fn(|request: Request<ClientBody>| async move {
+            let mut response = Response::new(ResponseBody::whole(Bytes::from_static(b"got")));
+            if request.method() != http::Method::GET {
+                *response.status_mut() = http::StatusCode::PAYLOAD_TOO_LARGE;
+            }
+            Ok::<_, BodyError>(response)
+        });
+        Self::start(service).await
+    }
+
+    async fn client(&self) -> Peer {
+        Peer::connect(self.address).await
+    }
+
+    /// Sends bytes on a new connection and reads one response.
+    async fn request(&self, request: impl AsRef<[u8]>) -> Message {
+        let mut client = self.client().await;
+        client.send(request).await;
+        client.message().await
+    }
+}
+
+/// Returns limits high enough that tests do not reach them by accident.
+fn options() -> ServerOptions {
+    ServerOptions {
+        max_connections: 1000,
+        max_streams: 100,
+        max_header_bytes: 16 * 1024,
+        max_headers: 100,
+        head_timeout: Duration::from_mins(1),
+        body_timeout: Duration::from_mins(1),
+        write_timeout: Duration::from_mins(1),
+        idle_timeout: Duration::from_mins(1),
+    }
+}
+
+const GET: &str = "GET /next HTTP/1.1\r\nHost: shop.example\r\n\r\n";
+
+/// Reads a response and asserts that the connection then closes gracefully.
+async fn last_message(client: &mut Peer) -> Message {
+    let message = client.message().await;
+    assert_eq!(client.read_to_end().await.unwrap(), b"", "unexpected data after {}", message.head);
+    message
+}

@@ -1,0 +1,58 @@
+//! HTTP/1.0 clients.
+
+use super::*;
+
+#[tokio::test]
+async fn keep_alive_is_opt_in() {
+    let (gateway, _received) = Gateway::echo().await;
+    let mut client = gateway.client().await;
+    client.send("GET /a HTTP/1.0\r\nConnection: keep-alive\r\n\r\n").await;
+    let response = client.message().await;
+    assert_eq!((response.start_line(), response.header("connection")), ("http/1.0 200 ok", Some("keep-alive")));
+    client.send("GET /b HTTP/1.0\r\n\r\n").await;
+    let response = last_message(&mut client).await;
+    assert_eq!((response.header("connection"), &response.body[..]), (None, &b"GET - /b "[..]));
+}
+
+/// Proxies to an upstream that sends a chunked response and truncates it for `/cut`.
+async fn chunked_gateway() -> Gateway {
+    Gateway::proxy_to_script(|_, mut peer| async move {
+        let request = peer.message().await;
+        peer.send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n").await;
+        if !request.start_line().contains("/cut") {
+            peer.send("0\r\n\r\n").await;
+        }
+    })
+    .await
+}
+
+#[tokio::test]
+async fn unknown_length_body_is_close_delimited() {
+    let gateway = chunked_gateway().await;
+    let mut client = gateway.client().await;
+    client.send("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n").await;
+    let response = Message {
+        head: client.head().await.unwrap(),
+        body: client.read_to_end().await.unwrap(),
+        trailers: String::new(),
+    };
+    assert_eq!((response.start_line(), &response.body[..]), ("http/1.0 200 ok", &b"hello"[..]));
+    assert_eq!((response.header("transfer-encoding"), response.header("connection")), (None, None));
+}
+
+#[tokio::test]
+async fn truncated_body_resets_connection() {
+    let gateway = chunked_gateway().await;
+    let mut client = gateway.client().await;
+    client.send("GET /cut HTTP/1.0\r\n\r\n").await;
+    assert!(client.read_to_end().await.is_err(), "a graceful close would make the body look complete");
+}
+
+#[tokio::test]
+async fn rejected_request_closes_connection() {
+    let (gateway, _received) = Gateway::echo().await;
+    let mut client = gateway.client().await;
+    client.send("GET / HTTP/1.0\r\nConnection: keep-alive\r\nHost: a\r\nHost: b\r\n\r\n").await;
+    let response = last_message(&mut client).await;
+    assert_eq!((response.start_line(), response.header("connection")), ("http/1.0 400 bad request", None));
+}

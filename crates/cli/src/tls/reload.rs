@@ -1,0 +1,146 @@
+//! Reloads TLS configurations when their files change.
+//!
+//! Files are compared by content, because modification times are unreliable across renames,
+//! overwrites and symlink swaps. Invalid files are logged once and the previous configuration stays
+//! active.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::pem::{Pem, Source};
+use super::{Tls, TlsDiagnostic};
+
+const POLL_INTERVAL: Duration = Duration::from_mins(1);
+
+/// The file paths for one configuration.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Sources {
+    pub(super) cert: Option<Source>,
+    pub(super) key: Option<Source>,
+    pub(super) ca: Option<Source>,
+}
+
+/// The file contents for one configuration.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct PemFiles {
+    pub(super) cert: Option<Pem>,
+    pub(super) key: Option<Pem>,
+    pub(super) ca: Option<Pem>,
+}
+
+impl Sources {
+    fn read(&self) -> Result<PemFiles, TlsDiagnostic> {
+        let read = |source: &Option<Source>| source.as_ref().map(Source::read).transpose();
+        Ok(PemFiles { cert: read(&self.cert)?, key: read(&self.key)?, ca: read(&self.ca)? })
+    }
+}
+
+impl PemFiles {
+    fn warnings(&self) -> Vec<TlsDiagnostic> {
+        let warnings_for = |pem: &Option<Pem>, chain| pem.as_ref().map(|pem| pem.warnings(chain)).unwrap_or_default();
+        [warnings_for(&self.cert, true), warnings_for(&self.ca, false)].concat()
+    }
+}
+
+/// The result of checking the files for changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ReloadResult {
+    /// The files have not changed since the last check.
+    Unchanged,
+    /// New connections use the updated files.
+    Reloaded,
+    /// The files are invalid. The previous configuration stays active.
+    Rejected,
+}
+
+/// A configuration that can be rebuilt from its files.
+pub(super) struct Reloadable<C> {
+    sources: Sources,
+    build: fn(&PemFiles) -> Result<C, TlsDiagnostic>,
+    /// The most recent file contents, even if they were invalid.
+    last_read: Mutex<Result<PemFiles, TlsDiagnostic>>,
+    current: ArcSwap<C>,
+}
+
+impl<C> Reloadable<C> {
+    /// Loads the files with blocking I/O. Returns the configuration and any warnings.
+    pub(super) fn load(
+        sources: Sources,
+        build: fn(&PemFiles) -> Result<C, TlsDiagnostic>,
+    ) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
+        let files = sources.read()?;
+        let current = ArcSwap::from_pointee(build(&files)?);
+        let warnings = files.warnings();
+        Ok((Self { sources, build, last_read: Mutex::new(Ok(files)), current }, warnings))
+    }
+
+    /// Returns the configuration to use for a new connection.
+    pub(super) fn current(&self) -> Arc<C> {
+        self.current.load_full()
+    }
+
+    /// Reloads changed files with blocking I/O. Each change is logged once.
+    pub(super) fn reload(&self) -> ReloadResult {
+        // Read before locking, since the file system may hang.
+        let read = self.sources.read();
+        let mut last = self.last_read.lock();
+        if read == *last {
+            return ReloadResult::Unchanged;
+        }
+        let built = read.as_ref().map_err(TlsDiagnostic::clone).and_then(self.build);
+        let result = match built {
+            Ok(config) => {
+                self.current.store(Arc::new(config));
+                tracing::info!("reloaded TLS files for new connections");
+                for warning in read.as_ref().map(PemFiles::warnings).unwrap_or_default() {
+                    tracing::warn!("{warning}");
+                }
+                ReloadResult::Reloaded
+            }
+            Err(diagnostic) => {
+                tracing::error!("failed to reload TLS files; keeping the previous configuration: {diagnostic}");
+                ReloadResult::Rejected
+            }
+        };
+        *last = read;
+        result
+    }
+
+    /// Adopts a configuration that was just loaded from the same files.
+    pub(super) fn update_from(&self, fresh: &Self) {
+        let mut last = self.last_read.lock();
+        last.clone_from(&fresh.last_read.lock());
+        self.current.store(fresh.current());
+    }
+}
+
+impl Tls {
+    /// Adopts newly loaded configurations. Enabling or disabling TLS on the listener requires a restart.
+    pub(crate) fn update_from(&mut self, fresh: Self) {
+        if let (Some(running), Some(fresh)) = (&self.listener, &fresh.listener) {
+            running.update_from(fresh);
+        }
+        self.upstream = fresh.upstream;
+    }
+
+    /// Reloads changed listener and upstream files with blocking I/O.
+    pub(super) fn reload(&self) -> [ReloadResult; 2] {
+        let listener = self.listener.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
+        let upstream = self.upstream.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
+        [listener, upstream]
+    }
+}
+
+/// Polls the files every minute so that renewed certificates apply without a reload signal.
+pub(crate) async fn watch_files(tls: watch::Receiver<Tls>) {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let tls = tls.borrow().clone();
+        // A hung file system must not block a runtime worker thread.
+        let _ = tokio::task::spawn_blocking(move || tls.reload()).await;
+    }
+}

@@ -1,0 +1,98 @@
+//! Handshakes between the listener and upstream configurations.
+
+use std::sync::Arc;
+
+use rustls::ProtocolVersion;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+use super::*;
+
+async fn pair() -> (TcpStream, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (client, accepted) = tokio::join!(TcpStream::connect(listener.local_addr().unwrap()), listener.accept());
+    (client.unwrap(), accepted.unwrap().0)
+}
+
+/// rustls panics if two providers are compiled in and none is selected. This test builds every
+/// configuration in one process, alongside a third-party client.
+#[tokio::test]
+async fn configurations_need_no_default_provider() {
+    let files = TlsFiles::new();
+    files.write_cert("client", &files.authority.issue(&["gateway"]));
+    let mtls_listener = TlsConfig { client_ca: Some(files.path("ca.pem")), ..files.listener() };
+    let mtls_upstream = UpstreamTlsConfig {
+        cert: Some(files.path("client.pem")),
+        key: Some(files.path("client.key")),
+        ..files.upstream()
+    };
+    for listener in [files.listener(), mtls_listener] {
+        for upstream in [files.upstream(), mtls_upstream.clone()] {
+            let (listener, _) = ListenerTls::load(&listener).unwrap();
+            let (upstream, _) = UpstreamTls::load(&upstream).unwrap();
+            let (client, server) = pair().await;
+            let (client, server) = tokio::join!(upstream.connect(client, &[b"http/1.1"]), listener.accept(server));
+            let (client, server) = (client.unwrap(), server.unwrap());
+            assert_eq!(client.get_ref().1.protocol_version(), Some(ProtocolVersion::TLSv1_3));
+            assert_eq!(server.get_ref().1.alpn_protocol(), Some(&b"http/1.1"[..]));
+        }
+    }
+    // Without a custom CA the system roots apply, and this machine may have none.
+    let system = UpstreamTls::load(&UpstreamTlsConfig { ca: None, ..files.upstream() });
+    assert!(
+        system.is_ok() || system.is_err_and(|diagnostic| diagnostic.message.contains("no certificate authorities"))
+    );
+    reqwest::Client::builder().build().expect("reqwest client should build");
+    assert!(rustls::crypto::CryptoProvider::get_default().is_none(), "no default provider should be installed");
+}
+
+#[tokio::test]
+async fn unsupported_alpn_fails_handshake() {
+    let files = TlsFiles::new();
+    let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
+    let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
+    let (client, server) = pair().await;
+    let (client, server) = tokio::join!(upstream.connect(client, &[b"spdy/3"]), listener.accept(server));
+    assert!(client.is_err() && server.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn handshake_times_out() {
+    let files = TlsFiles::new();
+    let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
+    let (_silent, server) = pair().await;
+    let error = listener.accept(server).await.unwrap_err();
+    assert_eq!(error.kind(), std::io::ErrorKind::TimedOut);
+}
+
+/// Resumption would skip verification of the client certificate.
+#[tokio::test]
+async fn client_auth_disables_session_resumption() {
+    for (mtls, resumed) in [(false, true), (true, false)] {
+        let files = TlsFiles::new();
+        let client_ca = mtls.then(|| files.path("ca.pem"));
+        let (listener, _) = ListenerTls::load(&TlsConfig { client_ca, ..files.listener() }).unwrap();
+        let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
+        let mut kinds = Vec::new();
+        for _ in 0..2 {
+            let (client, server) = pair().await;
+            let (client, server) = tokio::join!(upstream.connect(client, &[b"http/1.1"]), listener.accept(server));
+            let (mut client, mut server) = (client.unwrap(), server.unwrap());
+            // Tickets follow the handshake. Reading a byte ensures that the client has processed them.
+            server.write_all(b"x").await.unwrap();
+            server.flush().await.unwrap();
+            client.read_exact(&mut [0]).await.unwrap();
+            kinds.push(server.get_ref().1.handshake_kind());
+        }
+        assert_eq!(kinds[1] == Some(rustls::HandshakeKind::Resumed), resumed, "{kinds:?}");
+    }
+}
+
+#[test]
+fn early_data_is_disabled() {
+    let files = TlsFiles::new();
+    let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
+    let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
+    assert_eq!(listener.0.current().max_early_data_size, 0);
+    assert!(!Arc::clone(&upstream.config.current()).enable_early_data);
+}

@@ -1,0 +1,106 @@
+//! TLS and HTTP version negotiation with the upstream.
+//!
+//! Every failure here occurs before the request is sent. `connect` enforces the deadline.
+
+use std::sync::Arc;
+
+use http::uri::Scheme;
+use oncekey_engine::NotExecuted;
+use parking_lot::Mutex;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+
+use crate::tls::{self, UpstreamTls};
+
+/// A plaintext or TLS stream.
+pub(super) trait IoStream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> IoStream for T {}
+
+/// The HTTP versions allowed on a new connection. With TLS, they are offered through ALPN.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ProtocolOffer {
+    /// HTTP/1.1 only.
+    Http1,
+    /// HTTP/2 only. Connecting fails if the upstream does not select it.
+    Http2,
+    /// The upstream selects the version. Plaintext connections use HTTP/1.1.
+    Either,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HttpVersion {
+    Http1,
+    Http2,
+}
+
+/// Performs the TLS handshake, if configured, and determines the HTTP version.
+pub(super) struct Negotiator {
+    tls: Option<Arc<UpstreamTls>>,
+    /// The last handshake error, cleared on success. Avoids logging the same error for every request.
+    last_error: Mutex<Option<String>>,
+}
+
+impl Negotiator {
+    pub(super) fn new(tls: Option<Arc<UpstreamTls>>) -> Self {
+        Self { tls, last_error: Mutex::default() }
+    }
+
+    pub(super) fn scheme(&self) -> Scheme {
+        if self.tls.is_some() { Scheme::HTTPS } else { Scheme::HTTP }
+    }
+
+    /// Prepares a TCP stream for HTTP. `host` is used for logging and has no IPv6 brackets.
+    pub(super) async fn negotiate(
+        &self,
+        stream: TcpStream,
+        host: &str,
+        offer: ProtocolOffer,
+    ) -> Result<(Box<dyn IoStream>, HttpVersion), NotExecuted> {
+        let Some(tls) = &self.tls else {
+            let version = if offer == ProtocolOffer::Http2 { HttpVersion::Http2 } else { HttpVersion::Http1 };
+            return Ok((Box::new(stream), version));
+        };
+        // Box the handshake future so that plaintext requests stay small.
+        match Box::pin(tls.connect(stream, offer.alpn_protocols())).await {
+            Ok(stream) => {
+                self.last_error.lock().take();
+                let alpn = stream.get_ref().1.alpn_protocol();
+                let version = offer.select(alpn)?;
+                Ok((Box::new(stream), version))
+            }
+            Err(error) => {
+                let reason = tls::describe_error(&error);
+                self.log_failure(host, &reason);
+                Err(NotExecuted::because(format!("upstream TLS handshake failed: {reason}")))
+            }
+        }
+    }
+
+    fn log_failure(&self, host: &str, reason: &str) {
+        let mut last_error = self.last_error.lock();
+        if last_error.as_deref() != Some(reason) {
+            tracing::error!(host, why = reason, "upstream TLS handshake failed");
+            *last_error = Some(reason.to_owned());
+        }
+    }
+}
+
+impl ProtocolOffer {
+    fn alpn_protocols(self) -> &'static [&'static [u8]] {
+        match self {
+            Self::Http1 => &[b"http/1.1"],
+            Self::Http2 => &[b"h2"],
+            Self::Either => &[b"h2", b"http/1.1"],
+        }
+    }
+
+    /// Maps the ALPN result to a version. A server without ALPN uses HTTP/1.1.
+    fn select(self, alpn: Option<&[u8]>) -> Result<HttpVersion, NotExecuted> {
+        match alpn {
+            Some(b"h2") => Ok(HttpVersion::Http2),
+            _ if self == Self::Http2 => Err(NotExecuted::because("the upstream does not support HTTP/2")),
+            _ => Ok(HttpVersion::Http1),
+        }
+    }
+}

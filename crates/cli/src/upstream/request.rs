@@ -1,0 +1,108 @@
+//! Rewrites the headers and framing of requests for the upstream (protocol rules H1 and H2).
+
+use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HOST, HeaderValue, TE, TRANSFER_ENCODING, UPGRADE};
+use http::{Extensions, Method, Request, Version, request};
+use http_body::Body;
+use hyper::upgrade::OnUpgrade;
+use oncekey_engine::Attempt;
+use oncekey_tower::RequestBody;
+
+use crate::headers::{self, ProtectedHeaders};
+use crate::server::{ClientAddress, TlsInfo};
+
+/// A request that is ready to send, with the extensions taken from it.
+pub(super) struct PreparedRequest {
+    pub(super) request: Request<RequestBody>,
+    /// The execution attempt of a keyed request.
+    pub(super) attempt: Option<Attempt>,
+    /// The client side of a requested tunnel.
+    pub(super) upgrade: Option<OnUpgrade>,
+}
+
+/// Prepares a request for the upstream. `host` applies if the client sent no `Host`.
+pub(super) fn prepare(
+    mut request: Request<RequestBody>,
+    protected: &ProtectedHeaders,
+    host: &HeaderValue,
+) -> PreparedRequest {
+    let mut extensions = std::mem::take(request.extensions_mut());
+    let attempt = extensions.remove::<Attempt>();
+    let client = extensions.remove::<ClientAddress>();
+    let is_tls = extensions.remove::<TlsInfo>().is_some();
+    // A tunnel has no response to record. The layer already rejects keyed upgrades.
+    let tunnel = if attempt.is_none() { requested_upgrade(&request, &mut extensions) } else { None };
+
+    let version = request.version();
+    // Keyed requests always ask for trailers, since the record may be replayed to a client that accepts them.
+    let trailers = attempt.is_some() || headers::has_token(request.headers(), TE, "trailers");
+    headers::strip_hop_by_hop(request.headers_mut(), protected);
+    request.headers_mut().remove(EXPECT);
+    set_framing(&mut request);
+
+    let headers = request.headers_mut();
+    let scheme = if is_tls { "https" } else { "http" };
+    headers::add_forwarded(headers, client.as_ref().map(ClientAddress::as_value), scheme);
+    headers::add_via(headers, version);
+    headers.entry(HOST).or_insert_with(|| host.clone());
+    if trailers {
+        headers.insert(TE, HeaderValue::from_static("trailers"));
+        headers.append(CONNECTION, HeaderValue::from_static("te"));
+    }
+    let upgrade = tunnel.map(|(protocol, client)| {
+        headers.insert(UPGRADE, protocol);
+        headers.append(CONNECTION, HeaderValue::from_static("upgrade"));
+        client
+    });
+    *request.version_mut() = Version::HTTP_11;
+    PreparedRequest { request, attempt, upgrade }
+}
+
+/// Moves the client's address and scheme from extensions to headers, so that a queued request retains them.
+pub(crate) fn persist_client_info(head: &mut request::Parts) {
+    let client = head.extensions.remove::<ClientAddress>();
+    let scheme = if head.extensions.remove::<TlsInfo>().is_some() { "https" } else { "http" };
+    headers::add_forwarded(&mut head.headers, client.as_ref().map(ClientAddress::as_value), scheme);
+}
+
+/// Returns the requested upgrade if it is safe to forward.
+///
+/// Upgrades to `h2c`, `HTTP/…` and `TLS/…` would let later requests bypass the gateway.
+/// Upgrading a request with a body would switch protocols mid-message. Such requests are forwarded
+/// without `Upgrade`, as RFC 9110, section 7.8 allows.
+fn requested_upgrade(request: &Request<RequestBody>, extensions: &mut Extensions) -> Option<(HeaderValue, OnUpgrade)> {
+    let headers = request.headers();
+    let mut protocols = headers.get_all(UPGRADE).into_iter();
+    let protocol = protocols.next()?;
+    if protocols.next().is_some()
+        || !headers::has_token(headers, CONNECTION, "upgrade")
+        || !request.body().is_end_stream()
+    {
+        return None;
+    }
+    let has_prefix = |token: &[u8], prefix: &str| {
+        token.get(..prefix.len()).is_some_and(|s| s.eq_ignore_ascii_case(prefix.as_bytes()))
+    };
+    let is_http = |token: &[u8]| ["h2c", "http", "tls"].iter().any(|prefix| has_prefix(token, prefix));
+    if headers::tokens(protocol).any(is_http) {
+        return None;
+    }
+    Some((protocol.clone(), extensions.remove::<OnUpgrade>()?))
+}
+
+/// Derives the framing headers from the body, ignoring the client's. `chunked` is set explicitly
+/// because hyper would otherwise drop a GET body of unknown length.
+fn set_framing(request: &mut Request<RequestBody>) {
+    let had_length = request.headers_mut().remove(CONTENT_LENGTH).is_some();
+    let size = if request.body().is_end_stream() { Some(0) } else { request.body().size_hint().exact() };
+    let expects_body = [Method::POST, Method::PUT, Method::PATCH].contains(request.method());
+    let headers = request.headers_mut();
+    match size {
+        Some(0) if !had_length && !expects_body => {}
+        Some(size) => {
+            headers.insert(CONTENT_LENGTH, HeaderValue::from(size));
+        }
+        None => {
+            headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+        }
+    }
+}

@@ -1,0 +1,275 @@
+//! Stores, upstreams and gateway processes for fault tests.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use oncekey_testkit::{
+    Client, CountingUpstream, Options, PostgresServer, Process, TEST_TIMEOUT, TempDir, TestRequest, TestResponse,
+    free_address, scratch_dir, wait_until,
+};
+use serde_json::Value;
+
+use super::history::SCOPE;
+
+/// One store and one upstream.
+pub(super) struct Fixture {
+    directory: TempDir,
+    /// `None` selects a SQLite file in `directory`.
+    store_url: Option<String>,
+    /// URL of the Redis cache tier.
+    cache_url: Option<String>,
+    pub(super) upstream: CountingUpstream,
+    /// Value of the `upstream_http` setting.
+    http_version: &'static str,
+}
+
+impl Fixture {
+    pub(super) async fn new() -> Self {
+        Self::with_upstream(CountingUpstream::start().await, "1.1")
+    }
+
+    pub(super) async fn http2() -> Self {
+        Self::with_upstream(CountingUpstream::start_http2().await, "2")
+    }
+
+    fn with_upstream(upstream: CountingUpstream, http_version: &'static str) -> Self {
+        Self {
+            directory: scratch_dir().expect("create directory"),
+            store_url: None,
+            cache_url: None,
+            upstream,
+            http_version,
+        }
+    }
+
+    /// Creates a fixture on a new database, reached at `address` (the server or a proxy).
+    pub(super) async fn on_postgres(address: SocketAddr) -> Self {
+        let database = crate::server::database().await;
+        Self::on_store(PostgresServer::url_at(address, &database)).await
+    }
+
+    /// Creates a fixture from a store URL, optionally followed by a space and a cache tier URL.
+    pub(super) async fn on_store(url: String) -> Self {
+        let (store, cache_url) = match url.split_once(' ') {
+            Some((store, cache_url)) => (store.to_owned(), Some(cache_url.to_owned())),
+            None => (url, None),
+        };
+        Self { store_url: Some(store), cache_url, ..Self::new().await }
+    }
+
+    /// Creates a fixture whose upstream has one effect per key, however often it is called.
+    pub(super) async fn idempotent() -> Self {
+        let options = Options { idempotent: true, ..Options::default() };
+        let upstream = CountingUpstream::start_with(options).await.expect("bind loopback port");
+        Self::with_upstream(upstream, "1.1")
+    }
+
+    /// Configures a gateway with a one-second lease, a `wait` long enough to see claims expire, and
+    /// no background sweeps during the test.
+    pub(super) fn gateway(&self) -> GatewayBuilder {
+        let builder = GatewayBuilder { environment: BTreeMap::new(), shell: None };
+        let builder = match &self.cache_url {
+            Some(cache_url) => builder.set("fast", cache_url),
+            None => builder,
+        };
+        builder
+            .set("store", &self.store())
+            .set("upstream", &self.upstream.url())
+            .set("upstream_http", self.http_version)
+            .set("lease", "1s")
+            .set("wait", "20s")
+            .set("sweep_every", "1d")
+    }
+
+    pub(super) fn file(&self) -> PathBuf {
+        self.directory.path().join("records.db")
+    }
+
+    fn store(&self) -> String {
+        self.store_url.clone().unwrap_or_else(|| format!("sqlite:{}", self.file().display()))
+    }
+
+    /// Reads the records directly from the store.
+    pub(super) fn records(&self) -> Records {
+        let output = Command::new(env!("CARGO_BIN_EXE_oncekey"))
+            .args(["records", "list", "--json", "--store", &self.store()])
+            .env_clear()
+            .output()
+            .expect("run oncekey");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Records::parse(&serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}")))
+    }
+}
+
+/// Configures and starts gateway processes.
+#[derive(Clone)]
+pub(super) struct GatewayBuilder {
+    environment: BTreeMap<String, String>,
+    /// Shell commands to run before `exec`.
+    shell: Option<&'static str>,
+}
+
+impl GatewayBuilder {
+    /// Sets a setting through its environment variable.
+    pub(super) fn set(mut self, name: &str, value: &str) -> Self {
+        self.environment.insert(format!("ONCEKEY_{}", name.to_uppercase()), value.to_owned());
+        self
+    }
+
+    /// Injects a fault, written as `POINT[@N]=ACTION`.
+    pub(super) fn fault(mut self, fault: &str) -> Self {
+        self.environment.insert("ONCEKEYTEST_FAULT".to_owned(), fault.to_owned());
+        self
+    }
+
+    /// Sets the comma-separated rules to break. Empty means none.
+    pub(super) fn break_rules(mut self, rules: &str) -> Self {
+        self.environment.insert("ONCEKEYTEST_BREAK".to_owned(), rules.to_owned());
+        self
+    }
+
+    /// Runs shell commands in the gateway's process before `exec`.
+    pub(super) fn shell_setup(mut self, commands: &'static str) -> Self {
+        self.shell = Some(commands);
+        self
+    }
+
+    /// Starts a gateway and waits until it is ready.
+    pub(super) async fn start(&self) -> Gateway {
+        self.start_at(allocate_address(), allocate_address()).await
+    }
+
+    /// Starts a gateway on the addresses of one that has exited.
+    pub(super) async fn restart(&self, previous: &Gateway) -> Gateway {
+        self.start_at(previous.address, previous.admin).await
+    }
+
+    /// Runs a gateway that should fail at startup. Returns its exit code and stderr.
+    pub(super) async fn run_to_exit(&self) -> (Option<i32>, String) {
+        let process = Process::start(&mut self.command(allocate_address(), allocate_address()));
+        let mut process = process.expect("start oncekey");
+        let status = process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
+        (status.code(), process.stderr().wait_for_eof().await.join("\n"))
+    }
+
+    async fn start_at(&self, address: SocketAddr, admin: SocketAddr) -> Gateway {
+        let mut process = Process::start(&mut self.command(address, admin)).expect("start oncekey");
+        process.wait_until_ready(admin, "/readyz").await.expect("start gateway");
+        Gateway { process, address, admin }
+    }
+
+    fn command(&self, address: SocketAddr, admin: SocketAddr) -> Command {
+        let program = env!("CARGO_BIN_EXE_oncekey");
+        let mut command = match self.shell {
+            None => Command::new(program),
+            Some(commands) => {
+                let mut shell = Command::new("/bin/sh");
+                shell.args(["-c", &format!("{commands}; exec \"$0\" \"$@\""), program]);
+                shell
+            }
+        };
+        command.args(["serve", "--listen", &address.to_string(), "--admin", &admin.to_string()]);
+        command.env_clear().envs(&self.environment);
+        command
+    }
+}
+
+fn allocate_address() -> SocketAddr {
+    free_address().expect("allocate port")
+}
+
+/// A running gateway.
+pub(super) struct Gateway {
+    pub(super) process: Process,
+    pub(super) address: SocketAddr,
+    admin: SocketAddr,
+}
+
+impl Gateway {
+    /// Waits until a fault has killed the process.
+    pub(super) async fn wait_for_kill(&mut self) {
+        let status = self.process.wait_for_exit(TEST_TIMEOUT).await.expect("fault should kill the gateway");
+        assert_eq!(status.signal(), Some(9), "{:?}", self.process.stderr().all());
+    }
+
+    /// Waits until a fault has paused the process, which is visible only in `/proc`.
+    pub(super) async fn wait_for_pause(&self) {
+        let stat = format!("/proc/{}/stat", self.process.id());
+        wait_until("the fault to pause the gateway", async || {
+            let text = std::fs::read_to_string(&stat).expect("read process state");
+            // The state follows the parenthesized process name.
+            text.rsplit(')').next()?.trim_start().starts_with('T').then_some(())
+        })
+        .await;
+    }
+
+    /// Waits until the admin endpoint `path` returns `status`.
+    pub(super) async fn wait_for_status(&self, path: &str, status: u16) {
+        let description = format!("{path} to return {status}");
+        wait_until(&description, async || (self.admin(&TestRequest::get(path)).await.status == status).then_some(()))
+            .await;
+    }
+
+    pub(super) async fn admin(&self, call: &TestRequest) -> TestResponse {
+        Client::new(self.admin).call(call).await.expect("admin response")
+    }
+
+    /// Reads the records through the admin API.
+    pub(super) async fn records(&self) -> Records {
+        let response = self.admin(&TestRequest::get("/api/records?limit=1000")).await;
+        assert_eq!(response.status, 200);
+        Records::parse(&response.json())
+    }
+
+    /// Runs a sweep, which marks expired claims unknown.
+    pub(super) async fn sweep(&self) {
+        let response = self.admin(&TestRequest::post("/api/sweep").json("")).await;
+        assert_eq!(response.status, 200, "{:?}", response.body);
+    }
+
+    /// Resolves the key's record as failed through the admin API.
+    pub(super) async fn resolve_failed(&self, key: &str) {
+        let id = self.records().await.0[key].id.clone();
+        let call = TestRequest::post(format!("/api/records/{id}/resolve")).json(r#"{"as":"failed"}"#);
+        assert_eq!(self.admin(&call).await.status, 200);
+    }
+}
+
+/// A record listing, indexed by key.
+#[derive(Debug)]
+pub(super) struct Records(pub(super) BTreeMap<String, RecordRow>);
+
+#[derive(Debug, Default)]
+pub(super) struct RecordRow {
+    pub(super) id: String,
+    pub(super) attempts: u64,
+    pub(super) state: String,
+    pub(super) response_status: Option<u64>,
+}
+
+impl Records {
+    fn parse(listing: &Value) -> Self {
+        assert_eq!(listing["next"], Value::Null, "listing should fit on one page");
+        let rows = listing["records"].as_array().expect("records array").iter().map(|row| {
+            assert_eq!(row["scope"], SCOPE);
+            let text = |name: &str| row[name].as_str().unwrap_or_default().to_owned();
+            let parsed = RecordRow {
+                id: text("id"),
+                attempts: row["attempts"].as_u64().unwrap_or_default(),
+                state: text("state"),
+                response_status: row["response_status"].as_u64(),
+            };
+            (text("key"), parsed)
+        });
+        Self(rows.collect())
+    }
+
+    /// Returns the state of the key's record, or `absent`.
+    pub(super) fn state(&self, key: &str) -> &str {
+        self.0.get(key).map_or("absent", |row| &row.state)
+    }
+}

@@ -1,0 +1,120 @@
+//! Connections are closed by `pg_terminate_backend`, as in a failover: repeatedly under load, and
+//! just before a claim or outcome commits.
+
+use futures_util::future::join_all;
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{PostgresServer, by_tier};
+
+use super::load::Load;
+use crate::faults::fixture::Fixture;
+use crate::faults::history::{History, Stats, assert_caught};
+use crate::server::database;
+
+fn round_count() -> u32 {
+    by_tier(8, 24)
+}
+
+const EXECUTIONS_PER_ROUND: u32 = 10;
+
+/// Terminates all other connections to the database. Fails if there are none.
+const TERMINATE_ALL: &str = "DO $$ BEGIN IF (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity \
+    WHERE datname = current_database() AND pid <> pg_backend_pid()) = 0 THEN RAISE 'no connections'; END IF; END $$";
+
+/// Returns a fixture and its database name.
+async fn fixture() -> (Fixture, String) {
+    let database = database().await;
+    let fixture = Fixture::on_store(PostgresServer::url_at(POSTGRES_15.address(), &database)).await;
+    (fixture, database)
+}
+
+#[tokio::test]
+async fn repeated_termination_preserves_outcomes() {
+    let (fixture, database) = fixture().await;
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
+    let (one, two) = (builder.start().await, builder.start().await);
+    let load = Load::default();
+    let terminate = async {
+        for _ in 0..round_count() {
+            fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_ROUND).await;
+            POSTGRES_15.execute(&database, TERMINATE_ALL).await.expect("terminate connections");
+        }
+    };
+    let ((), keys) = load.run_during(&[one.address, two.address], terminate).await;
+    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
+    let stats = load.check(&fixture).expect("history should be consistent");
+    eprintln!("{} termination rounds: {stats}", round_count());
+    assert_eq!(stats.executions as usize, stats.keys);
+    stats.all_completed().expect("all operations should complete");
+}
+
+/// Locks the table, terminates the first blocked writer and unlocks. Skips background writes
+/// (replay counts and sweeps), whose timing is unpredictable.
+const TERMINATE_BLOCKED_WRITER: &str = "BEGIN; LOCK TABLE idempotency_keys IN SHARE MODE; DO $$ BEGIN \
+    WHILE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
+        WHERE relation = 'idempotency_keys'::regclass AND NOT granted AND datname = current_database() \
+        AND CASE WHEN query ~ 'SET replays = k.replays|FROM lapsed|USING expired' THEN FALSE ELSE pg_terminate_backend(pid) END) \
+    LOOP PERFORM pg_sleep(0.005); PERFORM pg_stat_clear_snapshot(); END LOOP; END $$; COMMIT";
+
+/// Waits until `TERMINATE_BLOCKED_WRITER` holds its lock.
+const WAIT_FOR_LOCK: &str = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'idempotency_keys'::regclass \
+    AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
+    AND mode = 'ShareLock' AND granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$";
+
+/// Terminates the connection before the claim (`at_claim`) or the outcome commits.
+async fn terminate_before_commit(at_claim: bool, broken_rules: &str) -> Result<Stats, String> {
+    let (fixture, database) = fixture().await;
+    let history = History::default();
+    let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
+    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "1s").break_rules(broken_rules);
+    let (one, two) = (builder.start().await, builder.start().await);
+    // Prepare the statements first. A failure during preparation would not be ambiguous.
+    for _ in 0..2 {
+        history.send(one.address, "before", &[]).await;
+    }
+    let terminate =
+        async { POSTGRES_15.execute(&database, TERMINATE_BLOCKED_WRITER).await.expect("terminate connection") };
+    let locked = async { POSTGRES_15.execute(&database, WAIT_FOR_LOCK).await.expect("table should be locked") };
+    let script = [("x-test-gate", "shut")];
+    if at_claim {
+        fixture.upstream.open_gate("shut");
+        let claim = async {
+            locked.await;
+            // A lock timeout results in 503, so retry.
+            while history.send(one.address, "key", &script).await.is_none_or(|response| response.status == 503) {}
+        };
+        tokio::join!(terminate, claim);
+    } else {
+        let record = async {
+            fixture.upstream.wait_for_requests(2).await;
+            tokio::join!(terminate, async {
+                locked.await;
+                fixture.upstream.open_gate("shut");
+            });
+        };
+        tokio::join!(history.send(one.address, "key", &script), record);
+    }
+    if broken_rules == "forget_outcomes" {
+        // Stop the owner so that its unrecorded claim expires.
+        drop(one);
+    }
+    join_all((0..2).map(|_| history.send(two.address, "key", &[]))).await;
+    history.check(&fixture.upstream, &fixture.records())?.all_completed()
+}
+
+#[tokio::test]
+async fn terminated_write_is_retried() {
+    for at_claim in [true, false] {
+        let stats = terminate_before_commit(at_claim, "").await.expect("history should be consistent");
+        assert_eq!((stats.executions, stats.completed), (2, 2), "at the claim: {at_claim}");
+    }
+}
+
+#[tokio::test]
+async fn control_assuming_terminated_claim_succeeded() {
+    assert_caught(terminate_before_commit(true, "grant_lost_claims").await, "executed 2 times");
+}
+
+#[tokio::test]
+async fn control_dropping_unrecorded_outcome() {
+    assert_caught(terminate_before_commit(false, "forget_outcomes").await, "unknown after a response was sent");
+}

@@ -1,0 +1,168 @@
+//! Graceful shutdown on SIGTERM. Running operations are finished and recorded. Those that exceed
+//! the drain timeout are marked unknown immediately.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_testkit::{Client, RawClient, TEST_TIMEOUT};
+use tokio::net::TcpStream;
+
+use super::fixture::{Fixture, Gateway, GatewayBuilder, Records};
+use super::history::{History, Stats, assert_caught};
+
+const KEYS: [&str; 4] = ["one", "two", "three", "four"];
+
+/// The lease outlasts the test, so a record is unknown only if it was explicitly marked.
+fn configure(fixture: &Fixture, broken_rules: &str) -> GatewayBuilder {
+    fixture.gateway().break_rules(broken_rules).set("lease", "1h").set("wait", "100ms")
+}
+
+async fn wait_for_listener_close(gateway: &Gateway) {
+    let closed = async {
+        while TcpStream::connect(gateway.address).await.is_ok() {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(TEST_TIMEOUT, closed).await.expect("listener should close");
+}
+
+/// Retries every key on a new process.
+async fn retry_all(fixture: &Fixture, history: &History) -> Result<Stats, String> {
+    let successor = configure(fixture, "").start().await;
+    for _ in 0..2 {
+        join_all(KEYS.map(|key| history.send(successor.address, key, &[]))).await;
+    }
+    history.check(&fixture.upstream, &successor.records().await)
+}
+
+/// Sends SIGTERM while requests are running, then lets them finish.
+async fn drain(broken_rules: &str) -> Result<Stats, String> {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut gateway = configure(&fixture, broken_rules).start().await;
+    let address = gateway.address;
+    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "slow")]));
+    let shutdown = async {
+        fixture.upstream.wait_for_requests(4).await;
+        gateway.process.terminate().expect("signal process");
+        if !broken_rules.is_empty() {
+            // The broken gateway exits without draining, so leave the requests blocked.
+            return gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
+        }
+        gateway.wait_for_status("/readyz", 503).await;
+        gateway.wait_for_status("/healthz", 200).await;
+        wait_for_listener_close(&gateway).await;
+        fixture.upstream.open_gate("slow");
+        gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
+    };
+    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    assert_eq!(status.code(), Some(0));
+    let records = fixture.records();
+    let completed = KEYS.iter().filter(|key| records.state(key) == "completed").count();
+    let stats = retry_all(&fixture, &history).await?;
+    if completed == KEYS.len() {
+        Ok(stats)
+    } else {
+        Err(format!("only {completed} of 4 outcomes were recorded before exit"))
+    }
+}
+
+#[tokio::test]
+async fn shutdown_finishes_running_requests() {
+    let stats = drain("").await.expect("history should be consistent");
+    eprintln!("drained: {stats}");
+    assert_eq!((stats.executions, stats.completed, stats.no_response), (4, 4, 0));
+}
+
+#[tokio::test]
+async fn control_exiting_without_drain() {
+    assert_caught(drain("no_drain").await, "processing");
+}
+
+/// Sends SIGTERM while requests are running that never finish.
+async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut gateway = configure(&fixture, broken_rules).set("drain", "1s").start().await;
+    let address = gateway.address;
+    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "shut")]));
+    let shutdown = async {
+        fixture.upstream.wait_for_requests(4).await;
+        gateway.process.terminate().expect("signal process");
+        gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
+    };
+    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    assert_eq!(status.code(), Some(0));
+    check_all_unknown(&fixture.records())?;
+    gateway.process.stderr().wait_for("\"cut_executions\":4").await.expect("interrupted executions should be logged");
+    retry_all(&fixture, &history).await
+}
+
+fn check_all_unknown(records: &Records) -> Result<(), String> {
+    let is_known = |key: &&str| records.state(key) != "unknown";
+    match KEYS.iter().find(|key| is_known(key)) {
+        Some(key) => Err(format!("{key} is {} after shutdown", records.state(key))),
+        None => Ok(()),
+    }
+}
+
+#[tokio::test]
+async fn drain_timeout_marks_running_operations_unknown() {
+    let stats = exceed_drain_timeout("").await.expect("history should be consistent");
+    eprintln!("drain timed out: {stats}");
+    // Clients get a response before their connections close.
+    assert_eq!((stats.executions, stats.unknown, stats.no_response), (4, 4, 0));
+}
+
+#[tokio::test]
+async fn control_leaving_claims_on_exit() {
+    assert_caught(exceed_drain_timeout("no_drain").await, "is processing after shutdown");
+}
+
+#[tokio::test]
+async fn second_sigterm_exits_immediately() {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut gateway = fixture.gateway().start().await;
+    let address = gateway.address;
+    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "shut")]));
+    let shutdown = async {
+        fixture.upstream.wait_for_requests(4).await;
+        gateway.process.terminate().expect("signal process");
+        gateway.wait_for_status("/readyz", 503).await;
+        wait_for_listener_close(&gateway).await;
+        gateway.process.terminate().expect("signal process");
+        // Well below the default drain timeout of 70 seconds.
+        gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit immediately")
+    };
+    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    assert_eq!(status.code(), Some(1));
+    let successor = fixture.gateway().start().await;
+    for _ in 0..2 {
+        join_all(KEYS.map(|key| history.send(successor.address, key, &[]))).await;
+    }
+    let stats = history.check(&fixture.upstream, &successor.records().await).expect("history should be consistent");
+    assert_eq!((stats.executions, stats.unknown), (4, 4));
+}
+
+#[tokio::test]
+async fn accepts_connections_during_drain_delay() {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut gateway = configure(&fixture, "").set("drain_delay", "3s").start().await;
+    gateway.process.terminate().expect("signal process");
+    gateway.wait_for_status("/readyz", 503).await;
+    let response = history.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
+    assert_eq!(response.status, 201);
+    wait_for_listener_close(&gateway).await;
+    let status = gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
+    assert_eq!(status.code(), Some(0));
+}
+
+#[tokio::test]
+async fn idle_connections_do_not_delay_shutdown() {
+    let (fixture, history) = (Fixture::new().await, History::default());
+    let mut gateway = configure(&fixture, "").start().await;
+    let kept_alive = Client::new(gateway.address);
+    history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
+    let _idle = RawClient::connect(gateway.address).await.expect("connect");
+    gateway.process.terminate().expect("signal process");
+    let status = gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit");
+    assert_eq!(status.code(), Some(0));
+}

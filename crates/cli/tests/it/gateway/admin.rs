@@ -1,0 +1,371 @@
+//! Admin commands and the admin API, with running gateways on one SQLite file.
+
+use std::process::Output;
+
+use http::Method;
+use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use super::harness::{Gateway, oncekey, order};
+
+/// Asserts that a command succeeded and parses its `--json` output.
+fn stdout_json(output: &Output) -> Value {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+/// Creates an operation with an unknown outcome and returns its ID.
+async fn create_unknown(gateway: &Gateway, key: &str) -> String {
+    let response = gateway.send(&order(key).header("x-test-cut", "fin")).await;
+    assert_eq!((response.status.as_u16(), response.problem()), (504, Some("outcome-unknown")));
+    response.header("oncekey-operation-id").expect("operation ID").to_owned()
+}
+
+/// Retries until the response is no longer a replay, which may come from the cache.
+async fn retry_until_executed(gateway: &Gateway, key: &str) -> TestResponse {
+    loop {
+        let response = gateway.send(&order(key)).await;
+        assert_eq!(response.status, 201, "{response:?}");
+        if !response.is_replay() {
+            return response;
+        }
+    }
+}
+
+#[tokio::test]
+async fn records_are_listed_and_shown() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    gateway.send(&order("done")).await;
+    gateway.send(&order("done")).await;
+    let id = create_unknown(&gateway, "lost").await;
+
+    let all = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
+    assert_eq!((all["records"].as_array().expect("records").len(), &all["next"]), (2, &Value::Null));
+    assert_eq!(gateway.admin_get("/api/records").await.json(), all, "API and CLI should agree");
+    let lost = stdout_json(&gateway.run_cli(&["records", "list", "--state", "unknown", "--json"]));
+    assert_eq!(lost["records"][0]["id"], *id);
+
+    let mut shown = stdout_json(&gateway.run_cli(&["records", "show", &id, "--json"]));
+    assert_eq!(gateway.admin_get(&format!("/api/records/{id}")).await.json(), shown);
+    let history = shown.as_object_mut().expect("object").remove("history").expect("record history");
+    assert_eq!((&history[0]["event"], &history[1]["event"]), (&"claimed".into(), &"unknown".into()));
+    assert_eq!(shown, lost["records"][0]);
+    let expected = json!({
+        "id": id, "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id", "key": "lost",
+        "state": "unknown", "route": "*", "method": "POST", "path": "/orders", "response_status": null, "attempts": 1,
+        "replays": 0,
+    });
+    for (name, value) in expected.as_object().expect("object") {
+        assert_eq!(&shown[name], value, "{name}");
+    }
+    for name in ["fingerprint", "created_at", "started_at", "expires_at", "owner"] {
+        assert!(shown[name].is_string(), "{name}: {shown}");
+    }
+    assert!(shown.get("completed_at").is_some() && shown.as_object().expect("object").len() == 18, "{shown}");
+
+    let done =
+        stdout_json(&gateway.run_cli(&["records", "show", "--scope", "acc-1", "--key", "done", "--body", "--json"]));
+    assert_eq!((&done["state"], &done["response_status"]), (&"completed".into(), &201.into()));
+    assert!(done["response"]["body"].as_str().expect("string").contains("\"key\":\"done\""), "{done}");
+    let table = gateway.run_cli(&["records", "list"]);
+    assert!(String::from_utf8_lossy(&table.stdout).starts_with("ID "));
+
+    let stats = stdout_json(&gateway.run_cli(&["stats", "--json"]));
+    assert_eq!((&stats["records"]["completed"], &stats["records"]["unknown"]), (&1.into(), &1.into()));
+    let class = stats["class"].as_str().expect("guarantee level");
+    let api = gateway.admin_get("/api/stats").await.json();
+    assert_eq!((api["class"].as_str(), api["classes"]["*"].as_str()), (Some(class), Some(class)));
+    assert_eq!(api["records"], stats["records"]);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn resolving_as_completed_replays_given_response() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let other = gateway.start_peer(&upstream.url(), "").await;
+    let id = create_unknown(&gateway, "lost").await;
+    for retried in [gateway.send(&order("lost")).await, other.send(&order("lost")).await] {
+        assert_eq!((retried.status.as_u16(), retried.problem()), (504, Some("outcome-unknown")));
+        assert!(retried.json()["detail"].as_str().expect("string").contains("do not repeat it under a new key"));
+    }
+
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let file = directory.path().join("response.json");
+    let response =
+        json!({ "status": 201, "headers": [["X-Found", "a"], ["X-Found", "b"]], "body": "{\"order_id\":7}" });
+    std::fs::write(&file, response.to_string()).expect("write file");
+    let resolve = ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("a path")];
+    let dry = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
+    let retry = "The next retry gets the given response (status 201).";
+    let expected = json!({ "matched": 1, "changed": 0, "ids": [id], "more": false, "retry": retry });
+    assert_eq!(stdout_json(&dry), expected);
+    assert_eq!(gateway.send(&order("lost")).await.status, 504);
+
+    let done = gateway.run_cli(&[&resolve[..], &["--reason", "found in the ledger", "--json"]].concat());
+    let expected = json!({ "matched": 1, "changed": 1, "ids": [id], "more": false, "retry": retry });
+    assert_eq!(stdout_json(&done), expected);
+    for replay in [gateway.send(&order("lost")).await, other.send(&order("lost")).await] {
+        assert_eq!((replay.status.as_u16(), replay.is_replay(), &*replay.body), (201, true, &b"{\"order_id\":7}"[..]));
+        assert!(replay.headers.get_all("x-found").iter().eq(["a", "b"]), "{replay:?}");
+    }
+    assert_eq!(upstream.executions("acc-1", "lost"), 1);
+
+    let retry = gateway.run_cli(&resolve);
+    assert_eq!(retry.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&retry.stderr).contains("only unknown records can be resolved"));
+    for gateway in [gateway, other] {
+        gateway.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn resolving_as_failed_allows_retry() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let other = gateway.start_peer(&upstream.url(), "").await;
+    create_unknown(&gateway, "lost").await;
+    create_unknown(&gateway, "kept").await;
+    let unconfirmed = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed"]);
+    assert_eq!(unconfirmed.status.code(), Some(64), "confirmation requires a terminal");
+    let done = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed", "--yes", "--json"]);
+    assert_eq!(stdout_json(&done)["changed"], 1);
+
+    let mismatch =
+        other.send(&TestRequest::post("/orders").scope("acc-1").key("lost").json(r#"{"amount":1201}"#)).await;
+    assert_eq!(mismatch.problem(), Some("key-reused"), "fingerprint should be retained");
+    let executed = other.send(&order("lost")).await;
+    assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false));
+    let replay = gateway.send(&order("lost")).await;
+    assert_eq!((replay.is_replay(), replay.body), (true, executed.body));
+    assert_eq!(upstream.executions("acc-1", "lost"), 2);
+    let attempts = upstream
+        .requests()
+        .iter()
+        .filter(|arrival| arrival.key == "lost")
+        .map(|arrival| arrival.headers["oncekey-attempt"].clone())
+        .collect::<Vec<_>>();
+    assert_eq!(attempts, ["1", "2"]);
+    assert_eq!(gateway.send(&order("kept")).await.status, 504);
+    for gateway in [gateway, other] {
+        gateway.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn purged_key_executes_again() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let other = gateway.start_peer(&upstream.url(), "").await;
+    let first = gateway.send(&order("k")).await;
+    assert!(other.send(&order("k")).await.is_replay(), "both gateways should cache the record");
+
+    let dry = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--dry-run", "--json"]);
+    assert_eq!(stdout_json(&dry)["matched"], 1);
+    assert!(gateway.send(&order("k")).await.is_replay());
+    let done = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--yes", "--json"]);
+    assert_eq!(stdout_json(&done)["changed"], 1);
+    let second = retry_until_executed(&other, "k").await;
+    assert_ne!(second.body, first.body);
+    // The first gateway may replay its cached response for another second, but must not execute.
+    wait_until("the new response", async || {
+        let response = gateway.send(&order("k")).await;
+        assert!(response.is_replay());
+        (response.body == second.body).then_some(())
+    })
+    .await;
+    assert_eq!(upstream.executions("acc-1", "k"), 2);
+
+    // A purge through a gateway's admin API clears its cache immediately.
+    let id = second.header("oncekey-operation-id").expect("operation ID");
+    let purge =
+        TestRequest::new(Method::DELETE, format!("/api/records/{id}")).header("content-type", "application/json");
+    let purged = Client::new(gateway.admin).call(&purge).await.expect("response");
+    assert!(purged.status.is_success(), "{purged:?}");
+    let third = gateway.send(&order("k")).await;
+    assert_eq!((third.status.as_u16(), third.is_replay()), (201, false));
+    assert_eq!(upstream.executions("acc-1", "k"), 3);
+    for gateway in [gateway, other] {
+        gateway.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn running_operation_cannot_be_purged_or_resolved() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let client = gateway.client();
+    let mut running = JoinSet::new();
+    running.spawn(async move { client.call(&order("k").header("x-test-gate", "g")).await });
+    upstream.wait_for_requests(1).await;
+    let listed = stdout_json(&gateway.run_cli(&["records", "list", "--state", "processing", "--json"]));
+    let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
+    for arguments in [&["records", "purge", &id][..], &["records", "resolve", &id, "--as", "failed"]] {
+        let output = gateway.run_cli(arguments);
+        assert_eq!(output.status.code(), Some(1), "{arguments:?}");
+    }
+    let purge =
+        TestRequest::new(Method::DELETE, format!("/api/records/{id}")).header("content-type", "application/json");
+    assert_eq!(Client::new(gateway.admin).call(&purge).await.expect("response").status, 409);
+    upstream.open_gate("g");
+    assert_eq!(running.join_all().await.remove(0).expect("response").status, 201);
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn sweep_deletes_only_expired_records() {
+    let upstream = CountingUpstream::start().await;
+    let settings = "[sweep]\nevery = \"1d\"\n[[route]]\npath = \"/orders\"\nttl = \"100ms\"\n[[route]]\n";
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    gateway.send(&order("short")).await;
+    gateway.send(&TestRequest::post("/kept").scope("acc-1").key("long")).await;
+    wait_until("the record to expire", async || {
+        let listed = stdout_json(&gateway.run_cli(&["records", "list", "--key", "short", "--json"]));
+        listed["records"].as_array().expect("records").is_empty().then_some(())
+    })
+    .await;
+    let swept = stdout_json(&gateway.run_cli(&["sweep", "--json"]));
+    assert_eq!(swept, json!({ "deleted": 1, "lapsed": 0 }));
+    assert!(gateway.send(&TestRequest::post("/kept").scope("acc-1").key("long")).await.is_replay());
+    let retry = gateway.send(&order("short")).await;
+    assert!(!retry.is_replay());
+    assert_eq!(upstream.executions("acc-1", "short"), 2);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn concurrent_migrations_create_store() {
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let store = format!("sqlite:{}", directory.path().join("new.db").display());
+    let absent = oncekey().args(["stats", "--store", &store]).output().expect("run oncekey");
+    assert_eq!(absent.status.code(), Some(69), "stats should not create a store");
+    let mut migrations = Vec::new();
+    for _ in 0..4 {
+        let mut command = oncekey();
+        command.args(["migrate", "--store", &store]).stderr(std::process::Stdio::piped());
+        migrations.push(command.spawn().expect("run oncekey"));
+    }
+    for migration in migrations {
+        let output = migration.wait_with_output().expect("process should exit");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+    let stats = stdout_json(&oncekey().args(["stats", "--json", "--store", &store]).output().expect("run oncekey"));
+    assert_eq!(stats["records"], json!({ "processing": 0, "completed": 0, "failed": 0, "unknown": 0 }));
+}
+
+#[tokio::test]
+async fn token_protects_api_but_not_health_or_metrics() {
+    let upstream = CountingUpstream::start().await;
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let token = directory.path().join("token");
+    std::fs::write(&token, "t0ken\n").expect("write file");
+    let settings = format!("[admin]\ntoken = \"file:{}\"\n", token.display());
+    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let admin = Client::new(gateway.admin);
+    for (path, presented, expected) in [
+        ("/healthz", None, 200),
+        ("/readyz", None, 200),
+        ("/readyz?store", None, 200),
+        ("/metrics", None, 200),
+        ("/api/records", None, 401),
+        ("/api/stats", None, 401),
+        ("/api/records", Some("Bearer wrong"), 401),
+        ("/api/records", Some("Basic t0ken"), 401),
+        ("/api/records", Some("Bearer t0ken"), 200),
+        ("/api/stats", Some("Bearer t0ken"), 200),
+    ] {
+        let call = TestRequest::get(path);
+        let call = if let Some(presented) = presented { call.header("authorization", presented) } else { call };
+        assert_eq!(admin.call(&call).await.expect("response").status, expected, "{path} {presented:?}");
+    }
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn cross_site_requests_are_rejected_without_token() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let admin = Client::new(gateway.admin);
+    for (call, expected) in [
+        (TestRequest::get("/api/stats"), 200),
+        (TestRequest::get("/api/stats").header("host", "rebound.example"), 403),
+        (TestRequest::get("/api/stats").header("origin", "https://shop.example"), 403),
+        (TestRequest::get("/metrics").header("host", "rebound.example"), 403),
+        (TestRequest::get("/healthz").header("host", "rebound.example"), 200),
+        (TestRequest::post("/api/sweep"), 415),
+        (TestRequest::post("/api/sweep").json("{}"), 200),
+    ] {
+        assert_eq!(admin.call(&call).await.expect("response").status, expected, "{call:?}");
+    }
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn api_and_cli_share_audit_log() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    for key in ["a", "b", "c"] {
+        create_unknown(&gateway, key).await;
+    }
+    let by_api =
+        TestRequest::post("/api/records/resolve").json(r#"{"filter":{"key":"a"},"as":"failed","reason":"checked"}"#);
+    let response = Client::new(gateway.admin).call(&by_api).await.expect("response");
+    assert_eq!((response.status.as_u16(), &response.json()["changed"]), (200, &1.into()));
+    let executed = retry_until_executed(&gateway, "a").await;
+    assert_eq!(executed.status, 201);
+    let rejected = gateway.run_cli(&["records", "purge", "--all"]);
+    assert_eq!(rejected.status.code(), Some(64), "confirmation requires a terminal");
+    let purged = ["records", "purge", "--all", "--yes", "--reason", "test data", "--json"];
+    assert_eq!(stdout_json(&gateway.run_cli(&purged))["changed"], 3);
+    stdout_json(&gateway.run_cli(&["sweep", "--reason", "disk", "--json"]));
+
+    let audit_log = stdout_json(&gateway.run_cli(&["records", "audit", "--json"]));
+    assert_eq!(gateway.admin_get("/api/audit").await.json(), audit_log);
+    let entries = audit_log["audit"].as_array().expect("lines");
+    let actual: Vec<_> = entries.iter().map(|entry| (&entry["action"], &entry["via"], &entry["reason"])).collect();
+    let [sweep, purge, resolve] =
+        [("sweep", "cli", "disk"), ("purge", "cli", "test data"), ("resolve", "api", "checked")]
+            .map(|(action, via, reason)| (json!(action), json!(via), json!(reason)));
+    let expected = [&sweep, &purge, &purge, &purge, &resolve].map(|(action, via, reason)| (action, via, reason));
+    assert_eq!(actual, expected);
+    assert!(entries[0]["who"].as_str().expect("user").contains("uid "), "{audit_log}");
+    assert_eq!((&entries[4]["who"], &entries[4]["from"]), (&"local".into(), &"127.0.0.1".into()));
+    let text = gateway.run_cli(&["records", "audit", "--key", "a", "--limit", "1"]);
+    assert_eq!(String::from_utf8_lossy(&text.stdout).lines().count(), 2);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn read_token_is_read_only_and_reloadable() {
+    let upstream = CountingUpstream::start().await;
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let (write_token, read_token) = (directory.path().join("token"), directory.path().join("look"));
+    std::fs::write(&write_token, "t0ken\n").expect("write file");
+    std::fs::write(&read_token, "l00k\n").expect("write file");
+    let settings = format!(
+        "[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n",
+        write_token.display(),
+        read_token.display()
+    );
+    let mut gateway = Gateway::start(&upstream.url(), &settings).await;
+    let admin = Client::new(gateway.admin);
+    let status_of = async |call: TestRequest, token: &str| {
+        let call = call.header("authorization", &format!("Bearer {token}"));
+        admin.call(&call).await.expect("response").status.as_u16()
+    };
+    let (read, write) = (|| TestRequest::get("/api/records"), || TestRequest::post("/api/sweep").json("{}"));
+    assert_eq!((status_of(read(), "l00k").await, status_of(write(), "l00k").await), (200, 403));
+    assert_eq!((status_of(read(), "t0ken").await, status_of(write(), "t0ken").await), (200, 200));
+    assert_eq!((status_of(read(), "other").await, status_of(write(), "other").await), (401, 401));
+    std::fs::write(&read_token, "t0ken").expect("write file");
+    let (reloaded, log) = gateway.reload(&settings).await;
+    assert!(!reloaded && log.iter().any(|line| line.contains("admin.read_token")), "{log:?}");
+    std::fs::write(&read_token, "other").expect("write file");
+    let (reloaded, log) = gateway.reload(&settings).await;
+    assert!(reloaded, "{log:?}");
+    assert_eq!((status_of(read(), "other").await, status_of(read(), "l00k").await), (200, 401));
+    gateway.stop().await;
+}

@@ -1,0 +1,262 @@
+//! Asynchronous operations: queueing, execution and status polling.
+
+use futures_util::stream::{self, StreamExt as _};
+use oncekey_testkit::{Client, CountingUpstream, TEST_TIMEOUT, TestRequest, TestResponse, free_address, wait_until};
+use serde_json::json;
+
+use super::harness::{Gateway, order};
+
+const SETTINGS: &str = "lease = \"10s\"\n[[route]]\npath = \"/orders\"\nasync = \"allowed\"\n";
+
+fn async_order(key: &str) -> TestRequest {
+    order(key).header("prefer", "respond-async")
+}
+
+fn get(path: &str) -> TestRequest {
+    TestRequest::get(path).scope("acc-1")
+}
+
+fn location(response: &TestResponse) -> String {
+    response.header("location").expect("Location header").to_owned()
+}
+
+/// Polls until the operation is no longer `processing` and returns its state.
+async fn wait_for_outcome(client: &Client, location: &str) -> serde_json::Value {
+    wait_until("the operation to finish", async || {
+        let state = client.call(&get(location)).await.expect("response").json();
+        (state["status"] != "processing").then_some(state)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn queued_operation_executes_once_and_serves_response() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let client = gateway.client();
+    let accepted = async_order("k").header("x-test-gate", "done").header("x-forwarded-for", "192.0.2.1");
+    let accepted = gateway.send(&accepted.header("authorization", "Bearer theirs")).await;
+    let id = accepted.header("oncekey-operation-id").expect("operation ID").to_owned();
+    assert_eq!(accepted.status.as_u16(), 202);
+    assert_eq!(accepted.json(), json!({"operation_id": id, "status": "processing"}));
+    let headers = ["location", "retry-after", "preference-applied", "idempotency-key", "oncekey-problem"];
+    let url = format!("/oncekey/operations/{id}");
+    assert_eq!(
+        headers.map(|name| accepted.header(name)),
+        [Some(&*url), Some("2"), Some("respond-async"), Some("k"), None]
+    );
+
+    upstream.wait_for_requests(1).await;
+    let state = client.call(&get(&url)).await.expect("response");
+    let (running, tag) = (state.json(), state.header("etag").expect("ETag header").to_owned());
+    assert_eq!((&running["status"], &running["completed_at"]), (&json!("processing"), &json!(null)));
+    assert!(running["started_at"].is_string() && running["created_at"].is_string(), "{running}");
+    let not_modified = client.call(&get(&url).header("if-none-match", &tag)).await.expect("response");
+    assert_eq!((not_modified.status.as_u16(), not_modified.body.len()), (304, 0));
+    let early = client.call(&get(&format!("{url}/response"))).await.expect("response");
+    assert_eq!((early.status.as_u16(), early.header("retry-after")), (202, Some("2")));
+    let retry = gateway.send(&async_order("k")).await;
+    assert_eq!((retry.status.as_u16(), retry.json()["operation_id"].as_str()), (202, Some(&*id)));
+    let reused = gateway.send(&async_order("k").json(r#"{"amount":1}"#)).await;
+    assert_eq!(reused.problem(), Some("key-reused"));
+
+    // A long poll returns as soon as the operation finishes.
+    let long_poll = get(&url).header("prefer", "wait=60").header("if-none-match", &tag);
+    let (waited, ()) = tokio::join!(client.call(&long_poll), async { upstream.open_gate("done") });
+    assert_eq!(waited.expect("response").json()["status"], "completed");
+    let state = wait_for_outcome(&client, &url).await;
+    assert_eq!((&state["status"], &state["response_status"]), (&json!("completed"), &json!(201)));
+    assert_eq!((&state["operation_id"], &state["created_at"]), (&json!(id), &running["created_at"]));
+    assert!(state["completed_at"].as_str() > state["started_at"].as_str(), "{state}");
+    let response = client.call(&get(&format!("{url}/response"))).await.expect("response");
+    let replay = gateway.send(&async_order("k")).await;
+    assert_eq!((response.status.as_u16(), replay.status.as_u16(), replay.is_replay()), (201, 201, true));
+    assert_eq!((response.header("x-serial"), &response.body), (Some("1"), &replay.body));
+
+    let arrivals = upstream.requests();
+    let sent = &arrivals[0].headers;
+    assert_eq!(
+        (arrivals.len(), &sent["oncekey-attempt"], &sent["idempotency-key"]),
+        (1, &"1".parse().expect("value"), &"k".parse().expect("value"))
+    );
+    assert!(!sent.contains_key("prefer"), "gateway should consume the Prefer header");
+    assert_eq!(sent["authorization"], "Bearer theirs");
+    assert_eq!(sent["x-forwarded-for"], "192.0.2.1, 127.0.0.1", "client address should be preserved");
+}
+
+#[tokio::test]
+async fn foreign_or_missing_operation_is_not_found() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let url = location(&gateway.send(&async_order("k")).await);
+    let missing = "/oncekey/operations/00000000-0000-8000-8000-000000000000";
+    for (call, status) in [
+        (get(&url), 200),
+        (TestRequest::get(&url).scope("acc-2"), 404),
+        (get(missing), 404),
+        (get("/oncekey/operations/none"), 404),
+        (TestRequest::get(&url), 400),
+        (TestRequest::get(format!("{url}/response")).scope("acc-2"), 404),
+    ] {
+        assert_eq!(gateway.send(&call).await.status.as_u16(), status, "{call:?}");
+    }
+}
+
+#[tokio::test]
+async fn prefer_and_status_path_pass_through_without_async_route() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
+    assert_eq!(gateway.send(&async_order("k")).await.status.as_u16(), 201);
+    assert_eq!(
+        gateway.send(&get("/oncekey/operations/1")).await.header("x-serial"),
+        Some("2"),
+        "request should be forwarded"
+    );
+    assert_eq!(upstream.requests()[0].headers["prefer"], "respond-async");
+}
+
+#[tokio::test]
+async fn always_async_route_uses_custom_operations_path() {
+    let upstream = CountingUpstream::start().await;
+    let settings = "operations_path = \"/jobs\"\n[[route]]\npath = \"/orders\"\nasync = \"always\"\n";
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let accepted = gateway.send(&order("k")).await;
+    assert_eq!((accepted.status.as_u16(), accepted.header("preference-applied")), (202, None));
+    assert!(location(&accepted).starts_with("/jobs/"));
+    assert_eq!(wait_for_outcome(&gateway.client(), &location(&accepted)).await["status"], "completed");
+}
+
+/// After `max_attempts`, the last response is final.
+#[tokio::test]
+async fn worker_retries_retryable_status() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), &format!("{SETTINGS}max_attempts = 2\n")).await;
+    let url = location(&gateway.send(&async_order("k").header("x-test-status", "429")).await);
+    let state = wait_for_outcome(&gateway.client(), &url).await;
+    assert_eq!((&state["status"], &state["response_status"]), (&json!("failed"), &json!(429)));
+    assert_eq!(upstream.executions("acc-1", "k"), 2);
+    let last = gateway.send(&get(&format!("{url}/response"))).await;
+    assert_eq!((last.status.as_u16(), last.header("x-serial")), (429, Some("2")));
+}
+
+#[tokio::test]
+async fn unknown_outcome_is_reported() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let request = async_order("k").header("x-test-status", "502");
+    let url = location(&gateway.send(&request).await);
+    let state = wait_for_outcome(&gateway.client(), &url).await;
+    assert_eq!((&state["status"], &state["completed_at"]), (&json!("unknown"), &json!(null)));
+    for response in [gateway.send(&get(&format!("{url}/response"))).await, gateway.send(&request).await] {
+        assert_eq!((response.status.as_u16(), response.problem()), (504, Some("outcome-unknown")));
+    }
+    assert_eq!(upstream.total(), 1);
+}
+
+/// Connection failures neither drop the operation nor count as attempts.
+#[tokio::test]
+async fn queued_operation_waits_for_upstream() {
+    let unreachable = format!("http://{}", free_address().expect("address"));
+    let mut gateway = Gateway::start(&unreachable, SETTINGS).await;
+    let url = location(&gateway.send(&async_order("k")).await);
+    wait_until("the first attempt", async || {
+        let log = gateway.process.stderr().all();
+        log.iter().any(|line| line.contains("queued operation rescheduled")).then_some(())
+    })
+    .await;
+    let backlog = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
+    assert!(backlog.contains("oncekey_async_backlog"), "{backlog}");
+    let upstream = CountingUpstream::start().await;
+    let successor = gateway.start_peer(&upstream.url(), SETTINGS).await;
+    gateway.process.terminate().expect("SIGTERM");
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    assert_eq!(wait_for_outcome(&successor.client(), &url).await["status"], "completed");
+    assert_eq!(upstream.requests()[0].headers["oncekey-attempt"], "1");
+}
+
+#[tokio::test]
+async fn queued_operations_can_be_listed_and_purged() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), &format!("async_workers = 1\n{SETTINGS}")).await;
+    gateway.send(&async_order("runs").header("x-test-gate", "shut")).await;
+    upstream.wait_for_requests(1).await;
+    gateway.send(&async_order("waits")).await;
+    let records = gateway.admin_get("/api/records?state=processing").await.json();
+    let find_record = |key: &str| {
+        let records = records["records"].as_array().expect("records");
+        records.iter().find(|record| record["key"] == key).expect(key).clone()
+    };
+    assert_eq!(
+        (find_record("waits")["started_at"].is_null(), find_record("waits")["attempts"].as_u64()),
+        (true, Some(0))
+    );
+    assert_eq!(
+        (find_record("runs")["started_at"].is_null(), find_record("runs")["attempts"].as_u64()),
+        (false, Some(1))
+    );
+    wait_until("the backlog in the metrics", async || {
+        let metrics = gateway.admin_get("/metrics").await;
+        String::from_utf8_lossy(&metrics.body).lines().any(|line| line == "oncekey_async_backlog 2").then_some(())
+    })
+    .await;
+    let id = find_record("waits")["id"].as_str().expect("operation ID").to_owned();
+    let shown = gateway.run_cli(&["records", "show", &id]);
+    assert!(String::from_utf8_lossy(&shown.stdout).contains("Queued for execution"), "{shown:?}");
+    // An operation that has not started can be cancelled.
+    let purged = gateway.run_cli(&["records", "purge", &id, "--yes", "--reason", "called off"]);
+    assert!(purged.status.success(), "{purged:?}");
+    upstream.open_gate("shut");
+    wait_until("the running operation to finish", async || {
+        let stats = gateway.admin_get("/api/stats").await.json();
+        (stats["records"] == json!({"processing": 0, "completed": 1, "failed": 0, "unknown": 0})).then_some(())
+    })
+    .await;
+    assert_eq!(upstream.total(), 1, "purged operation should not run");
+}
+
+/// Small scopes do not wait behind large ones, and the backlog is not held in memory.
+/// `ONCEKEYTEST_BACKLOG=99000` takes several minutes.
+#[tokio::test]
+async fn backlog_is_fair_and_not_held_in_memory() {
+    #[expect(clippy::disallowed_methods, reason = "test-only variable")]
+    let configured = std::env::var("ONCEKEYTEST_BACKLOG").ok().and_then(|count| count.parse().ok());
+    let many: usize = configured.unwrap_or(1500);
+    let few = many / 100;
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), &format!("async_workers = 2\n{SETTINGS}")).await;
+    for key in ["first", "second"] {
+        gateway.send(&async_order(key).header("x-test-gate", "shut")).await;
+    }
+    upstream.wait_for_requests(2).await;
+    let enqueue = async |(scope, number): (String, usize)| {
+        let call = TestRequest::post("/orders").scope(&scope).key(&number.to_string()).json(r#"{"amount":1}"#);
+        let response = gateway.client().call(&call.header("prefer", "respond-async")).await.expect("response");
+        assert_eq!(response.status.as_u16(), 202);
+    };
+    let enqueue_all = |scope: &str, count: usize| {
+        let scope = scope.to_owned();
+        stream::iter(0..count).map(move |number| (scope.clone(), number)).map(enqueue).buffer_unordered(32).count()
+    };
+    // The first half of a large backlog fills the store's page cache.
+    assert_eq!(enqueue_all("many", many / 2).await, many / 2);
+    let before = gateway.process.memory().expect("read memory usage").resident;
+    assert_eq!(enqueue_all("many-more", many - many / 2).await, many - many / 2);
+    let growth = gateway.process.memory().expect("read memory usage").resident.saturating_sub(before);
+    for scope in 0..10 {
+        assert_eq!(enqueue_all(&format!("few-{scope}"), few).await, few);
+    }
+    upstream.open_gate("shut");
+    // Twelve scopes take turns, so the small ones finish after about `few` rounds.
+    let expected = 2 + 12 * few + 24;
+    // Wait in batches, so that the timeout applies only when progress stops.
+    for arrived in (1..).map(|part| expected.min(1000 * part)).take(expected / 1000 + 1) {
+        upstream.wait_for_requests(u32::try_from(arrived).expect("value should fit")).await;
+    }
+    let arrivals = upstream.requests();
+    let first = arrivals[..expected].iter();
+    let from_small_scopes =
+        first.filter(|arrival| arrival.headers["x-account-id"].as_bytes().starts_with(b"few-")).count();
+    assert_eq!(from_small_scopes, 10 * few, "of the first {expected}");
+    eprintln!("{many} queued operations; the second half added {growth} bytes");
+    assert!(growth < 24 * 1024 * 1024, "memory grew by {growth} bytes for {many} queued operations");
+}

@@ -1,0 +1,311 @@
+//! HTTP/2 clients: concurrent streams, resets, early responses and shutdown.
+
+use std::io;
+
+use bytes::Bytes;
+use oncekey_testkit::frames::{StreamOutcome, encode_headers, flag, kind};
+use oncekey_testkit::{
+    CountingUpstream, FrameClient, Http2Client, TEST_TIMEOUT, TestRequest, collect_response, wait_until,
+};
+use tokio::task::JoinSet;
+
+use super::harness::{Gateway, order};
+
+impl Gateway {
+    async fn http2(&self) -> Http2Client {
+        Http2Client::connect(self.address).await.expect("connect")
+    }
+
+    async fn frame_client(&self) -> FrameClient {
+        FrameClient::connect(self.address).await.expect("connect")
+    }
+}
+
+/// Encodes the header block of an order for account `acc-1`, with extra headers.
+fn order_head(key: &str, extra: &[(&str, &str)]) -> Vec<u8> {
+    let mut headers = vec![
+        (":method", "POST"),
+        (":scheme", "http"),
+        (":authority", "api.example"),
+        (":path", "/orders"),
+        ("x-account-id", "acc-1"),
+        ("idempotency-key", key),
+        ("content-type", "application/json"),
+    ];
+    headers.extend_from_slice(extra);
+    encode_headers(&headers)
+}
+
+#[tokio::test]
+async fn request_is_translated_to_http1_and_executed_once() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let client = gateway.http2().await;
+    let call = order("k").header("cookie", "a=1").header("cookie", "b=2").header("te", "trailers");
+    let (first, replay) = (client.call(&call).await.expect("response"), client.call(&call).await.expect("response"));
+    assert_eq!((first.status.as_u16(), first.is_replay()), (201, false), "{first:?}");
+    assert_eq!((replay.status.as_u16(), replay.is_replay(), &replay.body), (201, true, &first.body));
+    // The HTTP version does not affect the fingerprint.
+    assert!(gateway.send(&call).await.is_replay());
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+    let headers = &upstream.requests()[0].headers;
+    for (name, value) in [
+        ("host", &*gateway.address.to_string()),
+        ("via", "2.0 oncekey"),
+        ("x-forwarded-proto", "http"),
+        ("x-forwarded-for", "127.0.0.1"),
+        ("cookie", "a=1; b=2"),
+        ("content-length", "15"),
+    ] {
+        assert!(headers.get_all(name).iter().eq([value]), "{name}: {headers:?}");
+    }
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn concurrent_streams_execute_once() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    let client = gateway.http2().await;
+    let call = order("one").header("x-test-gate", "one");
+    let mut responses = JoinSet::new();
+    for _ in 0..20 {
+        let (response, mut body) = client.open(&call, false).await.expect("stream");
+        body.send_data(Bytes::from_static(b"{\"amount\":1200}"), true).expect("send");
+        responses.spawn(async move {
+            collect_response(response.await.expect("response")).await.expect("complete response")
+        });
+    }
+    upstream.wait_for_requests(1).await;
+    upstream.open_gate("one");
+    let responses = responses.join_all().await;
+    assert!(responses.iter().all(|response| response.status == 201 && response.body == responses[0].body));
+    assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
+    assert_eq!(upstream.executions("acc-1", "one"), 1);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn reset_does_not_cancel_complete_request() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let mut client = gateway.frame_client().await;
+    client.head(1, order_head("k", &[("x-test-gate", "k")]), false).await.expect("send");
+    client.data(1, "{\"amount\":1200}", true).await.expect("send");
+    upstream.wait_for_requests(1).await;
+    client.reset(1).await.expect("send");
+    // A later request on the connection shows that the reset has been processed.
+    client
+        .head(3, encode_headers(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]), true)
+        .await
+        .expect("send");
+    assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(200));
+    upstream.open_gate("k");
+    let replay = wait_until("the outcome", async || {
+        let response = gateway.send(&order("k").header("x-test-gate", "k")).await;
+        (response.status == 201).then_some(response)
+    })
+    .await;
+    assert!(replay.is_replay());
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+    drop(client);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn reset_during_body_creates_no_claim() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let mut client = gateway.frame_client().await;
+    client.head(1, order_head("k", &[]), false).await.expect("send");
+    client.data(1, "{\"amount\":12", false).await.expect("send");
+    client.reset(1).await.expect("send");
+    client.head(3, order_head("k", &[]), false).await.expect("send");
+    client.data(3, "{\"amount\":1300}", true).await.expect("send");
+    assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(201));
+    assert_eq!(upstream.total(), 1, "{:?}", upstream.requests());
+    drop(client);
+    gateway.stop().await;
+}
+
+/// Some clients abort with `NO_ERROR`, which must not be mistaken for `END_STREAM`.
+#[tokio::test]
+async fn no_error_reset_does_not_complete_body() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    for (key, length) in [("open", None), ("length", Some(("content-length", "15")))] {
+        let mut client = gateway.frame_client().await;
+        client.head(1, order_head(key, length.as_slice()), false).await.expect("send");
+        client.data(1, "{\"amount\":12", false).await.expect("send");
+        client.ping().await;
+        client.send(kind::RST_STREAM, 0, 1, 0_u32.to_be_bytes()).await.expect("send");
+        client.head(3, order_head(key, &[]), false).await.expect("send");
+        client.data(3, "{\"amount\":1200}", true).await.expect("send");
+        assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(201), "{key}");
+        assert_eq!(upstream.executions("acc-1", key), 1, "{:?}", upstream.requests());
+    }
+    // For an unprotected request, the upstream must see that the body is truncated.
+    let mut client = gateway.frame_client().await;
+    let put = [(":method", "PUT"), (":scheme", "http"), (":authority", "a"), (":path", "/f"), ("x-test-body", "none")];
+    client.head(1, encode_headers(&put), false).await.expect("send");
+    client.data(1, "half", false).await.expect("send");
+    upstream.wait_for_requests(3).await;
+    client.send(kind::RST_STREAM, 0, 1, 0_u32.to_be_bytes()).await.expect("send");
+    client.head(3, encode_headers(&put), true).await.expect("send");
+    assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(200));
+    drop(client);
+    gateway.stop().await;
+    assert_eq!(upstream.bodies(), 3, "only the two orders and the empty PUT should have complete bodies");
+}
+
+#[tokio::test]
+async fn disconnect_during_body_creates_no_claim() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let mut client = gateway.frame_client().await;
+    client.head(1, order_head("k", &[]), false).await.expect("send");
+    client.data(1, "{\"amount\":12", false).await.expect("send");
+    drop(client);
+    let response = gateway.send(&order("k")).await;
+    assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
+    assert_eq!(upstream.total(), 1);
+    gateway.stop().await;
+}
+
+/// The reset tells the client to stop sending the body. The connection stays usable.
+#[tokio::test]
+async fn early_response_resets_stream_with_no_error() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_request = \"8KiB\"\n").await;
+    let mut client = gateway.frame_client().await;
+    for (stream, key, length, status) in
+        [(1, "long", Some("20000"), 413), (3, "chunks", None, 413), (5, "not a key", Some("15"), 400)]
+    {
+        let length: Vec<_> = length.map(|length| ("content-length", length)).into_iter().collect();
+        client.head(stream, order_head(key, &length), false).await.expect("send");
+        if key == "chunks" {
+            client.data(stream, vec![b'x'; 9000], false).await.expect("send");
+        }
+        let outcome = client.outcome(stream).await.expect("frames");
+        assert_eq!(outcome, StreamOutcome::Response(status), "{key}");
+        assert_eq!(client.reset_code(stream).await.expect("frames"), Some(0), "{key}");
+        // Data that was already in flight is ignored.
+        client.data(stream, "x", true).await.expect("send");
+    }
+    client.head(7, order_head("k", &[]), false).await.expect("send");
+    client.data(7, "{\"amount\":1200}", true).await.expect("send");
+    assert_eq!(client.outcome(7).await.expect("frames"), StreamOutcome::Response(201));
+    assert_eq!(upstream.total(), 1);
+    drop(client);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn expect_header_is_not_forwarded() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let client = gateway.http2().await;
+    let response = client.call(&order("k").header("expect", "100-continue")).await.expect("response");
+    assert_eq!(response.status, 201);
+    assert!(!upstream.requests()[0].headers.contains_key("expect"));
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn response_trailers_are_forwarded() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let call = TestRequest::get("/a").header("te", "trailers").header("x-test-framing", "chunked");
+    let response = gateway.http2().await.call(&call.header("x-test-trailer", "X-Sum: 42")).await.expect("response");
+    assert_eq!((response.status.as_u16(), response.trailers["x-sum"].to_str().expect("string")), (200, "42"));
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn large_bodies_are_streamed() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let client = gateway.http2().await;
+    let sent = vec![7; 8 * 1024 * 1024];
+    let response = client.call(&TestRequest::new(http::Method::PUT, "/f").body(sent)).await.expect("response");
+    assert_eq!(response.status, 200);
+    upstream.wait_for_bodies(1).await;
+    assert_eq!(upstream.requests()[0].headers["transfer-encoding"], "chunked");
+    let response = client.call(&TestRequest::get("/f").header("x-test-body-bytes", "8388608")).await.expect("response");
+    assert!(response.body == oncekey_testkit::payload(2, 8_388_608));
+    gateway.stop().await;
+}
+
+/// The first GOAWAY announces the shutdown. The second gives the last accepted stream.
+#[tokio::test]
+async fn shutdown_sends_two_goaways_and_finishes_streams() {
+    let upstream = CountingUpstream::start().await;
+    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let mut client = gateway.frame_client().await;
+    client.head(1, order_head("k", &[("x-test-gate", "k")]), false).await.expect("send");
+    client.data(1, "{\"amount\":1200}", true).await.expect("send");
+    upstream.wait_for_requests(1).await;
+    let idle = gateway.http2().await;
+    gateway.process.terminate().expect("SIGTERM");
+    assert_eq!(read_goaway(&mut client).await, (0x7fff_ffff, 0));
+    assert_eq!(read_goaway(&mut client).await, (1, 0));
+    assert!(idle.wait_for_close().await.is_none(), "idle connection should close cleanly");
+    // Later streams are not processed, so the client can retry them elsewhere.
+    client.head(3, order_head("late", &[]), false).await.expect("send");
+    client.data(3, "{\"amount\":1200}", true).await.expect("send");
+    upstream.open_gate("k");
+    let mut responded = false;
+    while let Some(frame) = client.read().await.expect("frames") {
+        assert!(frame.stream != 3 || frame.kind == kind::RST_STREAM, "{frame:?}");
+        responded |= frame.stream == 1 && frame.flags & flag::END_STREAM != 0;
+    }
+    assert!(responded);
+    assert_eq!(upstream.total(), 1, "{:?}", upstream.requests());
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+}
+
+/// Reads until the next GOAWAY. Returns its last stream ID and error code.
+async fn read_goaway(client: &mut FrameClient) -> (u32, u32) {
+    loop {
+        let frame = client.read().await.expect("frames").expect("GOAWAY before close");
+        if frame.kind == kind::GOAWAY {
+            let number =
+                |offset: usize| u32::from_be_bytes(frame.payload[offset..offset + 4].try_into().expect("four bytes"));
+            return (number(0), number(4));
+        }
+    }
+}
+
+/// A client that ignores pings must not use up the whole drain timeout.
+#[tokio::test]
+async fn unresponsive_client_does_not_delay_shutdown() {
+    let upstream = CountingUpstream::start().await;
+    let mut gateway = Gateway::start(&upstream.url(), "drain = \"1h\"\n").await;
+    let mut silent = gateway.frame_client().await;
+    assert_eq!(silent.read().await.expect("frames").expect("settings").kind, kind::SETTINGS);
+    let mut partial = gateway.raw().await;
+    partial.write("PRI * HT").await.expect("send");
+    gateway.process.terminate().expect("SIGTERM");
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    drop((silent, partial));
+}
+
+#[tokio::test]
+async fn max_streams_is_enforced() -> io::Result<()> {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "max_streams = 3\n").await;
+    let mut client = gateway.frame_client().await;
+    for stream in [1, 3, 5, 7] {
+        client.head(stream, order_head(&stream.to_string(), &[("x-test-gate", "g")]), false).await?;
+        client.data(stream, "{}", true).await?;
+    }
+    // `REFUSED_STREAM`: the request was not processed and can be retried.
+    assert_eq!(client.outcome(7).await?, StreamOutcome::Reset(7));
+    upstream.wait_for_requests(3).await;
+    upstream.open_gate("g");
+    assert_eq!(client.outcome(5).await?, StreamOutcome::Response(201));
+    assert_eq!(upstream.total(), 3);
+    drop(client);
+    gateway.stop().await;
+    Ok(())
+}

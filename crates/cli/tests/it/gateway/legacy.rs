@@ -1,0 +1,231 @@
+//! Regression tests for bugs in the legacy implementation, and the import of its table.
+//!
+//! The legacy code inserted a PostgreSQL row, ran the handler and updated the row, all in one transaction.
+
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{CountingUpstream, LEGACY_TABLE, TestRequest, TestResponse};
+use tokio::task::JoinSet;
+
+use super::harness::{Gateway, order};
+
+async fn start_gateway(upstream: &CountingUpstream, settings: &str) -> (String, Gateway) {
+    let database = POSTGRES_15.database().await.expect("create database");
+    let gateway = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), settings).await;
+    (database, gateway)
+}
+
+fn summary(response: &TestResponse) -> (u16, bool, Option<&str>) {
+    (response.status.as_u16(), response.is_replay(), response.problem())
+}
+
+/// Legacy bug: both `INSERT 0 1` and `INSERT 0 0` counted as a successful claim.
+#[tokio::test]
+async fn duplicates_are_replayed() {
+    let upstream = CountingUpstream::start().await;
+    let (_, gateway) = start_gateway(&upstream, "").await;
+    let first = gateway.send(&order("k")).await;
+    assert_eq!(summary(&first), (201, false, None));
+    let mut duplicates = JoinSet::new();
+    for _ in 0..20 {
+        let client = gateway.client();
+        duplicates.spawn(async move { client.call(&order("k")).await.expect("response") });
+    }
+    for duplicate in duplicates.join_all().await {
+        assert_eq!((summary(&duplicate), &duplicate.body), ((201, true, None), &first.body));
+    }
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+}
+
+/// Legacy bug: a duplicate blocked in its `INSERT` and held a pooled connection.
+#[tokio::test]
+async fn waiters_do_not_hold_connections() {
+    let upstream = CountingUpstream::start().await;
+    let (database, gateway) = start_gateway(&upstream, "[defaults]\nwait = \"20s\"\nmax_waiters = 64\n").await;
+    let slow = order("slow").header("x-test-gate", "slow");
+    let mut requests = JoinSet::new();
+    for _ in 0..51 {
+        let (client, slow) = (gateway.client(), slow.clone());
+        requests.spawn(async move { client.call(&slow).await.expect("response") });
+    }
+    upstream.wait_for_requests(1).await;
+    // Other keys proceed while duplicates wait, and no transaction stays open.
+    for n in 0..50 {
+        assert_eq!(summary(&gateway.send(&order(&format!("other-{n}"))).await), (201, false, None));
+    }
+    let open = format!(
+        "DO $$ BEGIN IF EXISTS (SELECT FROM pg_stat_activity WHERE datname = '{database}' AND pid <> pg_backend_pid() \
+         AND state LIKE 'idle in transaction%') OR EXISTS (SELECT FROM pg_stat_activity WHERE datname = '{database}' \
+         AND wait_event_type = 'Lock') THEN RAISE 'open transaction or lock wait'; END IF; END $$"
+    );
+    POSTGRES_15.execute(&database, &open).await.expect("no open transactions or lock waits");
+    let connections = format!(
+        "DO $$ BEGIN IF (SELECT count(*) FROM pg_stat_activity WHERE datname = '{database}' AND pid <> pg_backend_pid()) > 8 \
+         THEN RAISE 'a waiter holds a connection'; END IF; END $$"
+    );
+    POSTGRES_15.execute(&database, &connections).await.expect("waiters should not hold connections");
+    assert!(requests.try_join_next().is_none(), "all requests should still be waiting");
+    upstream.open_gate("slow");
+    let responses = requests.join_all().await;
+    assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
+    assert!(responses.iter().all(|response| response.status == 201 && response.body == responses[0].body));
+    assert_eq!(upstream.executions("acc-1", "slow"), 1);
+}
+
+/// Legacy bug: `expires_at` was never read, so a key lived until the next purge.
+#[tokio::test]
+async fn expired_record_counts_as_absent() {
+    let upstream = CountingUpstream::start().await;
+    let (database, gateway) = start_gateway(&upstream, "cache_for = \"0s\"\n[sweep]\nevery = \"1h\"\n").await;
+    assert_eq!(summary(&gateway.send(&order("k")).await), (201, false, None));
+    assert_eq!(summary(&gateway.send(&order("k")).await), (201, true, None));
+    let past = "UPDATE idempotency_keys SET expires_at = now() - interval '1 second'";
+    POSTGRES_15.execute(&database, past).await.expect("expire record");
+    assert_eq!(summary(&gateway.send(&order("k")).await), (201, false, None));
+    assert_eq!(upstream.executions("acc-1", "k"), 2);
+}
+
+/// Legacy bug: the fingerprint covered only the path and body.
+#[tokio::test]
+async fn fingerprint_includes_query() {
+    let upstream = CountingUpstream::start().await;
+    let (_, gateway) = start_gateway(&upstream, "").await;
+    let pay =
+        |query: &str| TestRequest::post(format!("/orders?{query}")).scope("acc-1").key("k").json(r#"{"amount":1}"#);
+    assert_eq!(summary(&gateway.send(&pay("currency=EUR")).await), (201, false, None));
+    assert_eq!(summary(&gateway.send(&pay("currency=USD")).await), (409, false, Some("key-reused")));
+    assert_eq!(summary(&gateway.send(&pay("currency=EUR")).await), (201, true, None));
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+}
+
+/// Legacy bug: JSONB rejects NUL, so the handler ran but its response was replaced by a 500.
+#[tokio::test]
+async fn nul_in_json_is_replayed() {
+    let upstream = CountingUpstream::start().await;
+    let (_, gateway) = start_gateway(&upstream, "").await;
+    let nul = TestRequest::post("/orders")
+        .scope("acc-1")
+        .key("k")
+        .json(r#"{"note":"a\u0000b"}"#)
+        .header("x-test-body", "echo");
+    let first = gateway.send(&nul).await;
+    assert_eq!((summary(&first), &first.body[..]), ((201, false, None), &br#"{"note":"a\u0000b"}"#[..]));
+    let retry = gateway.send(&nul).await;
+    assert_eq!((summary(&retry), &retry.body), ((201, true, None), &first.body));
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+}
+
+/// Legacy bug: JSONB normalized numbers, duplicate members, escapes and member order.
+#[tokio::test]
+async fn replay_preserves_exact_bytes() {
+    let upstream = CountingUpstream::start().await;
+    let (_, gateway) = start_gateway(&upstream, "").await;
+    for (n, body) in [
+        r#"{"b": 1.0, "a": 1e2}"#,
+        r#"{"a":1,"a":2}"#,
+        "{\"name\":\"Zoë \\u00e9 😀\"}",
+        r#"{"z":1,"y":2, "n":12345678901234567890.0}"#,
+        "no JSON at all\n",
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let echo =
+            TestRequest::post("/orders").scope("acc-1").key(&format!("k-{n}")).json(body).header("x-test-body", "echo");
+        let (first, retry) = (gateway.send(&echo).await, gateway.send(&echo).await);
+        assert_eq!((summary(&first), &first.body[..]), ((201, false, None), body.as_bytes()));
+        assert_eq!((summary(&retry), &retry.body[..]), ((201, true, None), body.as_bytes()));
+        assert_eq!(retry.header("content-type"), first.header("content-type"));
+    }
+}
+
+/// Legacy bug: a handler error rolled back the `failed` row and its fingerprint.
+#[tokio::test]
+async fn failed_record_keeps_fingerprint() {
+    let upstream = CountingUpstream::start().await;
+    let (_, gateway) = start_gateway(&upstream, "").await;
+    assert_eq!(summary(&gateway.send(&order("k").header("x-test-status", "429")).await), (429, false, None));
+    let listed = gateway.run_cli(&["records", "list", "--state", "failed", "--json"]);
+    let listed: serde_json::Value = serde_json::from_slice(&listed.stdout).expect("JSON");
+    assert_eq!(listed["records"].as_array().map(Vec::len), Some(1), "{listed}");
+    let other = TestRequest::post("/orders").scope("acc-1").key("k").json(r#"{"amount":999}"#);
+    assert_eq!(summary(&gateway.send(&other).await), (409, false, Some("key-reused")));
+    assert_eq!(summary(&gateway.send(&order("k")).await), (201, false, None));
+    assert_eq!(upstream.executions("acc-1", "k"), 2);
+}
+
+/// Legacy bug: the purge deleted rows of running requests, so their retries ran concurrently.
+#[tokio::test]
+async fn sweep_keeps_running_records() {
+    let upstream = CountingUpstream::start().await;
+    let (database, gateway) = start_gateway(&upstream, "[defaults]\nwait = \"0s\"\n").await;
+    let slow = order("slow").header("x-test-gate", "slow");
+    let (client, call) = (gateway.client(), slow.clone());
+    let mut requests = JoinSet::new();
+    requests.spawn(async move { client.call(&call).await.expect("response") });
+    upstream.wait_for_requests(1).await;
+    // Backdate the row's timestamps far beyond any TTL.
+    let old = "UPDATE idempotency_keys SET created_at = now() - interval '99 days', started_at = now() - interval '99 days', \
+               sweep_at = now() - interval '90 days'";
+    POSTGRES_15.execute(&database, old).await.expect("backdate record");
+    let swept = gateway.run_cli(&["sweep"]);
+    assert!(swept.status.success(), "{}", String::from_utf8_lossy(&swept.stderr));
+    assert_eq!(gateway.send(&slow).await.status, 202);
+    upstream.open_gate("slow");
+    assert_eq!(
+        summary(&requests.join_next().await.expect("at least one item").expect("join task")),
+        (201, false, None)
+    );
+    assert_eq!(summary(&gateway.send(&slow).await), (201, true, None));
+    assert_eq!(upstream.executions("acc-1", "slow"), 1);
+}
+
+/// Two nodes start concurrently on a legacy table with rows in every state.
+#[tokio::test]
+async fn legacy_table_is_imported_and_served() {
+    let upstream = CountingUpstream::start().await;
+    let database = POSTGRES_15.database().await.expect("create database");
+    // Legacy hashes are the SHA-256 of either the body or `METHOD:path:body`.
+    let sql = format!(
+        "{LEGACY_TABLE}; INSERT INTO idempotency_keys \
+             (account_id, idempotency_key, request_hash, status, response_status, response_body, expires_at) \
+         SELECT 'acc-1', k, encode(sha256(convert_to(h, 'UTF8')), 'hex'), s, c, b::jsonb, now() + e * interval '1 hour' \
+         FROM (VALUES \
+             ('done', '{{\"amount\":1200}}', 'completed', 201, '{{\"order\": 7}}', 1), \
+             ('joined', 'POST:/orders:{{\"amount\":1200}}', 'completed', 201, '{{\"order\": 8}}', 1), \
+             ('strange', 'of another formula', 'completed', 201, '{{\"order\": 9}}', 1), \
+             ('failed', '{{\"amount\":1200}}', 'failed', 500, NULL, 1), \
+             ('failed-otherwise', 'of another formula', 'failed', NULL, NULL, 1), \
+             ('running', '{{\"amount\":1200}}', 'processing', NULL, NULL, 1), \
+             ('old', '{{\"amount\":1200}}', 'completed', 201, '{{}}', -1)) AS rows (k, h, s, c, b, e)"
+    );
+    POSTGRES_15.execute(&database, &sql).await.expect("create legacy table");
+    let (store, url) = (POSTGRES_15.url(&database), upstream.url());
+    let (one, two) = tokio::join!(Gateway::on_store(&store, &url, ""), Gateway::on_store(&store, &url, ""));
+    for gateway in [&one, &two] {
+        for (key, body) in [("done", r#"{"order": 7}"#), ("joined", r#"{"order": 8}"#)] {
+            let replay = gateway.send(&order(key)).await;
+            assert_eq!((summary(&replay), &replay.body[..]), ((201, true, None), body.as_bytes()), "{key}");
+            assert_eq!(replay.header("content-type"), Some("application/json"));
+        }
+        let reformatted = TestRequest::post("/orders").scope("acc-1").key("done").json(" { \"amount\" : 1200 } ");
+        assert_eq!(summary(&gateway.send(&reformatted).await), (201, true, None));
+        let other = TestRequest::post("/orders").scope("acc-1").key("done").json(r#"{"amount":1201}"#);
+        assert_eq!(summary(&gateway.send(&other).await), (409, false, Some("key-reused")));
+        for key in ["strange", "failed-otherwise"] {
+            assert_eq!(summary(&gateway.send(&order(key)).await), (409, false, Some("key-reused")), "{key}");
+        }
+        assert_eq!(summary(&gateway.send(&order("running")).await), (504, false, Some("outcome-unknown")));
+    }
+    for key in ["done", "joined", "strange", "failed-otherwise", "running"] {
+        assert_eq!(upstream.executions("acc-1", key), 0, "{key}");
+    }
+    // Failed and expired records execute once more.
+    for key in ["failed", "old"] {
+        assert_eq!(summary(&one.send(&order(key)).await), (201, false, None), "{key}");
+        assert_eq!(summary(&two.send(&order(key)).await), (201, true, None), "{key}");
+        assert_eq!(upstream.executions("acc-1", key), 1);
+    }
+    // The same key in another account is a separate operation.
+    let another = TestRequest::post("/orders").scope("acc-2").key("done").json(r#"{"amount":1200}"#);
+    assert_eq!(summary(&one.send(&another).await), (201, false, None));
+}

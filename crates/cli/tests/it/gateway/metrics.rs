@@ -1,0 +1,257 @@
+//! The `/metrics` endpoint. Counters exist from startup, and each request counts under exactly one outcome.
+
+use std::collections::BTreeMap;
+
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{CountingUpstream, TestRequest, by_tier, free_address, wait_until};
+use tokio::task::JoinSet;
+
+use super::harness::{Gateway, order};
+use crate::server;
+
+const OUTCOMES: [&str; 22] = [
+    "executed",
+    "replayed",
+    "waited",
+    "mismatch",
+    "in_progress",
+    "unknown",
+    "failed",
+    "rejected",
+    "no_key",
+    "unguarded",
+    "store_error",
+    // Asynchronous routes.
+    "accepted",
+    // Shadow mode.
+    "shadow_executed",
+    "shadow_replayed",
+    "shadow_waited",
+    "shadow_mismatch",
+    "shadow_in_progress",
+    "shadow_unknown",
+    "shadow_failed",
+    "shadow_rejected",
+    "shadow_store_error",
+    "shadow_missed",
+];
+
+type Counters = BTreeMap<String, u64>;
+
+/// Returns a metric's values, keyed by label set (`route="…",outcome="…"`).
+async fn counters(gateway: &Gateway, name: &str) -> Counters {
+    let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+    let values = text.lines().filter_map(|line| {
+        let (labels, value) = line.strip_prefix(name)?.strip_prefix('{')?.split_once("} ")?;
+        Some((labels.to_owned(), value.parse().expect("count")))
+    });
+    values.collect()
+}
+
+fn find_counter(counters: &Counters, route: &str, label: &str) -> Option<u64> {
+    let has =
+        |labels: &&String| labels.contains(&format!("route=\"{route}\"")) && labels.contains(&format!("=\"{label}\""));
+    counters.keys().find(has).map(|labels| counters[labels])
+}
+
+#[tokio::test]
+async fn route_counters_start_at_zero() {
+    let upstream = CountingUpstream::start().await;
+    let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    let problems = counters(&gateway, "oncekey_problems_total").await;
+    for route in ["/orders", "/payments/{id}"] {
+        for outcome in OUTCOMES {
+            assert_eq!(find_counter(&requests, route, outcome), Some(0), "{route} {outcome}");
+        }
+        for code in [
+            "key-missing",
+            "key-invalid",
+            "scope-missing",
+            "scope-invalid",
+            "request-invalid",
+            "key-reused",
+            "in-progress",
+            "body-too-large",
+            "response-not-stored",
+            "upstream-unreachable",
+            "outcome-unknown",
+            "store-unavailable",
+            "overloaded",
+            "record-unreadable",
+        ] {
+            assert_eq!(find_counter(&problems, route, code), Some(0), "{route} {code}");
+        }
+    }
+    assert_eq!(find_counter(&requests, "-", "unguarded"), Some(0));
+    assert_eq!(requests.len(), 2 * OUTCOMES.len() + 1, "{requests:?}");
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn counters_match_client_outcomes() {
+    let upstream = CountingUpstream::start().await;
+    let settings =
+        "[defaults]\nwait = \"50s\"\nmax_waiters = 3\nmax_request = \"1KiB\"\n[[route]]\npath = \"/orders\"\n";
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut problems: BTreeMap<&str, u64> = BTreeMap::new();
+    let keyless = || TestRequest::post("/orders").scope("acc-1").json("{}");
+    let cases = [
+        ("executed", None, order("a")),
+        ("executed", None, order("b").header("x-test-status", "422")),
+        ("replayed", None, order("a")),
+        ("replayed", None, order("b")),
+        ("mismatch", Some("key-reused"), TestRequest::post("/orders").scope("acc-1").key("a").json("{}")),
+        ("failed", None, order("c").header("x-test-status", "429")),
+        ("executed", None, order("c")),
+        ("unknown", Some("outcome-unknown"), order("d").header("x-test-cut", "rst")),
+        ("unknown", Some("outcome-unknown"), order("d")),
+        ("unknown", None, order("e").header("x-test-status", "502")),
+        ("rejected", Some("key-invalid"), keyless().header("idempotency-key", "a b")),
+        ("rejected", Some("scope-missing"), TestRequest::post("/orders").key("a")),
+        (
+            "rejected",
+            Some("body-too-large"),
+            TestRequest::post("/orders").scope("acc-1").key("f").body(vec![b' '; 1025]),
+        ),
+        ("executed", None, TestRequest::post("/orders").scope("acc-1").key("g").header("x-test-body-bytes", "2000000")),
+        ("replayed", Some("response-not-stored"), TestRequest::post("/orders").scope("acc-1").key("g")),
+        ("no_key", None, keyless()),
+        ("unguarded", None, TestRequest::get("/orders").key("a").scope("acc-1")),
+        ("unguarded", None, TestRequest::post("/elsewhere").key("a").scope("acc-1")),
+    ];
+    for (outcome, problem, call) in cases {
+        let response = gateway.send(&call).await;
+        assert_eq!(response.problem(), problem, "{outcome}: {response:?}");
+        *expected.entry(outcome).or_default() += 1;
+        if let Some(code) = problem {
+            *problems.entry(code).or_default() += 1;
+        }
+    }
+    let before = upstream.total();
+    let mut clients = JoinSet::new();
+    for number in 0..5 {
+        let client = gateway.client();
+        clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+        if number == 0 {
+            upstream.wait_for_requests(before + 1).await;
+        }
+    }
+    let overflow = clients.join_next().await.expect("client").expect("join task");
+    assert_eq!(overflow.problem(), Some("in-progress"));
+    upstream.open_gate("g");
+    assert!(clients.join_all().await.iter().all(|response| response.status == 201));
+    for (outcome, count) in [("executed", 1), ("waited", 3), ("in_progress", 1)] {
+        *expected.entry(outcome).or_default() += count;
+    }
+    problems.insert("in-progress", 1);
+
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    for outcome in OUTCOMES {
+        // Unprotected requests count under the route `-`, and no request failed open.
+        let count = expected.get(outcome).copied().filter(|_| outcome != "unguarded").unwrap_or(0);
+        assert_eq!(find_counter(&requests, "/orders", outcome), Some(count), "{outcome}");
+    }
+    assert_eq!(find_counter(&requests, "-", "unguarded"), Some(2));
+    assert_eq!(requests.values().sum::<u64>(), 18 + 5, "each request counts once");
+    let problem_counts = counters(&gateway, "oncekey_problems_total").await;
+    for (code, count) in &problems {
+        assert_eq!(find_counter(&problem_counts, "/orders", code), Some(*count), "{code}");
+    }
+    assert_eq!(problem_counts.values().sum::<u64>(), problems.values().sum::<u64>());
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn unreachable_upstream_counts_as_failed() {
+    let closed_port = free_address().expect("allocate port");
+    let gateway = Gateway::start(&format!("http://{closed_port}"), "").await;
+    for _ in 0..2 {
+        let response = gateway.send(&order("k")).await;
+        assert_eq!((response.status.as_u16(), response.problem()), (502, Some("upstream-unreachable")));
+        assert_eq!(response.header("retry-after"), Some("2"));
+    }
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    assert_eq!(find_counter(&requests, "*", "failed"), Some(2));
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn exposes_version_and_guarantee_level() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let build = counters(&gateway, "oncekey_build_info").await;
+    assert_eq!(build.keys().collect::<Vec<_>>(), [&format!("version=\"{}\"", env!("CARGO_PKG_VERSION"))]);
+    let class = gateway.admin_get("/api/stats").await.json()["class"].as_str().expect("guarantee level").to_owned();
+    let classes = counters(&gateway, "oncekey_promise_class").await;
+    let effective: Vec<_> =
+        classes.iter().filter(|(_, value)| **value == 1).map(|(labels, _)| labels.clone()).collect();
+    assert_eq!(effective, [format!("class=\"{class}\"")]);
+    gateway.stop().await;
+}
+
+/// Asserts that the gauges converge on the store's contents and the in-flight requests.
+async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
+    for n in 0..5 {
+        gateway.send(&order(&format!("done-{n}"))).await;
+    }
+    gateway.send(&order("cut").header("x-test-cut", "rst")).await;
+    let client = gateway.client();
+    let mut clients = JoinSet::new();
+    clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+    upstream.wait_for_requests(7).await;
+    let client = gateway.client();
+    clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+    let expected = ["oncekey_inflight 1", "oncekey_waiters 1", "oncekey_store_up 1", "oncekey_async_backlog 0"];
+    let records = [("processing", 1), ("completed", 5), ("failed", 0), ("unknown", 1)];
+    wait_until("the gauges", || async {
+        let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+        let has = |line: &str| text.lines().any(|other| other == line);
+        let counts_match =
+            records.iter().all(|(state, count)| has(&format!("oncekey_records{{state=\"{state}\"}} {count}")));
+        let value = |name: &str| -> f64 {
+            let line =
+                text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')).expect("value should exist");
+            line.parse().expect("number")
+        };
+        let nonzero = value("oncekey_processing_oldest_seconds") > 0.0 && value("oncekey_store_bytes") > 0.0;
+        (counts_match && nonzero && expected.iter().all(|line| has(line))).then_some(())
+    })
+    .await;
+    upstream.open_gate("g");
+    clients.join_all().await;
+}
+
+#[tokio::test]
+async fn gauges_match_sqlite_store() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    assert_gauges(&gateway, &upstream).await;
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn gauges_match_postgres_store() {
+    let upstream = CountingUpstream::start().await;
+    let store = POSTGRES_15.url(&server::database().await);
+    let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    assert_gauges(&gateway, &upstream).await;
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn keys_and_scopes_do_not_add_series() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
+    let lines = async || String::from_utf8_lossy(&gateway.admin_get("/metrics").await.body).lines().count();
+    let before = lines().await;
+    let client = gateway.client();
+    for n in 0..by_tier(100, 1000) {
+        let call = TestRequest::post("/orders").scope(&format!("acc-{n}")).key(&format!("key-{n}")).json("{}");
+        assert_eq!(client.call(&call).await.expect("response").status, 201);
+    }
+    assert_eq!(lines().await, before);
+    gateway.stop().await;
+}

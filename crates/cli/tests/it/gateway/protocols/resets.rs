@@ -1,0 +1,99 @@
+//! Client stream resets at each request phase and with each relevant error code, using HTTP/2 on both sides.
+
+use oncekey_testkit::frames::StreamOutcome;
+use oncekey_testkit::wait_until;
+
+use super::*;
+
+const NO_ERROR: u32 = 0;
+const INTERNAL_ERROR: u32 = 2;
+const REFUSED_STREAM: u32 = 7;
+const CANCEL: u32 = 8;
+
+/// How far the request has progressed when it is reset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    Head,
+    Body,
+    /// The upstream is processing the complete request.
+    Executing,
+    /// The complete request is waiting for a duplicate to finish.
+    Waiting,
+    /// Part of the response has been sent.
+    Responding,
+}
+
+impl Phase {
+    const ALL: [Self; 5] = [Self::Head, Self::Body, Self::Executing, Self::Waiting, Self::Responding];
+
+    fn is_complete(self) -> bool {
+        !matches!(self, Self::Head | Self::Body)
+    }
+}
+
+fn head(key: &str, gate: &str, phase: Phase) -> Vec<u8> {
+    // Block a streamed response within its body, and others before the head.
+    let (path, gate_header) =
+        if phase == Phase::Responding { ("/streamed", "x-test-body-gate") } else { ("/orders", "x-test-gate") };
+    encode_headers(&[
+        (":method", "POST"),
+        (":scheme", "http"),
+        (":authority", "a"),
+        (":path", path),
+        ("x-account-id", "acc-1"),
+        ("idempotency-key", key),
+        ("x-test-body-bytes", "20000"),
+        (gate_header, gate),
+    ])
+}
+
+#[tokio::test]
+async fn reset_discards_only_incomplete_requests() {
+    let upstream = CountingUpstream::start_http2().await;
+    let settings = "upstream_http = \"2\"\n[[route]]\npath = \"/streamed\"\nstream = true\n[[route]]\n";
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    for (phase, code) in Phase::ALL
+        .into_iter()
+        .flat_map(|phase| [NO_ERROR, INTERNAL_ERROR, REFUSED_STREAM, CANCEL].map(|code| (phase, code)))
+    {
+        let key = format!("{phase:?}-{code}");
+        let mut client = FrameClient::connect(gateway.address).await.expect("connect");
+        let before = upstream.total();
+        client.head(1, head(&key, &key, phase), false).await.expect("send");
+        match phase {
+            Phase::Head => {}
+            Phase::Body => client.data(1, "hal", false).await.expect("send"),
+            _ => {
+                client.data(1, "half", true).await.expect("send");
+                upstream.wait_for_requests(before + 1).await;
+            }
+        }
+        if phase == Phase::Waiting {
+            client.head(3, head(&key, &key, phase), false).await.expect("send");
+            client.data(3, "half", true).await.expect("send");
+        }
+        if phase == Phase::Responding {
+            while client.read().await.expect("frames").expect("partial response").kind != kind::DATA {}
+        }
+        client.ping().await;
+        let stream = if phase == Phase::Waiting { 3 } else { 1 };
+        client.send(kind::RST_STREAM, 0, stream, code.to_be_bytes()).await.expect("send");
+        client.ping().await;
+        assert_eq!(upstream.total() - before, u32::from(phase.is_complete()), "{key}");
+        upstream.open_gate(&key);
+        let status = wait_until("the outcome", async || {
+            let mut retry = FrameClient::connect(gateway.address).await.expect("connect");
+            retry.head(1, head(&key, &key, phase), false).await.expect("send");
+            retry.data(1, "half", true).await.expect("send");
+            match retry.outcome(1).await.expect("frames") {
+                StreamOutcome::Response(202) => None,
+                outcome => Some(outcome),
+            }
+        })
+        .await;
+        let expected = if phase == Phase::Responding { 409 } else { 201 };
+        assert_eq!(status, StreamOutcome::Response(expected), "{key}");
+        assert_eq!((upstream.executions("acc-1", &key), upstream.total() - before), (1, 1), "{key}");
+    }
+    gateway.stop().await;
+}

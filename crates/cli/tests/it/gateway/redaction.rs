@@ -1,0 +1,288 @@
+//! Puts a canary string in every key, scope, credential, body and query, with trace logging and
+//! span export enabled. Logs, metrics and spans must not contain it. The audit log and tap may show
+//! only scopes and keys.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{
+    Client, CloseMode, CountingUpstream, FaultProxy, Process, TEST_TIMEOUT, TestRequest, TestResponse,
+};
+
+use super::harness::{Gateway, oncekey};
+use super::scopes::Issuer;
+use super::traces::collector::Collector;
+use crate::server;
+
+const CANARY: &str = "canary";
+
+fn settings(upstream: &CountingUpstream, issuer: &Issuer) -> String {
+    let probe_url = format!("{}/effects/{{scope}}/{{key}}", upstream.url());
+    format!(
+        "store_timeout = \"1s\"\n
+         [admin]\ntoken = \"env:WRITE_TOKEN\"\nread_token = \"env:READ_TOKEN\"\n
+         {jwt}
+         [[route]]\npath = \"/orders\"\n
+         [[route]]\npath = \"/token\"\nscope = [\"jwt:sub\"]\n
+         [[route]]\npath = \"/cookie\"\nscope = [\"cookie:session\"]\n
+         [[route]]\npath = \"/authorized\"\nscope = [\"authorization\"]\nforward_key_as = [\"Provider-Key\"]\n
+         [[route]]\npath = \"/asked\"\non_unknown = \"probe\"\nprobe_url = \"{probe_url}\"\n
+         [[route]]\npath = \"/unclear\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{{scope}}/{{key}}\"\n
+         [[route]]\npath = \"/again\"\non_unknown = \"retry\"\n
+         [[route]]\npath = \"/small\"\nmax_request = \"64\"\nmax_response = \"64\"\n
+         [[route]]\npath = \"/open\"\non_store_error = \"open\"\n",
+        jwt = issuer.jwt_config(),
+    )
+}
+
+fn canary_request(path: &str, key: &str) -> TestRequest {
+    TestRequest::post(format!("{path}?q=canary-query"))
+        .scope("canary-scope")
+        .key(&format!("canary-key-{}-{key}", &path[1..]))
+        .header("authorization", "Bearer canary.credential.x")
+        .header("cookie", "session=canary-cookie")
+        .header("x-test-body", "echo")
+        .header("x-test-header", "Set-Cookie: answer=canary-cookie")
+        .header("x-test-header", "Location: /orders/1?token=canary-location")
+        .json(r#"{"secret":"canary-body"}"#)
+}
+
+/// Exercises every request path that does not need a store failure.
+async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
+    let seen = RefCell::new(BTreeSet::new());
+    let send = async |call: TestRequest| {
+        let response = gateway.send(&call).await;
+        seen.borrow_mut()
+            .insert(response.problem().unwrap_or(if response.is_replay() { "replay" } else { "" }).to_owned());
+    };
+    for path in ["/orders", "/cookie", "/authorized", "/again", "/asked", "/unclear", "/small", "/open", "/unguarded"] {
+        // Execution, replay and mismatch.
+        send(canary_request(path, "a")).await;
+        send(canary_request(path, "a")).await;
+        send(canary_request(path, "a").json(r#"{"secret":"another canary"}"#)).await;
+        for (number, script) in [
+            ("x-test-cut", "rst"),
+            ("x-test-cut", "fin"),
+            ("x-test-status", "503"),
+            ("x-test-status", "504"),
+            ("x-test-status", "429"),
+            ("x-test-framing", "close"),
+            ("x-test-header", "Oncekey-Outcome: canary"),
+            ("x-test-header", "Content-Encoding: canary"),
+            ("x-test-framing", "chunked"),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            for _ in 0..2 {
+                send(canary_request(path, &number.to_string()).header(script.0, script.1)).await;
+            }
+        }
+    }
+    // A truncated response, and one that is too large to store.
+    send(canary_request("/orders", "short").header("x-test-cut", "fin").header("x-test-cut-after", "3")).await;
+    send(canary_request("/small", "large").json(r#"{"s":"canary"}"#).header("x-test-body-bytes", "4096")).await;
+    send(canary_request("/small", "large").json(r#"{"s":"canary"}"#).header("x-test-body-bytes", "4096")).await;
+    send(canary_request("/orders", &"long".repeat(100))).await;
+    send(canary_request("/orders", "upgrade").header("connection", "upgrade").header("upgrade", "canary")).await;
+    send(TestRequest::post("/orders?q=canary").key("canary-without-a-scope").json("canary")).await;
+    // Malformed, expired, valid and tampered tokens.
+    send(canary_request("/token", "garbled")).await;
+    let expired = issuer.token("canary-subject", -1);
+    for token in [expired, issuer.token("canary-subject", 600), issuer.token("canary-subject", 600) + "canary"] {
+        let authorized =
+            TestRequest::post("/token").key("canary-token").header("authorization", &format!("Bearer {token}"));
+        send(authorized.json("\"canary\"")).await;
+    }
+    let expected = [
+        "",
+        "replay",
+        "key-reused",
+        "outcome-unknown",
+        "scope-invalid",
+        "scope-missing",
+        "key-invalid",
+        "request-invalid",
+        "response-not-stored",
+    ];
+    let missing: Vec<_> = expected.iter().filter(|outcome| !seen.borrow().contains(**outcome)).collect();
+    assert!(missing.is_empty(), "{missing:?} missing from {seen:?}");
+    for malformed in MALFORMED {
+        let mut client = gateway.raw().await;
+        client.write(malformed).await.expect("send");
+        client.finish().await.expect("send");
+        let _ = client.read_to_end().await;
+    }
+}
+
+const MALFORMED: [&str; 9] = [
+    "POST /orders?q=canary HTTP/1.1\r\nHost: a\r\nX-Account-Id: canary\r\nIdempotency-Key: canary key\r\nContent-Length: 6\r\n\r\ncanary",
+    "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: canary\r\nIdempotency-Key: canary\r\nIdempotency-Key: canary\r\nContent-Length: 0\r\n\r\n",
+    "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: canary\r\nX-Account-Id: canary\r\nIdempotency-Key: canary\r\nContent-Length: 0\r\n\r\n",
+    "POST /orders HTTP/1.1\r\nHost: a\r\nIdempotency-Key: canary\r\nContent-Length: canary\r\n\r\n",
+    "POST /orders HTTP/1.1\r\nHost: a\r\nIdempotency-Key: \"canary\r\nX-Account-Id: canary\r\nTransfer-Encoding: canary\r\n\r\n",
+    "POST /orders HTTP/1.1\r\nHost: a\r\nIdempotency-Key: canary\r\nX-Account-Id: canary\r\nTransfer-Encoding: chunked\r\n\r\nzz-canary\r\n",
+    "POST /orders HTTP/1.1\r\nHost: a\r\ncanary canary canary\r\n\r\n",
+    "POST /orders HTTP/1.1\r\nHost: canary canary\r\nIdempotency-Key: canary\r\nX-Account-Id: canary\r\nContent-Length: 100\r\n\r\ncanary",
+    "canary\r\n\r\n",
+];
+
+/// Stops the gateway and returns all logs, metrics and spans that contain the canary.
+async fn collect_leaks(mut gateway: Gateway, collector: &Collector) -> Vec<String> {
+    let metrics = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
+    gateway.process.terminate().expect("SIGTERM");
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    let log = gateway.process.stderr().wait_for_eof().await;
+    assert!(log.iter().any(|line| line.contains("\"level\":\"DEBUG\"")), "debug logging should be enabled: {log:?}");
+    let spans = collector.spans();
+    assert!(["claim", "execute", "record", "replay"].iter().all(|name| spans.iter().any(|span| span.name == *name)));
+    let output =
+        log.into_iter().chain(gateway.process.stdout().wait_for_eof().await).chain(metrics.lines().map(str::to_owned));
+    output.chain([collector.text()]).filter(|output| output.contains(CANARY)).collect()
+}
+
+fn environment<'a>(collector: &'a str, broken_rules: &'a str) -> [(&'a str, &'a str); 5] {
+    [
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", collector),
+        ("RUST_LOG", "trace"),
+        ("ONCEKEYTEST_BREAK", broken_rules),
+        ("WRITE_TOKEN", WRITE_TOKEN),
+        ("READ_TOKEN", READ_TOKEN),
+    ]
+}
+
+const WRITE_TOKEN: &str = "canary-secret-acting";
+const READ_TOKEN: &str = "canary-secret-looking";
+
+/// Values that must not appear even in the audit log or tap output.
+const SECRETS: [&str; 8] = [
+    "canary-secret",
+    "canary-query",
+    "canary-body",
+    "another canary",
+    "canary.credential",
+    "canary-cookie",
+    "canary-location",
+    "canary-wrong",
+];
+
+async fn start_tap(gateway: &Gateway) -> Process {
+    let mut tap = oncekey();
+    tap.args(["tap", &gateway.admin.to_string(), "--json", "--log-level", "trace"]);
+    tap.args(["--config", gateway.config_file()]).envs(environment("", ""));
+    let tap = Process::start(&mut tap).expect("start oncekey");
+    tap.stderr().wait_for("Streaming requests").await.expect("subscribe to tap");
+    tap
+}
+
+async fn admin_call(gateway: &Gateway, call: TestRequest, token: &str) -> TestResponse {
+    let call = call.header("authorization", &format!("Bearer {token}"));
+    Client::new(gateway.admin).call(&call).await.expect("response")
+}
+
+/// Sends admin requests with each role and a wrong token, then checks the audit log and tap output
+/// for leaks. Scopes and keys must appear, because operators search by them.
+async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
+    let listed =
+        admin_call(gateway, TestRequest::get("/api/records?state=unknown&limit=1000"), READ_TOKEN).await.json();
+    let id = listed["records"][0]["id"].as_str().expect("an unknown record").to_owned();
+    let resolve = |path: String| {
+        let response = r#"{"status":201,"headers":{"location":"/canary-location"},"body":"canary-body"}"#;
+        TestRequest::post(path).json(format!(r#"{{"as":"completed","reason":"canary-reason","response":{response}}}"#))
+    };
+    let resolve_one = || resolve(format!("/api/records/{id}/resolve"));
+    assert_eq!(admin_call(gateway, resolve_one(), "canary-wrong").await.status, 401);
+    assert_eq!(admin_call(gateway, resolve_one(), READ_TOKEN).await.status, 403);
+    assert_eq!(admin_call(gateway, resolve_one(), WRITE_TOKEN).await.status, 200);
+    let bulk = r#"{"filter":{"scope":"canary-scope","state":"unknown"},"as":"failed","reason":"canary-reason"}"#;
+    assert_eq!(
+        admin_call(gateway, TestRequest::post("/api/records/resolve").json(bulk), WRITE_TOKEN).await.status,
+        200
+    );
+    let malformed = TestRequest::post("/api/records/purge").json(r#"{"filter":{"canary-name":"canary"}}"#);
+    assert_eq!(admin_call(gateway, malformed, WRITE_TOKEN).await.status, 400);
+    assert_eq!(
+        admin_call(gateway, TestRequest::get("/api/tap?outcome=canary&key=canary"), READ_TOKEN).await.status,
+        400
+    );
+
+    let audit_log = admin_call(gateway, TestRequest::get("/api/audit?limit=1000"), READ_TOKEN).await;
+    let audit_log = String::from_utf8(audit_log.body.to_vec()).expect("string");
+    gateway.send(&TestRequest::get("/the-last")).await;
+    tap.stdout().wait_for("/the-last").await.expect("tap event");
+    tap.kill9().await.expect("SIGKILL");
+    let tap_output = tap.stdout().wait_for_eof().await.join("\n");
+    assert!(
+        audit_log.contains("canary-scope") && audit_log.contains("canary-reason") && audit_log.contains("canary-key-"),
+        "{audit_log}"
+    );
+    assert!(
+        tap_output.contains("canary-scope") && tap_output.contains("canary-key-orders-a"),
+        "tap should show scopes and keys"
+    );
+    for output in [&audit_log, &tap_output] {
+        let leaks: Vec<_> = SECRETS.iter().filter(|secret| output.contains(**secret)).collect();
+        assert!(leaks.is_empty(), "{leaks:?} in {output}");
+    }
+    let tap_log = tap.stderr().wait_for_eof().await;
+    assert!(!tap_log.iter().any(|line| line.contains(CANARY)), "{tap_log:?}");
+}
+
+#[tokio::test]
+async fn no_leaks_on_sqlite() {
+    let (upstream, collector, issuer) =
+        (CountingUpstream::start().await, Collector::http().await, Issuer::start().await);
+    let url = collector.url();
+    let settings = settings(&upstream, &issuer);
+    let gateway = Gateway::start_with_env(&environment(&url, ""), &upstream.url(), &settings).await;
+    let tap = start_tap(&gateway).await;
+    exercise_routes(&gateway, &issuer).await;
+    exercise_admin_api(&gateway, tap).await;
+    drop(upstream);
+    gateway.send(&canary_request("/orders", "unreachable")).await;
+    gateway.send(&canary_request("/unguarded", "unreachable")).await;
+    // Admin commands print record data to stdout but must not log it.
+    let listed = gateway.run_cli(&["records", "list", "--json", "--log-level", "trace"]);
+    assert!(String::from_utf8_lossy(&listed.stdout).contains("canary-key-orders-a"), "listing should show keys");
+    assert!(!String::from_utf8_lossy(&listed.stderr).contains(CANARY));
+    assert_eq!(collect_leaks(gateway, &collector).await, [""; 0]);
+}
+
+/// Like the SQLite test, with store connection resets and timeouts. Returns the leaks.
+async fn leaks_on_postgres(broken_rules: &str) -> Vec<String> {
+    let (upstream, collector, issuer) =
+        (CountingUpstream::start().await, Collector::http().await, Issuer::start().await);
+    let url = collector.url();
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
+    let store = oncekey_testkit::PostgresServer::url_at(proxy.address(), &server::database().await);
+    let settings = settings(&upstream, &issuer);
+    let gateway =
+        Gateway::on_store_with_env(&environment(&url, broken_rules), &store, &upstream.url(), &settings).await;
+    let tap = start_tap(&gateway).await;
+    exercise_routes(&gateway, &issuer).await;
+    exercise_admin_api(&gateway, tap).await;
+    proxy.cut(CloseMode::Rst);
+    gateway.send(&canary_request("/orders", "cut")).await;
+    proxy.blackhole();
+    assert_eq!(gateway.send(&canary_request("/orders", "away")).await.status, 503);
+    assert_eq!(
+        gateway.send(&canary_request("/open", "away")).await.header("oncekey-unguarded"),
+        Some("store-unavailable")
+    );
+    proxy.cut(CloseMode::Rst);
+    proxy.release();
+    collect_leaks(gateway, &collector).await
+}
+
+#[tokio::test]
+async fn no_leaks_on_postgres() {
+    assert_eq!(leaks_on_postgres("").await, [""; 0]);
+}
+
+#[cfg(feature = "fault-points")]
+#[tokio::test]
+async fn control_logging_probe_urls() {
+    let leaks = leaks_on_postgres("log_urls").await;
+    assert!(leaks.iter().any(|output| output.contains("/canary-scope/canary-key-")), "{leaks:?}");
+}

@@ -1,0 +1,287 @@
+//! Live request events from `oncekey tap` and `GET /api/tap`.
+
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
+
+use oncekey_testkit::{Client, CountingUpstream, Process, RawClient, TEST_TIMEOUT, TestRequest, wait_until};
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+use super::harness::{Gateway, oncekey, order};
+
+/// Starts `oncekey tap` and waits until it has subscribed.
+async fn start_tap(gateway: &Gateway, arguments: &[&str]) -> Process {
+    let mut tap = command(gateway, arguments);
+    let tap = Process::start(&mut tap).expect("start oncekey");
+    tap.stderr().wait_for("Streaming requests from").await.expect("subscribe to tap");
+    tap
+}
+
+fn command(gateway: &Gateway, arguments: &[&str]) -> Command {
+    let mut tap = oncekey();
+    tap.args(["tap", &gateway.admin.to_string()]).args(arguments);
+    tap
+}
+
+/// Waits for the event for `path` and returns all events printed so far.
+async fn events_until(tap: &Process, path: &str) -> Vec<Value> {
+    tap.stdout().wait_for(&format!("\"path\":\"{path}\"")).await.expect("tap event");
+    tap.stdout().all().iter().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+}
+
+const SETTINGS: &str =
+    "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n[[route]]\npath = \"/small\"\nmax_request = \"8\"\n";
+
+#[tokio::test]
+async fn events_describe_each_outcome() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    gateway.send(&order("before")).await;
+    let tap = start_tap(&gateway, &["--json"]).await;
+    let first = gateway.send(&order("k")).await;
+    gateway.send(&order("k")).await;
+    gateway.send(&order("k").json("{}")).await;
+    gateway.send(&order("lost").header("x-test-cut", "fin")).await;
+    gateway.send(&order("lost")).await;
+    gateway.send(&order("busy").header("x-test-status", "503").header("x-test-header", "Retry-After: 1")).await;
+    gateway.send(&order("busy")).await;
+    gateway.send(&TestRequest::post("/orders").json("{}")).await;
+    gateway.send(&TestRequest::post("/orders").key("k").json("{}")).await;
+    gateway.send(&TestRequest::post("/small").scope("acc-1").key("k").json("{\"larger\":1}")).await;
+    gateway.send(&TestRequest::get("/last?secret=1")).await;
+    let events = events_until(&tap, "/last").await;
+    let actual: Vec<_> = events
+        .iter()
+        .map(|line| {
+            let [outcome, problem, follows] =
+                ["outcome", "problem", "follows"].map(|name| line[name].as_str().unwrap_or("-"));
+            let key = line["key"].as_str().unwrap_or("-");
+            (
+                outcome,
+                line["status"].as_u64().unwrap_or(0),
+                problem,
+                line["attempt"].as_u64().unwrap_or(0),
+                follows,
+                key,
+            )
+        })
+        .collect();
+    assert_eq!(
+        actual,
+        [
+            ("executed", 201, "-", 1, "-", "k"),
+            ("replayed", 201, "-", 0, "-", "k"),
+            ("mismatch", 409, "key-reused", 0, "-", "k"),
+            ("unknown", 504, "outcome-unknown", 1, "-", "lost"),
+            ("executed", 201, "-", 2, "unknown", "lost"),
+            ("failed", 503, "-", 1, "-", "busy"),
+            ("executed", 201, "-", 2, "failed", "busy"),
+            ("no_key", 0, "-", 0, "-", "-"),
+            ("rejected", 400, "scope-missing", 0, "-", "-"),
+            ("rejected", 413, "body-too-large", 0, "-", "k"),
+            ("unguarded", 0, "-", 0, "-", "-"),
+        ]
+    );
+    let executed = &events[0];
+    assert_eq!(executed["id"], first.header("oncekey-operation-id").expect("operation ID"));
+    assert_eq!(
+        (&executed["scope"], &executed["route"], &executed["method"]),
+        (&json!("acc-1"), &json!("/orders"), &json!("POST"))
+    );
+    let record = gateway.admin_get(&format!("/api/records/{}", executed["id"].as_str().expect("string"))).await.json();
+    for name in ["id", "namespace", "scope", "scope_source", "key", "route", "method", "path"] {
+        assert_eq!(executed[name], record[name], "event and record should have the same {name}");
+    }
+    assert_eq!(executed["node"], record["owner"]);
+    let millis = |name: &str| executed[name].as_f64().expect("number");
+    assert!(millis("executed_ms") > 0.0 && millis("took_ms") >= millis("executed_ms"), "{executed}");
+    assert_eq!(events.last().expect("line")["route"], "-");
+    drop(tap);
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn waiter_event_includes_wait_time() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"60s\"\n").await;
+    let tap = start_tap(&gateway, &["--json"]).await;
+    let slow = order("k").header("x-test-gate", "g");
+    let release = async {
+        wait_until("a waiter", || async {
+            let metrics = gateway.admin_get("/metrics").await;
+            String::from_utf8_lossy(&metrics.body).contains("oncekey_waiters 1").then_some(())
+        })
+        .await;
+        upstream.open_gate("g");
+    };
+    tokio::join!(gateway.send(&slow), gateway.send(&slow), release);
+    gateway.send(&TestRequest::get("/last")).await;
+    let events = events_until(&tap, "/last").await;
+    let find_event =
+        |outcome: &str| events.iter().find(|line| line["outcome"] == outcome).unwrap_or_else(|| panic!("{events:?}"));
+    let (waited, executed) = (find_event("waited"), find_event("executed"));
+    assert_eq!((&waited["status"], &waited["attempt"], &waited["id"]), (&json!(201), &Value::Null, &executed["id"]));
+    assert!(waited["waited_ms"].as_f64().expect("number") > 0.0, "{waited}");
+    assert_eq!((&executed["attempt"], &executed["waited_ms"]), (&json!(1), &json!(0.0)));
+}
+
+#[tokio::test]
+async fn filters_events_and_escapes_text_output() {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let mismatches =
+        start_tap(&gateway, &["--json", "--outcome", "mismatch,shadow_mismatch", "--scope", "acc-1"]).await;
+    let text_tap = start_tap(&gateway, &["--route", "/orders"]).await;
+    for scope in ["acc-1", "acc-2", "acc-\u{202e}3"] {
+        let order = TestRequest::post("/orders").scope(scope).key("k");
+        gateway.send(&order.clone().json("1")).await;
+        gateway.send(&order.json("2")).await;
+    }
+    gateway.send(&TestRequest::get("/unguarded")).await;
+    gateway.send(&order("k").json("3")).await;
+    text_tap.stdout().wait_for("acc-\\u{202e}3").await.expect("control character should be escaped");
+    let lines = wait_until("all events", || async { Some(text_tap.stdout().all()).filter(|all| all.len() >= 7) }).await;
+    assert_eq!(lines.len(), 7, "{lines:?}");
+    assert!(
+        lines[1].contains("mismatch") && lines[1].contains("key-reused") && lines[1].ends_with("acc-1  k"),
+        "{lines:?}"
+    );
+    wait_until("both mismatches", || async { (mismatches.stdout().all().len() >= 2).then_some(()) }).await;
+    assert!(
+        mismatches
+            .stdout()
+            .all()
+            .iter()
+            .all(|line| line.contains("\"scope\":\"acc-1\"") && line.contains("\"mismatch\""))
+    );
+
+    let invalid = command(&gateway, &["--outcome", "replyed"]).output().expect("run command");
+    let stderr = String::from_utf8_lossy(&invalid.stderr).into_owned();
+    assert_eq!(invalid.status.code(), Some(64), "{stderr}");
+    assert!(stderr.contains("replayed") && stderr.contains("shadow_mismatch"), "{stderr}");
+    let invalid = gateway.admin_get("/api/tap?outcome=replyed").await;
+    assert_eq!(invalid.status, 400);
+    assert!(
+        invalid.json()["detail"].as_str().expect("string").contains("allowed: executed, replayed"),
+        "{:?}",
+        invalid.json()
+    );
+}
+
+#[tokio::test]
+async fn slow_subscriber_skips_events_without_blocking() {
+    const REQUESTS: u64 = 4000;
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), "").await;
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.set_recv_buffer_size(4096).expect("set buffer size");
+    let mut reader = socket.connect(gateway.admin).await.expect("connect");
+    reader.write_all(b"GET /api/tap HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("send");
+    let mut head = [0; 12];
+    reader.read_exact(&mut head).await.expect("response head");
+    assert_eq!(&head, b"HTTP/1.1 200");
+    let path = "x".repeat(4000);
+    let mut client: RawClient = gateway.raw().await;
+    for _ in 0..REQUESTS {
+        client.write(format!("GET /{path} HTTP/1.1\r\nHost: a\r\n\r\n")).await.expect("send");
+        assert_eq!(client.read_response().await.expect("response").status, 200);
+    }
+    let (mut received, mut skipped, mut unread) = (0, 0, Vec::new());
+    while received + skipped < REQUESTS {
+        let read = tokio::time::timeout(TEST_TIMEOUT, reader.read_buf(&mut unread))
+            .await
+            .expect("read timed out")
+            .expect("read");
+        assert!(read > 0, "stream closed after {received} events and {skipped} skipped");
+        // Headers and chunk sizes are on separate lines, which are ignored.
+        while let Some(end) = unread.iter().position(|byte| *byte == b'\n') {
+            let line: Vec<_> = unread.drain(..=end).collect();
+            match serde_json::from_slice::<Value>(&line) {
+                Ok(line) if line["skipped"].is_u64() => skipped += line["skipped"].as_u64().expect("number"),
+                Ok(line) if line["path"].is_string() => received += 1,
+                _ => {}
+            }
+        }
+    }
+    assert!(skipped > 0 && received >= 1024, "{received} received, {skipped} skipped");
+}
+
+#[tokio::test]
+async fn taps_are_limited_and_exit_on_shutdown() {
+    let upstream = CountingUpstream::start().await;
+    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let mut taps = Vec::new();
+    for _ in 0..8 {
+        taps.push(start_tap(&gateway, &["--json"]).await);
+    }
+    let rejected = command(&gateway, &[]).output().expect("run command");
+    assert_eq!(rejected.status.code(), Some(69), "{}", String::from_utf8_lossy(&rejected.stderr));
+    assert!(String::from_utf8_lossy(&rejected.stderr).contains("8 taps are open"));
+    let mut killed = taps.pop().expect("at least one item");
+    killed.kill9().await.expect("SIGKILL");
+    wait_until("the tap endpoint to respond", || async {
+        (gateway.admin_get("/api/tap?outcome=nothing").await.status == 400).then_some(())
+    })
+    .await;
+    // Subscribers receive events during the drain, then a shutdown notice.
+    let slow = order("k").header("x-test-gate", "g");
+    let client = gateway.client();
+    let shutdown = async {
+        upstream.wait_for_requests(1).await;
+        gateway.process.terminate().expect("SIGTERM");
+        gateway.process.stderr().wait_for("draining").await.expect("shutdown should be logged");
+        upstream.open_gate("g");
+        assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    };
+    let (response, ()) = tokio::join!(client.call(&slow), shutdown);
+    assert_eq!(response.expect("response").status, 201);
+    for mut tap in taps {
+        assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(69));
+        assert!(tap.stderr().wait_for_eof().await.iter().any(|line| line.contains("has shut down")));
+        assert!(tap.stdout().wait_for_eof().await[0].contains("\"executed\""));
+    }
+    let unavailable = command(&gateway, &[]).output().expect("run command");
+    assert_eq!(unavailable.status.code(), Some(69), "{}", String::from_utf8_lossy(&unavailable.stderr));
+}
+
+#[tokio::test]
+async fn exit_code_distinguishes_gateway_crash_from_closed_pipe() {
+    let upstream = CountingUpstream::start().await;
+    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let mut tap = start_tap(&gateway, &[]).await;
+    let mut head =
+        command(&gateway, &["--json"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("run command");
+    let mut stderr = BufReader::new(head.stderr.take().expect("piped"));
+    stderr.read_line(&mut String::new()).expect("subscribe to tap");
+    gateway.send(&TestRequest::get("/1")).await;
+    let mut stdout = BufReader::new(head.stdout.take().expect("piped"));
+    stdout.read_line(&mut String::new()).expect("line");
+    drop(stdout);
+    gateway.send(&TestRequest::get("/2")).await;
+    assert!(head.wait().expect("process should exit").success(), "closed stdout should not be an error");
+    gateway.process.kill9().await.expect("SIGKILL");
+    assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(69));
+    assert!(tap.stderr().wait_for_eof().await.iter().any(|line| line.contains("lost the connection")));
+}
+
+#[tokio::test]
+async fn tap_uses_read_token_from_config() {
+    let upstream = CountingUpstream::start().await;
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let [write_token, read_token] = ["act", "look"].map(|name| directory.path().join(name));
+    std::fs::write(&write_token, "acting").expect("write file");
+    std::fs::write(&read_token, "looking").expect("write file");
+    let settings = format!(
+        "[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n",
+        write_token.display(),
+        read_token.display()
+    );
+    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let rejected = command(&gateway, &[]).output().expect("run command");
+    assert_eq!(rejected.status.code(), Some(64), "{}", String::from_utf8_lossy(&rejected.stderr));
+    let tap = start_tap(&gateway, &["--config", gateway.config_file(), "--json"]).await;
+    let read_request = TestRequest::get("/api/records").header("authorization", "Bearer looking");
+    assert_eq!(Client::new(gateway.admin).call(&read_request).await.expect("response").status, 200);
+    gateway.send(&TestRequest::get("/last")).await;
+    assert_eq!(events_until(&tap, "/last").await.len(), 1);
+}

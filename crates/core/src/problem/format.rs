@@ -1,0 +1,73 @@
+//! Configurable parts of a problem response: the status profile and the `type` prefix.
+
+use http::StatusCode;
+
+use super::code::Code;
+
+/// The default prefix of a problem's `type`. The `problem_type_base` setting overrides it.
+pub const DEFAULT_TYPE_BASE: &str = "urn:oncekey:problem:";
+
+/// The convention that determines the HTTP statuses of problems.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Profile {
+    /// The oncekey defaults.
+    #[default]
+    Default,
+    /// The IETF draft for the `Idempotency-Key` header.
+    Ietf,
+    /// The Stripe API.
+    Stripe,
+}
+
+impl Profile {
+    /// All profiles.
+    pub const ALL: [Self; 3] = [Self::Default, Self::Ietf, Self::Stripe];
+
+    /// The name used in configuration and documentation.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Default => "default",
+            Self::Ietf => "ietf",
+            Self::Stripe => "stripe",
+        }
+    }
+
+    /// Looks up a profile by name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|profile| profile.name() == name)
+    }
+}
+
+/// How a route formats its problems.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProblemFormat {
+    /// The status profile.
+    pub profile: Profile,
+    /// The status of `in-progress`: 202, 409, 423 or 425.
+    pub in_progress: StatusCode,
+    /// The prefix of the `type` member, to which the code is appended.
+    pub type_base: String,
+}
+
+impl ProblemFormat {
+    /// Returns the defaults for `profile`.
+    pub fn new(profile: Profile) -> Self {
+        Self { profile, in_progress: Code::InProgress.status(profile), type_base: DEFAULT_TYPE_BASE.to_owned() }
+    }
+
+    /// The HTTP status of a code.
+    pub fn status(&self, code: Code) -> StatusCode {
+        if code == Code::InProgress { self.in_progress } else { code.status(self.profile) }
+    }
+
+    /// Whether `code` is sent as a plain 202 response instead of a problem document.
+    pub(super) fn uses_accepted_status(&self, code: Code) -> bool {
+        code == Code::InProgress && self.in_progress == StatusCode::ACCEPTED
+    }
+}
+
+impl Default for ProblemFormat {
+    fn default() -> Self {
+        Self::new(Profile::Default)
+    }
+}

@@ -1,0 +1,188 @@
+//! Effective record states and response classification.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use oncekey_core::policy::{RecordingPolicy, ResponseClass, StatusSet, Timing};
+use oncekey_core::record::{Lifetimes, Origin, Times};
+use oncekey_core::{
+    EffectiveState, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, Record, Scope, State, Timestamp, Token,
+    effective_state,
+};
+use proptest::prelude::*;
+
+const DEADLINE: i64 = 1_000;
+const UNKNOWN_TTL: u64 = 500;
+/// When a record expires if the expiry of its claim was never recorded.
+const IMPLICIT_EXPIRY: i64 = 1_500;
+
+pub(crate) fn record(state: State, expires: Option<i64>) -> Record {
+    let at = Timestamp::from_micros;
+    Record {
+        identity: Identity::new(
+            Namespace::default(),
+            Scope::new("header:X-Account-Id", "acc-1").unwrap(),
+            Key::from_decoded("abc").unwrap(),
+        ),
+        state,
+        token: Token::from_bytes([1; 16]),
+        owner: OwnerId::from_bytes([2; 16]),
+        fingerprint: Fingerprint::from_parts([3; 32], Recipe::default()),
+        origin: Origin { route: "*".into(), method: "POST".into(), path: "/orders".into() },
+        lifetimes: Lifetimes {
+            run: Duration::from_millis(1),
+            ttl: Duration::from_millis(2),
+            unknown_ttl: Duration::from_micros(UNKNOWN_TTL),
+        },
+        times: Times { created: at(0), started: at(0), ended: None, deadline: at(DEADLINE), expires: expires.map(at) },
+        response_status: None,
+        attempts: 1,
+        replays: 0,
+    }
+}
+
+/// Returns the effective state with a trusted clock.
+fn state_at(state: State, expires: Option<i64>, now: i64, owner_alive: bool) -> EffectiveState {
+    effective_state(&record(state, expires), Timestamp::from_micros(now), owner_alive, true)
+}
+
+#[test]
+fn claim_requires_live_owner_and_future_deadline() {
+    assert_eq!(state_at(State::Processing, None, 0, true), EffectiveState::Processing);
+    assert_eq!(state_at(State::Processing, None, DEADLINE - 1, true), EffectiveState::Processing);
+    assert_eq!(state_at(State::Processing, None, DEADLINE, true), EffectiveState::Unknown);
+    assert_eq!(state_at(State::Processing, None, 0, false), EffectiveState::Unknown);
+}
+
+#[test]
+fn abandoned_record_expires_after_deadline_plus_unknown_ttl() {
+    for owner_alive in [true, false] {
+        assert_eq!(state_at(State::Processing, None, IMPLICIT_EXPIRY - 1, owner_alive), EffectiveState::Unknown);
+        assert_eq!(state_at(State::Processing, None, IMPLICIT_EXPIRY, owner_alive), EffectiveState::Absent);
+    }
+}
+
+#[test]
+fn processing_record_ignores_stored_expiry() {
+    assert_eq!(state_at(State::Processing, Some(10), 20, true), EffectiveState::Processing);
+    assert_eq!(state_at(State::Processing, Some(10), 20, false), EffectiveState::Unknown);
+}
+
+#[test]
+fn finished_record_is_absent_at_expiry() {
+    let cases = [
+        (State::Completed, EffectiveState::Completed),
+        (State::Failed, EffectiveState::Failed),
+        (State::Unknown, EffectiveState::Unknown),
+    ];
+    for (state, expected) in cases {
+        for owner_alive in [true, false] {
+            assert_eq!(state_at(state, Some(5_000), 4_999, owner_alive), expected);
+            assert_eq!(state_at(state, Some(5_000), 5_000, owner_alive), EffectiveState::Absent);
+            assert_eq!(state_at(state, None, i64::MAX, owner_alive), expected, "record without an expiry is retained");
+        }
+    }
+}
+
+proptest! {
+    #[test]
+    fn untrusted_clock_expires_nothing(
+        state in prop::sample::select(State::ALL.to_vec()), expires in any::<Option<i64>>(), now in any::<i64>(), owner_alive in any::<bool>()
+    ) {
+        let effective = effective_state(&record(state, expires), Timestamp::from_micros(now), owner_alive, false);
+        prop_assert_ne!(effective, EffectiveState::Absent);
+    }
+
+    #[test]
+    fn absent_record_stays_absent(
+        state in prop::sample::select(State::ALL.to_vec()), expires in 0..3_000i64, now in 0..3_000i64, later in 0..3_000i64,
+        owner_alive in any::<[bool; 2]>()
+    ) {
+        if state_at(state, Some(expires), now, owner_alive[0]) == EffectiveState::Absent {
+            prop_assert_eq!(state_at(state, Some(expires), now + later, owner_alive[1]), EffectiveState::Absent);
+        }
+    }
+}
+
+#[test]
+fn expiry_does_not_overflow() {
+    let mut record = record(State::Processing, None);
+    record.times.deadline = Timestamp::from_micros(i64::MAX);
+    record.lifetimes.unknown_ttl = Duration::MAX;
+    assert_eq!(effective_state(&record, Timestamp::from_micros(0), false, true), EffectiveState::Unknown);
+}
+
+#[test]
+fn deadline_is_upstream_timeout_plus_lease() {
+    let lifetimes = Timing::default().lifetimes(Duration::from_secs(30));
+    assert_eq!(lifetimes.run, Duration::from_secs(630));
+    assert_eq!(lifetimes.ttl, Duration::from_hours(48));
+    assert_eq!(lifetimes.unknown_ttl, Duration::from_hours(720));
+}
+
+#[test]
+fn classifies_responses_by_status() {
+    let classify = |code: u16, has_retry_after| {
+        RecordingPolicy::default().classify(StatusCode::from_u16(code).unwrap(), has_retry_after)
+    };
+    for has_retry_after in [true, false] {
+        for code in [200, 201, 204, 302, 304, 400, 404, 409, 422, 500, 501] {
+            assert_eq!(classify(code, has_retry_after), ResponseClass::Completed, "{code}");
+        }
+        for code in [401, 403, 408, 425, 429] {
+            assert_eq!(classify(code, has_retry_after), ResponseClass::Failed, "{code}");
+        }
+        for code in [502, 504] {
+            assert_eq!(classify(code, has_retry_after), ResponseClass::Unknown, "{code}");
+        }
+    }
+    assert_eq!(classify(503, true), ResponseClass::Failed);
+    assert_eq!(classify(503, false), ResponseClass::Unknown);
+}
+
+#[test]
+fn transactional_response_is_never_unknown_and_commits_below_400() {
+    let classify = |code: u16| RecordingPolicy::default().classify_in_transaction(StatusCode::from_u16(code).unwrap());
+    let declared = |declared, code: u16| {
+        RecordingPolicy::classify_declared_in_transaction(declared, StatusCode::from_u16(code).unwrap())
+    };
+    for code in 200..600 {
+        let retry = [401, 403, 408, 425, 429].contains(&code);
+        let expected = match code {
+            200..400 => ResponseClass::Completed,
+            400..500 if !retry => ResponseClass::Declined,
+            _ => ResponseClass::Failed,
+        };
+        assert_eq!(classify(code), expected, "{code}");
+        let recorded = if code < 400 { ResponseClass::Completed } else { ResponseClass::Declined };
+        assert_eq!(declared(ResponseClass::Completed, code), recorded, "{code}");
+        assert_eq!(
+            [declared(ResponseClass::Failed, code), declared(ResponseClass::Unknown, code)],
+            [ResponseClass::Failed; 2],
+            "{code}"
+        );
+    }
+    let recording = RecordingPolicy { unknown_status: StatusSet::new(&[202, 409]), ..RecordingPolicy::default() };
+    for code in [StatusCode::ACCEPTED, StatusCode::CONFLICT] {
+        assert_eq!(recording.classify_in_transaction(code), ResponseClass::Failed, "listed statuses allow a retry");
+    }
+}
+
+#[test]
+fn retry_after_only_affects_unlisted_503() {
+    let classes = |recording: &RecordingPolicy| {
+        [true, false].map(|has_retry_after| recording.classify(StatusCode::SERVICE_UNAVAILABLE, has_retry_after))
+    };
+    let mut server_errors = StatusSet::default();
+    server_errors.insert_class(5);
+    let (empty, all) = (StatusSet::default(), server_errors);
+    let recording = |retry: &StatusSet, unknown: &StatusSet| RecordingPolicy {
+        retry_status: retry.clone(),
+        unknown_status: unknown.clone(),
+        ..RecordingPolicy::default()
+    };
+    assert_eq!(classes(&recording(&all, &empty)), [ResponseClass::Failed; 2]);
+    assert_eq!(classes(&recording(&empty, &all)), [ResponseClass::Unknown; 2]);
+    assert_eq!(classes(&recording(&all, &all)), [ResponseClass::Unknown; 2], "unknown takes precedence");
+    assert_eq!(classes(&recording(&empty, &empty)), [ResponseClass::Failed, ResponseClass::Unknown]);
+}

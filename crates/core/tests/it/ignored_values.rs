@@ -1,0 +1,145 @@
+//! The `fingerprint.ignore` setting.
+
+use std::collections::BTreeSet;
+
+use oncekey_core::Recipe;
+use oncekey_core::fingerprint::Pointer;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use crate::fingerprint::{JSON, hash_request};
+
+fn recipe(pointers: &[&str]) -> Recipe {
+    Recipe::default().with_ignored(pointers.iter().map(|pointer| pointer.parse().unwrap()).collect())
+}
+
+#[track_caller]
+fn assert_match(pointers: &[&str], one: &str, other: &str, same: bool) {
+    let recipe = recipe(pointers);
+    let equal = hash_request(&[JSON], one.as_bytes(), &recipe) == hash_request(&[JSON], other.as_bytes(), &recipe);
+    assert_eq!(equal, same, "{pointers:?}: {one} and {other}");
+}
+
+#[test]
+fn ignores_members_and_array_items() {
+    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2,"a":[3]}"#, true);
+    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2}"#, true);
+    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":3}"#, false);
+    assert_match(&["/a"], r#"{"\u0061":1}"#, "{}", true);
+    assert_match(&["/a/b"], r#"{"a":{"b":1}}"#, r#"{"a":{}}"#, true);
+    assert_match(&["/a/b"], r#"{"a":{"b":1}}"#, "{}", false);
+    assert_match(&["/a~1b/m~0n"], r#"{"a/b":{"m~n":1}}"#, r#"{"a/b":{"m~n":2}}"#, true);
+    assert_match(&["/"], r#"{"":1,"a":1}"#, r#"{"a":1}"#, true);
+    assert_match(&["/1"], "[1,2,3]", "[1,9,3]", true);
+    assert_match(&["/0", "/1"], "[1,2,3]", "[8,9,3]", true);
+    assert_match(&["/0", "/1"], "[1,2,3]", "[8,9,4]", false);
+    assert_match(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":9},{"at":2}]}"#, true);
+    assert_match(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":1},{"at":9}]}"#, false);
+    assert_match(&["/0"], r#"{"0":1}"#, r#"{"0":2}"#, true);
+}
+
+#[test]
+fn unmatched_pointer_has_no_effect() {
+    for pointer in ["/x", "/a/x", "/a/0/0", "/b/00", "/b/+1", "/b/-", "/b/5", "/b/01", "/a/b/c"] {
+        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"s"}"#, true);
+        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,3],"a":"s"}"#, false);
+        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"t"}"#, false);
+        assert_match(&[pointer], "1", "2", false);
+    }
+}
+
+#[test]
+fn nested_pointer_is_redundant() {
+    assert_match(&["/a", "/a/b"], r#"{"a":{"b":1,"c":2}}"#, r#"{"a":0}"#, true);
+}
+
+/// An ignored value must be valid JSON so that the parser can find its end.
+#[test]
+fn ignored_values_are_only_syntax_checked() {
+    for unusual in [
+        "1e99999999999999999999",
+        "10e9223372036854775807",
+        r#"{"x":1,"x":2}"#,
+        r#""\ud800""#,
+        r#"["\udc00\ud800",{"\ud800":[1e-99999999999999999999]}]"#,
+    ] {
+        let body = |value: &str| format!(r#"{{"t": {value}, "a": 1}}"#);
+        assert_match(&["/t"], &body(unusual), r#"{"a":1}"#, true);
+        assert_match(&["/t"], &body(unusual), r#"{"a":2}"#, false);
+        assert_match(&["/other"], &body(unusual), &body(unusual).replace(' ', ""), false);
+        let inside = format!(r#"{{"a":1,"t":[0,{unusual}]}}"#);
+        assert_match(&["/t/1"], &inside, r#"{"a":1,"t":[0]}"#, true);
+        // The same value is still rejected outside the ignored member.
+        let sibling = format!(r#"{{"t": 1, "b": {unusual}}}"#);
+        assert_match(&["/t"], &sibling, &sibling.replace(' ', ""), false);
+    }
+    assert_match(&["/t"], r#"{"t":1,"t":2,"a":1}"#, r#"{"a":1}"#, true);
+    assert_match(&["/t/x"], r#"{"t":1, "t":2}"#, r#"{"t":1,"t":2}"#, false);
+    for broken in ["01", "nul", "[1,]", "{\"a\"}", "\"\\x\"", "\"\\u00g0\"", &"[".repeat(200), "\u{1}"] {
+        let body = |space: &str| format!(r#"{{"t":{broken},{space}"a":1}}"#);
+        assert_match(&["/t"], &body(""), &body(" "), false);
+    }
+}
+
+#[test]
+fn depth_limit_applies_to_ignored_values() {
+    let body = |depth: usize| format!(r#"{{"t":{}{}}}"#, "[".repeat(depth), "]".repeat(depth));
+    assert_match(&["/t"], &body(127), "{}", true);
+    assert_match(&["/t"], &body(128), "{}", false);
+}
+
+#[test]
+fn pointers_apply_only_to_json() {
+    let form = [("content-type", "application/x-www-form-urlencoded")];
+    let recipe = recipe(&["/a"]);
+    assert_ne!(hash_request(&form, b"a=1", &recipe), hash_request(&form, b"a=2", &recipe));
+}
+
+/// Few names, some of which look like indices.
+fn value() -> impl Strategy<Value = Value> {
+    let scalar = prop_oneof![Just(json!(null)), (0..3).prop_map(|number| json!(number)), Just(json!("a"))];
+    scalar.prop_recursive(3, 16, 3, |inner| {
+        let name = prop::sample::select(vec!["a", "0", "1", "", "~/"]).prop_map(str::to_owned);
+        prop_oneof![
+            prop::collection::vec(inner.clone(), 0..4).prop_map(Value::Array),
+            prop::collection::btree_map(name, inner, 0..4).prop_map(|members| json!(members)),
+        ]
+    })
+}
+
+fn pointers() -> impl Strategy<Value = Vec<String>> {
+    let token = prop::sample::select(vec!["/a", "/0", "/1", "/", "/~0~1", "/2"]);
+    let pointer = prop::collection::vec(token, 1..4).prop_map(|tokens| tokens.concat());
+    prop::collection::vec(pointer, 0..4)
+}
+
+/// Removes the values at `pointers`. Resolves all pointers first and removes in reverse so that
+/// array indexes stay valid.
+fn without(value: &Value, pointers: &[String]) -> Value {
+    let mut value = value.clone();
+    let targets: BTreeSet<String> =
+        pointers.iter().filter(|pointer| value.pointer(pointer).is_some()).cloned().collect();
+    for target in targets.iter().rev() {
+        let (parent, name) = target.rsplit_once('/').unwrap();
+        let name = name.replace("~1", "/").replace("~0", "~");
+        match value.pointer_mut(parent) {
+            Some(Value::Array(items)) => drop(items.remove(name.parse().unwrap())),
+            Some(Value::Object(members)) => drop(members.remove(&name)),
+            _ => {}
+        }
+    }
+    value
+}
+
+proptest! {
+    #[test]
+    fn bodies_match_iff_remaining_values_match(one in value(), other in value(), pointers in pointers()) {
+        let parsed: Vec<Pointer> = pointers.iter().map(|pointer| pointer.parse().unwrap()).collect();
+        let recipe = Recipe::default().with_ignored(parsed);
+        let fingerprint = |value: &Value| hash_request(&[JSON], value.to_string().as_bytes(), &recipe);
+        let remaining = [&one, &other].map(|value| without(value, &pointers));
+        prop_assert_eq!(fingerprint(&one) == fingerprint(&other), remaining[0] == remaining[1]);
+        let plain = |value: &Value| hash_request(&[JSON], value.to_string().as_bytes(), &Recipe::default());
+        prop_assert_eq!(fingerprint(&one).to_string(), plain(&remaining[0]).to_string());
+    }
+}

@@ -1,0 +1,104 @@
+//! Recovery from unknown outcomes, guarantee limits, and the `Oncekey-Outcome` header.
+
+use std::time::Duration;
+
+use http::HeaderMap;
+use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass};
+use oncekey_core::{GuaranteeLevel, Record, State, Timestamp};
+
+use crate::effective_state::record;
+
+const SETTLE: Duration = Duration::from_micros(100);
+
+fn policy_with(on_unknown: OnUnknown) -> Policy {
+    Policy { on_unknown, max_attempts: 3, ..Policy::default() }
+}
+
+fn record_with(attempts: u32, state: State) -> Record {
+    Record { attempts, ..record(state, None) }
+}
+
+fn action_at(policy: &Policy, record: &Record, now: i64) -> RecoveryAction {
+    policy.recovery_action(record, Timestamp::from_micros(now), true)
+}
+
+#[test]
+fn hold_never_recovers() {
+    let policy = policy_with(OnUnknown::Hold);
+    assert_eq!(action_at(&policy, &record_with(1, State::Unknown), i64::MAX), RecoveryAction::Hold);
+    assert!(!policy.can_recover(1));
+}
+
+#[test]
+fn retry_executes_until_max_attempts() {
+    let policy = policy_with(OnUnknown::Retry);
+    for (attempts, expected) in [
+        (1, RecoveryAction::Execute),
+        (2, RecoveryAction::Execute),
+        (3, RecoveryAction::Hold),
+        (9, RecoveryAction::Hold),
+    ] {
+        assert_eq!(action_at(&policy, &record_with(attempts, State::Unknown), 0), expected, "{attempts}");
+        assert_eq!(policy.can_recover(attempts), expected == RecoveryAction::Execute, "{attempts}");
+    }
+}
+
+#[test]
+fn untrusted_clock_prevents_takeover_of_expired_claim() {
+    let policy = policy_with(OnUnknown::Retry);
+    let action = |state| policy.recovery_action(&record_with(1, state), Timestamp::from_micros(0), false);
+    assert_eq!((action(State::Processing), action(State::Unknown)), (RecoveryAction::Wait, RecoveryAction::Execute));
+}
+
+#[test]
+fn probe_allows_execution_after_settle_time_within_max_attempts() {
+    let policy = policy_with(OnUnknown::Probe { settle: SETTLE });
+    for state in [State::Unknown, State::Processing] {
+        for (attempts, now, may_execute) in [(1, 99, false), (1, 100, true), (2, 100, true), (3, 100, false)] {
+            assert_eq!(
+                action_at(&policy, &record_with(attempts, state), now),
+                RecoveryAction::Probe { may_execute },
+                "{attempts} {now}"
+            );
+        }
+        let untrusted = policy.recovery_action(&record_with(1, state), Timestamp::from_micros(100), false);
+        assert_eq!(untrusted, RecoveryAction::Probe { may_execute: false });
+    }
+    assert!(policy.can_recover(99), "a probe can still find the outcome");
+}
+
+#[test]
+fn reexecution_policies_limit_guarantee() {
+    let level = |on_unknown| policy_with(on_unknown).guarantee_limits().first().map(|limit| limit.level);
+    assert_eq!(level(OnUnknown::Hold), None);
+    assert_eq!(level(OnUnknown::Retry), Some(GuaranteeLevel::BestEffort));
+    assert_eq!(level(OnUnknown::Probe { settle: SETTLE }), Some(GuaranteeLevel::AtMostOnceUntilFailover));
+    let open = Policy { on_store_error: OnStoreError::Open, ..policy_with(OnUnknown::Probe { settle: SETTLE }) };
+    let levels: Vec<_> = open.guarantee_limits().iter().map(|limit| limit.level).collect();
+    assert_eq!(levels, [GuaranteeLevel::AtMostOnceUntilFailover, GuaranteeLevel::BestEffort]);
+}
+
+#[test]
+fn outcome_header_must_be_trusted_and_valid() {
+    let declared = |trust_outcome, lines: &[&str]| {
+        let mut headers = HeaderMap::new();
+        for line in lines {
+            headers.append("oncekey-outcome", line.parse().unwrap());
+        }
+        RecordingPolicy { trust_outcome, ..RecordingPolicy::default() }.declared_class(&headers).ok()
+    };
+    let cases = [
+        ("completed", ResponseClass::Completed),
+        ("failed", ResponseClass::Failed),
+        ("unknown", ResponseClass::Unknown),
+    ];
+    for (value, expected) in cases {
+        assert_eq!(declared(true, &[value]), Some(Some(expected)));
+        assert_eq!(declared(false, &[value]), Some(None));
+    }
+    assert_eq!(declared(true, &[]), Some(None));
+    for lines in [&["done"][..], &["Completed"], &[""], &["completed", "failed"], &["completed, failed"]] {
+        assert_eq!(declared(true, lines), None, "{lines:?}");
+        assert_eq!(declared(false, lines), Some(None), "{lines:?}");
+    }
+}

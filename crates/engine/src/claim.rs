@@ -1,0 +1,183 @@
+//! Claim acquisition with a timeout and recovery from lost acknowledgements (protocol rules D1, D2).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use oncekey_core::{Event, RecordId, Token};
+use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, Store, StoreError};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::metered::store_errors;
+use crate::recorder::{AbandonAction, ExecutionId, Recorder};
+use crate::{fault, random};
+
+/// The delay before retrying an ambiguous claim.
+const RETRY_DELAY: Duration = Duration::from_millis(20);
+
+pub(crate) enum ClaimOutcome {
+    Granted {
+        attempt: u32,
+    },
+    Exists(Box<RecordSnapshot>),
+    /// The store failed or timed out.
+    Unavailable,
+    /// The claim was granted but expired before the acknowledgement arrived.
+    Lost,
+    Unreadable,
+}
+
+#[derive(Clone)]
+pub(crate) enum ClaimPurpose {
+    Execute,
+    /// Start a queued operation. An abandoned claim is requeued with this schedule.
+    Dequeue(RetrySchedule),
+    Enqueue(QueuedRequest),
+}
+
+impl ClaimPurpose {
+    /// Returns how to clean up an abandoned claim that may have been applied.
+    const fn abandon_action(&self) -> Option<AbandonAction> {
+        match self {
+            Self::Execute => Some(AbandonAction::Record(Event::Fail)),
+            Self::Dequeue(schedule) => Some(AbandonAction::Requeue(*schedule)),
+            // Leave it queued: a retry may already have been told that it was accepted.
+            Self::Enqueue(_) => None,
+        }
+    }
+}
+
+/// An in-flight claim. It is `'static` so that it can finish in the background after a timeout.
+pub(crate) type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
+
+fn send(store: &Arc<dyn Store>, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
+    let (store, claim, purpose) = (Arc::clone(store), claim.clone(), purpose.clone());
+    Box::pin(async move {
+        match purpose {
+            ClaimPurpose::Enqueue(request) => store.enqueue(claim, request).await,
+            ClaimPurpose::Execute | ClaimPurpose::Dequeue(_) => store.claim(claim).await,
+        }
+    })
+}
+
+/// Requests a claim until the store responds or `timeout` elapses.
+///
+/// Ambiguous failures are retried with the same token, which finds a claim that was applied. An
+/// abandoned claim is cleaned up in the background, but only after the store has responded.
+/// Otherwise the claim could be applied after its cleanup.
+pub(crate) async fn acquire_claim(
+    store: &Arc<dyn Store>,
+    recorder: &Recorder,
+    mut claim: Claim,
+    purpose: ClaimPurpose,
+    timeout: Duration,
+) -> ClaimOutcome {
+    let (id, token) = (claim.identity.id(), claim.token);
+    let deadline = Instant::now() + timeout;
+    // Dropping this future also abandons the claim.
+    let guard = ClaimGuard { recorder, id, token, executing: None, on_drop: purpose.abandon_action() };
+    // After one ambiguous failure, a later error does not prove that the claim was not applied.
+    let mut ambiguous = false;
+    loop {
+        let mut pending = send(store, &claim, &purpose);
+        match timeout_at(deadline, &mut pending).await {
+            Ok(Ok(ClaimResult::Granted { attempt, .. })) => {
+                guard.disarm();
+                return ClaimOutcome::Granted { attempt };
+            }
+            Ok(Ok(ClaimResult::Exists(_))) if fault::broken("grant_every_claim") => {
+                guard.disarm();
+                return ClaimOutcome::Granted { attempt: 1 };
+            }
+            Ok(Err(_)) | Err(_) if fault::broken("execute_unclaimed") => {
+                guard.disarm();
+                return ClaimOutcome::Granted { attempt: 1 };
+            }
+            // Our own claim expired during the call. The guard releases it for the next retry.
+            Ok(Ok(ClaimResult::Exists(snapshot))) if snapshot.record.token == claim.token => return ClaimOutcome::Lost,
+            Ok(Ok(ClaimResult::Exists(snapshot))) => {
+                guard.disarm();
+                return ClaimOutcome::Exists(snapshot);
+            }
+            Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("grant_lost_claims") => {
+                guard.disarm();
+                return ClaimOutcome::Granted { attempt: 1 };
+            }
+            Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
+                if fault::broken("another_token") {
+                    claim.token = Token::from_bytes(random::bits());
+                }
+                tracing::warn!(operation = %id, %error, "claim acknowledgement lost; retrying");
+                ambiguous = true;
+                // `timeout_at` never fires if the store fails immediately.
+                if Instant::now() + RETRY_DELAY >= deadline {
+                    return ClaimOutcome::Unavailable;
+                }
+                sleep(RETRY_DELAY).await;
+            }
+            Ok(Err(StoreError::Corrupt(error))) => {
+                guard.disarm_unless(ambiguous);
+                tracing::error!(operation = %id, %error, "cannot read record");
+                return ClaimOutcome::Unreadable;
+            }
+            Ok(Err(error @ (StoreError::NotApplied(_) | StoreError::Misconfigured(_)))) => {
+                guard.disarm_unless(ambiguous);
+                tracing::warn!(operation = %id, %error, "claim failed");
+                return ClaimOutcome::Unavailable;
+            }
+            Err(_) => {
+                tracing::warn!(operation = %id, "claim exceeded store_timeout and was abandoned");
+                store_errors().increment(1); // The call continues and may still succeed.
+                guard.abandon_after(pending);
+                return ClaimOutcome::Unavailable;
+            }
+        }
+    }
+}
+
+/// Abandons an unfinished claim when dropped.
+pub(crate) struct ClaimGuard<'a> {
+    recorder: &'a Recorder,
+    id: RecordId,
+    token: Token,
+    executing: Option<ExecutionId>,
+    /// `None` once disarmed.
+    on_drop: Option<AbandonAction>,
+}
+
+impl<'a> ClaimGuard<'a> {
+    /// Guards a claim whose execution is starting. Dropping the guard marks the record unknown.
+    pub(crate) fn executing(recorder: &'a Recorder, id: RecordId, token: Token) -> Self {
+        let (executing, on_drop) =
+            (Some(recorder.execution_started()), Some(AbandonAction::Record(Event::MarkUnknown)));
+        Self { recorder, id, token, executing, on_drop }
+    }
+
+    pub(crate) fn disarm(mut self) {
+        self.on_drop = None;
+    }
+
+    fn disarm_unless(mut self, ambiguous: bool) {
+        self.on_drop = self.on_drop.filter(|_| ambiguous);
+    }
+
+    /// Abandons the claim once the pending store call has finished.
+    fn abandon_after(mut self, pending: ClaimFuture) {
+        if let Some(action) = self.on_drop.take() {
+            self.recorder.abandon_claim_after(pending, self.id, self.token, action);
+        }
+    }
+}
+
+impl Drop for ClaimGuard<'_> {
+    fn drop(&mut self) {
+        if let Some(execution) = self.executing {
+            self.recorder.execution_finished(execution);
+        }
+        if let Some(action) = self.on_drop
+            && !fault::broken("keep_lost_claims")
+        {
+            self.recorder.abandon_claim(self.id, self.token, action);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The shared fixture and assertion helpers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::{Policy, Timing};
+use oncekey_core::response::RecordedBody;
+use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Settings};
+use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
+use oncekey_store_test::{FaultyStore, START, advance_time, samples};
+use tokio::task::JoinHandle;
+
+pub(crate) struct Fixture {
+    pub(crate) clock: Arc<ManualClock>,
+    pub(crate) store: Arc<FaultyStore>,
+}
+
+impl Fixture {
+    pub(crate) fn new() -> Self {
+        let clock = Arc::new(ManualClock::at(START));
+        let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
+        Self { clock, store }
+    }
+
+    /// Starts a node without a replay cache.
+    pub(crate) async fn node(&self) -> Engine<u32> {
+        self.node_with(settings()).await
+    }
+
+    pub(crate) async fn node_with(&self, settings: Settings) -> Engine<u32> {
+        self.node_on(self.store.clone(), settings).await
+    }
+
+    pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine<u32> {
+        Engine::start(store, self.clock.clone(), settings).await.expect("the node starts")
+    }
+
+    /// Returns a handle to the same records with its own fault injection.
+    pub(crate) fn store_handle(&self) -> Arc<FaultyStore> {
+        Arc::new(FaultyStore::new(self.store.clone()))
+    }
+
+    pub(crate) async fn snapshot(&self, key: &str) -> Option<RecordSnapshot> {
+        self.store.get(samples::identity("acc-1", key).id()).await.expect("the store reads")
+    }
+
+    /// Returns the effective state of the record for `key`.
+    pub(crate) async fn state(&self, key: &str) -> EffectiveState {
+        self.snapshot(key).await.map_or(EffectiveState::Absent, |snapshot| {
+            oncekey_core::effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, true)
+        })
+    }
+}
+
+/// The built-in settings without the replay cache.
+pub(crate) fn settings() -> Settings {
+    Settings { cache_for: Duration::ZERO, ..Settings::default() }
+}
+
+/// A policy for real-time tests, whose waiters must not time out on a busy machine.
+pub(crate) fn long_wait_policy() -> Policy {
+    let timing = Timing { wait: Duration::from_mins(1), ..Timing::default() };
+    Policy { timing, ..Policy::default() }
+}
+
+/// Runs a call in its own task, as a connection would.
+#[expect(clippy::disallowed_methods, reason = "test tasks need no tracking")]
+pub(crate) fn spawn(engine: &Engine<u32>, call: Call<u32>) -> JoinHandle<CallOutcome<u32>> {
+    let engine = engine.clone();
+    tokio::spawn(async move { engine.run(call).await })
+}
+
+/// Returns once all tasks are idle. Requires paused time.
+pub(crate) async fn run_until_idle() {
+    advance_time(Duration::from_millis(1)).await;
+}
+
+/// Waits for the calls and describes their outcomes.
+pub(crate) async fn join_outcomes(calls: Vec<JoinHandle<CallOutcome<u32>>>) -> Vec<String> {
+    let mut outcomes = Vec::new();
+    for call in calls {
+        outcomes.push(describe(&call.await.expect("the call ends")));
+    }
+    outcomes
+}
+
+/// Summarizes an outcome for assertions.
+pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
+    match outcome {
+        CallOutcome::Executed { first, .. } => format!("first {first}"),
+        CallOutcome::Replayed { response, waited, .. } => {
+            let body = match &response.body {
+                RecordedBody::Stored(body) => String::from_utf8_lossy(body).into_owned(),
+                RecordedBody::NotStored => "not stored".to_owned(),
+                RecordedBody::Encrypted(_) => "encrypted".to_owned(),
+            };
+            format!("{} {body}", if *waited { "waited" } else { "replay" })
+        }
+        CallOutcome::Started { first } => format!("started {first}"),
+        CallOutcome::InProgress => "in progress".to_owned(),
+        CallOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
+        CallOutcome::Accepted { newly_queued: false } => "accepted before".to_owned(),
+        CallOutcome::Mismatch => "mismatch".to_owned(),
+        CallOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
+        CallOutcome::Unknown { recoverable: true } => "unknown for now".to_owned(),
+        CallOutcome::NotExecuted => "not executed".to_owned(),
+        CallOutcome::QuotaExceeded => "quota exceeded".to_owned(),
+        CallOutcome::Overloaded => "overloaded".to_owned(),
+        CallOutcome::StoreUnavailable => "store unavailable".to_owned(),
+        CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
+        CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
+        CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),
+        CallOutcome::Unreadable => "unreadable".to_owned(),
+    }
+}
+
+pub(crate) fn count(outcomes: &[String], expected: &str) -> usize {
+    outcomes.iter().filter(|outcome| *outcome == expected).count()
+}

@@ -1,0 +1,387 @@
+//! The `on_unknown = "probe"` policy.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use http::{HeaderMap, StatusCode};
+use oncekey_core::policy::{OnUnknown, Policy, ResponseClass};
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{EffectiveState, RecordedResponse, State};
+use oncekey_engine::{Call, Engine, Probe, ProbeResult};
+use oncekey_store_test::{Fault, Gate, Op};
+use parking_lot::Mutex;
+
+use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::upstream::{Behavior, Upstream};
+
+const SETTLE: Duration = Duration::from_mins(10);
+const PAST_LEASE: Duration = Duration::from_secs(31);
+
+/// Returns scripted results in order, each behind a gate, and then `Absent`.
+#[derive(Default)]
+struct MockProbe {
+    calls: AtomicU32,
+    next: Mutex<VecDeque<(Gate, ProbeResult)>>,
+}
+
+impl MockProbe {
+    fn new(results: impl IntoIterator<Item = ProbeResult>) -> Arc<Self> {
+        let mock = Arc::new(Self::default());
+        for result in results {
+            mock.push_gated(result).open();
+        }
+        mock
+    }
+
+    fn push_gated(&self, result: ProbeResult) -> Gate {
+        let gate = Gate::default();
+        self.next.lock().push_back((gate.clone(), result));
+        gate
+    }
+
+    fn calls(&self) -> u32 {
+        self.calls.load(Ordering::SeqCst)
+    }
+
+    fn probe(self: &Arc<Self>) -> Probe {
+        let mock = Arc::clone(self);
+        Probe::new(move |identity| {
+            assert_eq!(identity.key().as_str(), "k");
+            mock.calls.fetch_add(1, Ordering::SeqCst);
+            let next = mock.next.lock().pop_front();
+            Box::pin(async move {
+                let Some((gate, result)) = next else { return ProbeResult::Absent };
+                gate.pass().await;
+                result
+            })
+        })
+    }
+}
+
+fn found(body: &'static str) -> ProbeResult {
+    let body = RecordedBody::Stored(body.into());
+    ProbeResult::Completed(Arc::new(RecordedResponse::new(
+        StatusCode::OK,
+        &HeaderMap::new(),
+        body,
+        &Policy::default().recording,
+    )))
+}
+
+fn inconclusive() -> ProbeResult {
+    ProbeResult::Inconclusive("the upstream responded with 500".to_owned())
+}
+
+/// A node, an upstream, and a record whose only execution was lost.
+struct Harness {
+    fixture: Fixture,
+    upstream: Arc<Upstream>,
+    engine: Engine<u32>,
+}
+
+impl Harness {
+    async fn new() -> Self {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let engine = fixture.node().await;
+        upstream.push(Behavior::Disconnect);
+        let harness = Self { fixture, upstream, engine };
+        assert_eq!(harness.retry(&MockProbe::new([])).await, "unknown for now");
+        harness
+    }
+
+    fn call(&self, mock: &Arc<MockProbe>) -> Call<u32> {
+        self.call_with_policy(mock, Policy::default())
+    }
+
+    fn call_with_policy(&self, mock: &Arc<MockProbe>, policy: Policy) -> Call<u32> {
+        let policy = Policy { on_unknown: OnUnknown::Probe { settle: SETTLE }, ..policy };
+        Call { probe: Some(mock.probe()), ..self.upstream.call_with_policy("k", policy) }
+    }
+
+    async fn retry(&self, mock: &Arc<MockProbe>) -> String {
+        describe(&self.engine.run(self.call(mock)).await)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn probed_outcome_is_recorded_and_replayed() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([found("it is there")]);
+    for _ in 0..3 {
+        assert_eq!(harness.retry(&mock).await, "replay it is there");
+    }
+    assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
+    let record = harness.fixture.snapshot("k").await.expect("a record").record;
+    assert_eq!((record.state, record.attempts, record.response_status), (State::Completed, 1, Some(200)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn absent_operation_executes_only_after_settle_time() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    harness.fixture.clock.advance(SETTLE.saturating_sub(Duration::from_micros(1)));
+    assert_eq!(harness.retry(&mock).await, "unknown for now");
+    assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
+    harness.fixture.clock.advance(Duration::from_micros(1));
+    assert_eq!(harness.retry(&mock).await, "first 2");
+    assert_eq!(harness.upstream.attempts(), [1, 2]);
+    assert_eq!(harness.retry(&mock).await, "replay run 2");
+    assert_eq!(mock.calls(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn probe_does_not_reset_settle_time() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    for _ in 0..9 {
+        harness.fixture.clock.advance(SETTLE / 10);
+        assert_eq!(harness.retry(&mock).await, "unknown for now");
+    }
+    harness.fixture.clock.advance(SETTLE / 10);
+    assert_eq!(harness.retry(&mock).await, "first 2");
+}
+
+#[tokio::test(start_paused = true)]
+async fn settle_time_is_checked_before_probe() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    let gate = mock.push_gated(ProbeResult::Absent);
+    harness.fixture.clock.advance(SETTLE.saturating_sub(Duration::from_secs(1)));
+    let retry = spawn(&harness.engine, harness.call(&mock));
+    gate.reached().await;
+    harness.fixture.clock.advance(Duration::from_secs(2));
+    gate.open();
+    assert_eq!(join_outcomes(vec![retry]).await, ["unknown for now"]);
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn inconclusive_probe_is_repeated() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([inconclusive(), inconclusive(), found("it is there")]);
+    harness.fixture.clock.advance(SETTLE);
+    for expected in ["unknown for now", "unknown for now", "replay it is there"] {
+        assert_eq!(harness.retry(&mock).await, expected);
+    }
+    assert_eq!((mock.calls(), harness.upstream.runs()), (3, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_retries_share_one_probe() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    let gate = mock.push_gated(found("it is there"));
+    let mut calls = vec![spawn(&harness.engine, harness.call(&mock))];
+    gate.reached().await;
+    calls.extend((0..5).map(|_| spawn(&harness.engine, harness.call(&mock))));
+    run_until_idle().await;
+    // Mismatches are detected while the probe runs.
+    let other = Call { probe: Some(mock.probe()), ..harness.upstream.mismatched_call("k") };
+    assert_eq!(describe(&harness.engine.run(other).await), "mismatch");
+    gate.open();
+    assert_eq!(count(&join_outcomes(calls).await, "replay it is there"), 6);
+    assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn mismatch_does_not_probe() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    let other = Call { probe: Some(mock.probe()), ..harness.upstream.mismatched_call("k") };
+    assert_eq!(describe(&harness.engine.run(other).await), "mismatch");
+    assert_eq!(mock.calls(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn finished_record_does_not_probe() {
+    for class in [ResponseClass::Completed, ResponseClass::Failed] {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let harness = Harness { engine: fixture.node().await, fixture, upstream };
+        let mock = MockProbe::new([]);
+        harness.upstream.push(Behavior::Respond(class));
+        assert_eq!(harness.retry(&mock).await, "first 1");
+        harness.retry(&mock).await;
+        assert_eq!(mock.calls(), 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn exhausted_attempts_probe_but_do_not_execute() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([ProbeResult::Absent, found("it is there")]);
+    let exhausted = || Policy { max_attempts: 1, ..Policy::default() };
+    harness.fixture.clock.advance(SETTLE);
+    let retry = || harness.engine.run(harness.call_with_policy(&mock, exhausted()));
+    assert_eq!(describe(&retry().await), "unknown for now");
+    assert_eq!(describe(&retry().await), "replay it is there");
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+/// Stops an owner's heartbeats during execution, which makes its record effectively unknown.
+async fn stalled_owner() -> (Harness, Gate, tokio::task::JoinHandle<oncekey_engine::CallOutcome<u32>>) {
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let node_store = fixture.store_handle();
+    let owner = fixture.node_on(node_store.clone(), settings()).await;
+    let harness = Harness { engine: fixture.node().await, fixture, upstream };
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let first = spawn(&owner, harness.call(&MockProbe::new([])));
+    gate.reached().await;
+    node_store.fail_always(Op::Heartbeat, Fault::NotApplied);
+    harness.fixture.clock.advance(PAST_LEASE);
+    (harness, gate, first)
+}
+
+#[tokio::test(start_paused = true)]
+async fn inconclusive_probe_does_not_fence_owner() {
+    let (harness, gate, first) = stalled_owner().await;
+    let mock = MockProbe::new([ProbeResult::Absent, inconclusive()]);
+    for _ in 0..2 {
+        assert_eq!(harness.retry(&mock).await, "unknown for now");
+    }
+    gate.open();
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(harness.retry(&mock).await, "replay run 1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_outcome_during_probe_wins() {
+    let (harness, gate, first) = stalled_owner().await;
+    let mock = MockProbe::new([]);
+    for result in [found("it is there"), ProbeResult::Absent] {
+        let probe_gate = mock.push_gated(result);
+        let retry = spawn(&harness.engine, harness.call(&mock));
+        if harness.fixture.state("k").await == EffectiveState::Completed {
+            assert_eq!(join_outcomes(vec![retry]).await, ["replay run 1"]);
+            continue;
+        }
+        probe_gate.reached().await;
+        gate.open();
+        run_until_idle().await;
+        probe_gate.open();
+        assert_eq!(join_outcomes(vec![retry]).await, ["replay run 1"]);
+    }
+    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_outcome_prevents_takeover_after_404() {
+    let (harness, gate, first) = stalled_owner().await;
+    harness.fixture.clock.advance(SETTLE);
+    let mock = MockProbe::new([]);
+    let probe_gate = mock.push_gated(ProbeResult::Absent);
+    let retry = spawn(&harness.engine, harness.call(&mock));
+    probe_gate.reached().await;
+    gate.open();
+    run_until_idle().await;
+    probe_gate.open();
+    assert_eq!(join_outcomes(vec![first, retry]).await, ["first 1", "replay run 1"]);
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn fenced_owner_gets_probed_outcome() {
+    let (harness, gate, first) = stalled_owner().await;
+    assert_eq!(harness.retry(&MockProbe::new([found("it is there")])).await, "replay it is there");
+    gate.open();
+    assert_eq!(join_outcomes(vec![first]).await, ["waited it is there"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn absent_probes_on_two_nodes_execute_once() {
+    let harness = Harness::new().await;
+    harness.fixture.clock.advance(SETTLE);
+    let mock = MockProbe::new([]);
+    let other = harness.fixture.node().await;
+    let gates = [mock.push_gated(ProbeResult::Absent), mock.push_gated(ProbeResult::Absent)];
+    let calls = vec![spawn(&harness.engine, harness.call(&mock)), spawn(&other, harness.call(&mock))];
+    for gate in &gates {
+        gate.reached().await;
+    }
+    gates.iter().for_each(Gate::open);
+    let mut outcomes = join_outcomes(calls).await;
+    outcomes.sort_unstable();
+    assert_eq!(outcomes[0], "first 2");
+    assert!(outcomes[1].ends_with("run 2"), "{outcomes:?}");
+    assert_eq!((mock.calls(), harness.upstream.attempts()), (2, vec![1, 2]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_write_wins_between_conflicting_probes() {
+    let harness = Harness::new().await;
+    harness.fixture.clock.advance(SETTLE);
+    let other = harness.fixture.node().await;
+    let (local, remote) = (MockProbe::new([]), MockProbe::new([]));
+    let (early, late) = (local.push_gated(found("it is there")), remote.push_gated(ProbeResult::Absent));
+    let calls = [spawn(&harness.engine, harness.call(&local)), spawn(&other, harness.call(&remote))];
+    early.reached().await;
+    late.reached().await;
+    early.open();
+    run_until_idle().await;
+    late.open();
+    assert_eq!(join_outcomes(calls.into()).await, ["replay it is there", "replay it is there"]);
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn ambiguous_probe_write_is_retried() {
+    for fault in [Fault::ReplyLost, Fault::RequestLost] {
+        let harness = Harness::new().await;
+        harness.fixture.store.fail_next(Op::Resolve, fault);
+        let mock = MockProbe::new([found("it is there")]);
+        assert_eq!(harness.retry(&mock).await, "replay it is there");
+        assert_eq!(harness.retry(&mock).await, "replay it is there");
+        assert_eq!(mock.calls(), 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unrecorded_probe_outcome_is_not_returned() {
+    let harness = Harness::new().await;
+    harness.fixture.store.fail_next(Op::Resolve, Fault::NotApplied);
+    let mock = MockProbe::new([found("it is there"), found("it is there")]);
+    assert_eq!(harness.retry(&mock).await, "store unavailable");
+    assert_eq!(harness.fixture.state("k").await, EffectiveState::Unknown);
+    assert_eq!(harness.retry(&mock).await, "replay it is there");
+}
+
+/// The record has expired by the store's clock but not by this node's.
+#[tokio::test(start_paused = true)]
+async fn record_expired_by_clock_jump_is_probed_once() {
+    let harness = Harness::new().await;
+    harness.fixture.clock.jump(Duration::from_hours(31 * 24));
+    let mock = MockProbe::new([found("it is there"), found("it is there")]);
+    assert_eq!(harness.retry(&mock).await, "unknown for now");
+    assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn probe_panic_affects_only_its_caller() {
+    let harness = Harness::new().await;
+    let panics = Probe::new(|_| Box::pin(async { panic!("test panic") }));
+    let call = Call { probe: Some(panics), ..harness.call(&MockProbe::new([])) };
+    assert_eq!(describe(&harness.engine.run(call).await), "unknown for now");
+    assert_eq!(harness.retry(&MockProbe::new([found("it is there")])).await, "replay it is there");
+}
+
+#[tokio::test(start_paused = true)]
+async fn missing_probe_holds_record() {
+    let harness = Harness::new().await;
+    harness.fixture.clock.advance(SETTLE);
+    let call = Call { probe: None, ..harness.call(&MockProbe::new([])) };
+    assert_eq!(describe(&harness.engine.run(call).await), "unknown");
+    assert_eq!(harness.upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shutdown_cancels_probe() {
+    let harness = Harness::new().await;
+    let mock = MockProbe::new([]);
+    let gate = mock.push_gated(ProbeResult::Absent);
+    let retry = spawn(&harness.engine, harness.call(&mock));
+    gate.reached().await;
+    harness.engine.shutdown(Duration::ZERO).await;
+    assert_eq!(join_outcomes(vec![retry]).await, ["unknown for now"]);
+}

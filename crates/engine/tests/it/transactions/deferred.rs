@@ -1,0 +1,58 @@
+//! Handlers that defer their work until just before the commit.
+
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::ResponseClass;
+use oncekey_store_test::FinishFault;
+
+use super::Harness;
+use crate::fixture::describe;
+use crate::upstream::Behavior;
+
+#[tokio::test(start_paused = true)]
+async fn deferred_response_selects_commit_or_rollback() {
+    for (class, rows, retry) in [
+        (ResponseClass::Completed, 1, "replay run 1"),
+        (ResponseClass::Declined, 0, "replay run 1"),
+        (ResponseClass::Failed, 0, "first 2"),
+        (ResponseClass::Unknown, 0, "first 2"),
+    ] {
+        let harness = Harness::new().await;
+        harness.upstream.push(Behavior::Defer(class));
+        assert_eq!((harness.run().await, harness.rows().len()), ("first 1".to_owned(), rows));
+        assert_eq!(harness.run().await, retry);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn deferred_panic_rolls_back() {
+    let harness = Harness::new().await;
+    harness.upstream.push(Behavior::DeferPanic);
+    assert_eq!(harness.run().await, "not executed");
+    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+    assert_eq!(harness.run().await, "first 2");
+}
+
+#[tokio::test(start_paused = true)]
+async fn deferred_response_requires_successful_commit() {
+    for (fault, expected) in [
+        (FinishFault::RetryableConflict, "first 2"),
+        (FinishFault::RolledBack, "not executed"),
+        (FinishFault::NotApplied, "store unavailable"),
+        (FinishFault::ReplyLost, "unknown for now"),
+        (FinishFault::RequestLost, "unknown for now"),
+    ] {
+        let harness = Harness::new().await;
+        harness.upstream.push(Behavior::Defer(ResponseClass::Completed));
+        harness.transactions.fail_finish(fault.clone());
+        assert_eq!(harness.run().await, expected, "{fault:?}");
+    }
+}
+
+/// The callback never runs, but the handler may already have had effects.
+#[tokio::test(start_paused = true)]
+async fn deferring_without_transaction_is_unknown() {
+    let harness = Harness::new().await;
+    harness.upstream.push(Behavior::Defer(ResponseClass::Completed));
+    assert_eq!(describe(&harness.engine.run(harness.upstream.call("k")).await), "unknown");
+    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Unknown, 0));
+}

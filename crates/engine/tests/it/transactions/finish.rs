@@ -1,0 +1,145 @@
+//! Failures during commit and rollback.
+
+use std::time::Duration;
+
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::ResponseClass;
+use oncekey_store::Store;
+use oncekey_store_test::{FinishFault, Gate, advance_time, samples};
+use tokio::time::Instant;
+
+use super::Harness;
+use crate::fixture::{join_outcomes, run_until_idle, spawn};
+use crate::upstream::Behavior;
+
+#[tokio::test(start_paused = true)]
+async fn conflicting_transaction_retries_and_commits_once() {
+    for times in [1, 10] {
+        let harness = Harness::new().await;
+        (0..times).for_each(|_| harness.transactions.fail_finish(FinishFault::RetryableConflict));
+        assert_eq!(harness.run().await, format!("first {}", times + 1));
+        assert_eq!(harness.rows(), [format!("row {}", times + 1)]);
+        assert_eq!(harness.run().await, format!("replay run {}", times + 1));
+    }
+}
+
+/// The handler's error probably describes the conflict. A success response would be false.
+#[tokio::test(start_paused = true)]
+async fn exhausted_conflict_retries_never_report_success() {
+    let cases = [
+        (ResponseClass::Completed, "store unavailable"),
+        (ResponseClass::Declined, "first 11"),
+        (ResponseClass::Failed, "first 11"),
+    ];
+    for (class, expected) in cases {
+        let harness = Harness::new().await;
+        for _ in 0..11 {
+            harness.transactions.fail_finish(FinishFault::RetryableConflict);
+            harness.upstream.push(Behavior::Respond(class));
+        }
+        assert_eq!(harness.run().await, expected);
+        assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+        assert_eq!(harness.run().await, "first 12", "a retry runs");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_commit_is_reported_and_retryable() {
+    for (fault, expected) in [(FinishFault::NotApplied, "store unavailable"), (FinishFault::RolledBack, "not executed")]
+    {
+        for class in [ResponseClass::Completed, ResponseClass::Declined] {
+            let harness = Harness::new().await;
+            harness.transactions.fail_finish(fault.clone());
+            harness.upstream.push(Behavior::Respond(class));
+            assert_eq!(harness.run().await, expected);
+            assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+            assert_eq!(harness.run().await, "first 2");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn ambiguous_commit_is_resolved_by_retry() {
+    for (fault, retry, rows) in
+        [(FinishFault::ReplyLost, "replay run 1", ["row 1"]), (FinishFault::RequestLost, "first 2", ["row 2"])]
+    {
+        let harness = Harness::new().await;
+        harness.transactions.fail_finish(fault);
+        assert_eq!(harness.run().await, "unknown for now");
+        assert_eq!((&harness.run().await[..], harness.rows()), (retry, rows.map(str::to_owned).to_vec()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn hung_commit_is_unknown() {
+    let harness = Harness::new().await;
+    let gate = Gate::default();
+    harness.transactions.fail_finish(FinishFault::Held(gate.clone()));
+    let first = spawn(&harness.engine, harness.call());
+    gate.reached().await;
+    advance_time(Duration::from_mins(9)).await;
+    let waiter =
+        spawn(&harness.engine, oncekey_engine::Call { policy: super::long_wait_policy().into(), ..harness.call() });
+    assert_eq!(join_outcomes(vec![first, waiter]).await, ["in progress", "unknown for now"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_rollback_counts_as_rollback() {
+    for fault in [FinishFault::NotApplied, FinishFault::RolledBack] {
+        let harness = Harness::new().await;
+        harness.transactions.fail_finish(fault);
+        harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+        assert_eq!((harness.run().await, harness.rows().len()), ("first 1".to_owned(), 0));
+        assert_eq!(harness.run().await, "first 2");
+    }
+}
+
+/// The store reports this when a handler committed by itself. Its error response may then be false,
+/// so no waiter may take over.
+#[tokio::test(start_paused = true)]
+async fn ambiguous_rollback_is_unknown() {
+    for run in [Behavior::Respond(ResponseClass::Failed), Behavior::Disconnect, Behavior::Panic, Behavior::Refuse] {
+        let harness = Harness::new().await;
+        harness.transactions.fail_finish(FinishFault::RequestLost);
+        let gate = harness.upstream.push_gated(run);
+        let first = spawn(&harness.engine, harness.call());
+        gate.reached().await;
+        let other = spawn(&harness.engine, harness.call());
+        run_until_idle().await;
+        gate.open();
+        assert_eq!(join_outcomes(vec![first, other]).await, ["unknown for now"; 2]);
+        assert_eq!(harness.upstream.runs(), 1);
+    }
+}
+
+/// A retry may find the transaction still open.
+#[tokio::test(start_paused = true)]
+async fn hung_rollback_waits_for_store_timeout() {
+    let harness = Harness::new().await;
+    harness.transactions.fail_finish(FinishFault::Held(Gate::default()));
+    harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+    let started = Instant::now();
+    assert_eq!((harness.run().await, started.elapsed().as_secs()), ("first 1".to_owned(), 5));
+}
+
+/// A non-transactional claim can commit a record while the transaction is open.
+#[tokio::test(start_paused = true)]
+async fn concurrently_committed_record_is_replayed() {
+    let harness = Harness::new().await;
+    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let first = spawn(&harness.engine, harness.call());
+    gate.reached().await;
+    let mut claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    claim.fingerprint = crate::upstream::fingerprint(1);
+    harness.fixture.store.claim(claim.clone()).await.expect("granted");
+    harness
+        .fixture
+        .store
+        .record_outcome(claim.identity.id(), claim.token, samples::completed("theirs"))
+        .await
+        .expect("recorded");
+    gate.open();
+    assert_eq!(join_outcomes(vec![first]).await, ["replay theirs"]);
+    assert_eq!((harness.rows().len(), harness.upstream.runs()), (0, 1));
+    run_until_idle().await;
+}

@@ -1,0 +1,258 @@
+//! Reserves, reschedules and discards queued operations.
+//!
+//! Any number of nodes can poll concurrently, and each skips rows that another is reserving. The
+//! queue is only a hint: the record is authoritative. The statement that finishes a record also
+//! deletes its request.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::{OwnerId, RecordId, Timestamp, Token};
+use oncekey_store::queue::FOREVER;
+use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
+use parking_lot::Mutex;
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::error::PgError;
+use crate::row::{self, COLUMNS, PgTimestamp, columns, few_rows_hint, micros, now};
+use crate::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
+use crate::session::{Param, Server, Session};
+
+/// Whether record `k` is queued: it is `processing` and has no owner assigned.
+macro_rules! is_queued {
+    () => {
+        "(k.status = 'processing' AND k.owner = 'accepted, queued')"
+    };
+}
+pub(crate) use is_queued;
+
+/// The deadline and earliest sweep time of a queued record.
+macro_rules! forever {
+    () => {
+        concat!("(", $crate::row::now!(), " + interval '2190000 hours')")
+    };
+}
+pub(crate) use forever;
+
+const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match the SQL above");
+const _: () = assert!(matches!(OwnerId::UNASSIGNED.as_bytes(), b"accepted, queued"), "must match the SQL above");
+
+/// Only queued records have a deadline this far ahead, so scans by deadline use it to skip them.
+macro_rules! far_future {
+    () => {
+        "interval '2000000 hours'"
+    };
+}
+pub(crate) use far_future;
+
+/// Maximum operations per reservation. The planner needs a literal limit. With an unknown one it
+/// expects a tenth of the table and may sort that.
+const MAX_RESERVED: u32 = 1000;
+
+/// Reserves and reads up to `$2` operations.
+///
+/// Locked rows are being reserved or finished, so they are skipped. The scans start at `$4` and at
+/// `($5, $6)` (see [`ScanCursor`]). The second runs only if the first yields too few rows. A record
+/// newer than its request belongs to a later operation that reuses the key. At least one row is
+/// always returned, with the current time and the next turn.
+const RESERVE: &str = concat!(
+    "WITH again AS MATERIALIZED ( \
+        SELECT id, turn, since, due_at FROM idempotency_accepted WHERE due_at >= $4 AND due_at <= ",
+    now!(),
+    " ORDER BY due_at LIMIT 1000 FOR UPDATE SKIP LOCKED \
+    ), next AS MATERIALIZED ( \
+        SELECT id, turn, since, due_at FROM idempotency_accepted WHERE turn IS NOT NULL AND (turn, since) >= ($5, $6) \
+        ORDER BY turn, since LIMIT 1000 FOR UPDATE SKIP LOCKED \
+    ), chosen AS MATERIALIZED (SELECT * FROM again UNION ALL SELECT * FROM next LIMIT $2 \
+    ), handed AS ( \
+        UPDATE idempotency_accepted AS a SET turn = NULL, due_at = ",
+    now!(),
+    " + $3 * interval '1 microsecond' \
+        WHERE a.id = ANY (ARRAY(SELECT id FROM chosen)) RETURNING a.id, a.token, a.request \
+    ) SELECT ",
+    columns!(),
+    ", last_value, h.id, h.token, h.request, h.due_at, h.turn, h.since, ( \
+        SELECT setval('idempotency_turns', max(turn) + 1) FROM chosen \
+        HAVING max(turn) >= (SELECT last_value FROM idempotency_turns)) \
+    FROM idempotency_turns LEFT JOIN (handed JOIN chosen USING (id)) AS h ON true \
+        LEFT JOIN idempotency_keys AS k \
+            ON k.id = h.id AND k.status IN ('processing', 'unknown') AND k.created_at <= h.since \
+        LEFT JOIN idempotency_nodes AS n ON n.owner = k.owner"
+);
+
+/// Deletes requests that have no unfinished record, unless they were enqueued again meanwhile.
+const DELETE_ORPHANS: &str = concat!(
+    "DELETE FROM idempotency_accepted AS a USING unnest($1::bytea[], $2::bytea[]) WITH ORDINALITY AS c (id, token, place)",
+    few_rows_hint!(),
+    " AND a.id = c.id AND a.token = c.token AND NOT EXISTS ( \
+        SELECT FROM idempotency_keys AS k \
+        WHERE k.id = a.id AND k.status IN ('processing', 'unknown') AND k.created_at <= a.since)"
+);
+
+/// `$2` is the ID, `$3` the token, `$4` the attempt count and `$5` the delay.
+const RESCHEDULE: &str = concat!(
+    "WITH back AS ( \
+        UPDATE idempotency_keys AS k SET owner = 'accepted, queued', attempts = $4, started_at = ",
+    now!(),
+    ", deadline = ",
+    forever!(),
+    ", sweep_at = ",
+    forever!(),
+    " WHERE k.id = $2 AND k.token = $3 AND k.status = 'processing' RETURNING k.id \
+    ), later AS ( \
+        UPDATE idempotency_accepted AS a SET turn = NULL, due_at = ",
+    now!(),
+    " + $5 * interval '1 microsecond' FROM back WHERE a.id = back.id \
+    ) SELECT FROM back"
+);
+
+const DISCARD: &str = "DELETE FROM idempotency_accepted WHERE id = $1 AND token = $2";
+
+/// The operation queue. Every call commits, so the queue uses its own lazily opened connection to
+/// avoid delaying lookups.
+pub(crate) struct Queue {
+    session: Session,
+    cursor: Mutex<ScanCursor>,
+}
+
+impl Queue {
+    pub(crate) fn new(server: &Arc<Server>) -> Self {
+        Self { session: Session::new(server), cursor: Mutex::default() }
+    }
+
+    /// Returns the position before which the queue is known to be empty.
+    pub(crate) fn position(&self) -> ScanPosition {
+        self.cursor.lock().position()
+    }
+
+    /// See [`oncekey_store::Store::reserve_due`].
+    pub(crate) async fn reserve_due(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+    ) -> Result<Vec<ReservedOperation>, PgError> {
+        let (limit, mut reserved) = (limit.min(MAX_RESERVED) as usize, Vec::new());
+        while reserved.len() < limit {
+            let rows = self.reserve_batch(limit - reserved.len(), reserve_for).await?;
+            let mut orphans = Vec::new();
+            for row in &rows {
+                match decode(row) {
+                    Ok(ReservedRow::Operation(operation)) => reserved.push(*operation),
+                    Ok(ReservedRow::Orphan(request)) => orphans.push(request),
+                    Ok(ReservedRow::Empty) => {}
+                    // One corrupt operation must not block the others.
+                    Err(failure) => {
+                        tracing::error!(%failure, "cannot read a queued operation; leaving it in the queue")
+                    }
+                }
+            }
+            if orphans.is_empty() {
+                break;
+            }
+            self.delete_orphans(&orphans).await?;
+        }
+        Ok(reserved)
+    }
+
+    async fn reserve_batch(&self, limit: usize, reserve_for: Duration) -> Result<Vec<Row>, PgError> {
+        let from = self.cursor.lock().start_scan();
+        let (now, reserve_for) = (self.session.server().clock_override(), micros(reserve_for).max(1));
+        let (due_at, (turn, since)) = (PgTimestamp(from.due_at), (from.turn.0, PgTimestamp(from.turn.1)));
+        let params: [Param<'_>; 6] = [
+            (&now, Type::TIMESTAMPTZ),
+            (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
+            (&reserve_for, Type::INT8),
+            (&due_at, Type::TIMESTAMPTZ),
+            (&turn, Type::INT8),
+            (&since, Type::TIMESTAMPTZ),
+        ];
+        let rows = self.session.query_cached(RESERVE, &params).await?;
+        let (position, now) = next_position(&rows, limit, from)?;
+        self.cursor.lock().update(position, now);
+        Ok(rows)
+    }
+
+    async fn delete_orphans(&self, orphans: &[RequestId<'_>]) -> Result<(), PgError> {
+        let (ids, tokens): (Vec<&[u8]>, Vec<&[u8]>) = orphans.iter().map(|request| (request.id, request.token)).unzip();
+        self.session
+            .query_cached(DELETE_ORPHANS, &[(&ids, Type::BYTEA_ARRAY), (&tokens, Type::BYTEA_ARRAY)])
+            .await
+            .map(drop)
+    }
+
+    /// See [`oncekey_store::Store::reschedule`].
+    pub(crate) async fn reschedule(
+        &self,
+        id: RecordId,
+        token: Token,
+        schedule: RetrySchedule,
+    ) -> Result<bool, PgError> {
+        let (now, id, token) = (self.session.server().clock_override(), &id.as_bytes()[..], &token.as_bytes()[..]);
+        let (attempts, delay) = (i32::try_from(schedule.attempts).unwrap_or(i32::MAX), micros(schedule.delay));
+        let params: [Param<'_>; 5] = [
+            (&now, Type::TIMESTAMPTZ),
+            (&id, Type::BYTEA),
+            (&token, Type::BYTEA),
+            (&attempts, Type::INT4),
+            (&delay, Type::INT8),
+        ];
+        Ok(!self.session.query_cached(RESCHEDULE, &params).await?.is_empty())
+    }
+
+    /// See [`oncekey_store::Store::discard`].
+    pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
+        let (id, token) = (&id.as_bytes()[..], &queue_token.as_bytes()[..]);
+        self.session.query_cached(DISCARD, &[(&id, Type::BYTEA), (&token, Type::BYTEA)]).await.map(drop)
+    }
+}
+
+/// A decoded row of [`RESERVE`].
+enum ReservedRow<'a> {
+    Operation(Box<ReservedOperation>),
+    /// A request whose operation has finished.
+    Orphan(RequestId<'a>),
+    Empty,
+}
+
+struct RequestId<'a> {
+    id: &'a [u8],
+    token: &'a [u8],
+}
+
+fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
+    let Some(id) = row.try_get::<_, Option<&[u8]>>(COLUMNS + 1)? else { return Ok(ReservedRow::Empty) };
+    let token: &[u8] = row.try_get(COLUMNS + 2)?;
+    if row.try_get::<_, Option<i64>>(0)?.is_none() {
+        return Ok(ReservedRow::Orphan(RequestId { id, token }));
+    }
+    let found = row::decode(row)?.into_snapshot(None);
+    let queue_token = token.try_into().map_err(|_| PgError::Other("token has the wrong length"))?;
+    let request = QueuedRequest(row.try_get::<_, Vec<u8>>(COLUMNS + 3)?.into());
+    Ok(ReservedRow::Operation(Box::new(ReservedOperation {
+        snapshot: found,
+        request,
+        queue_token: Token::from_bytes(queue_token),
+    })))
+}
+
+/// Returns how far a scan starting at `from` drained the queue, and the time of the scan.
+fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
+    let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
+    let (now, next) = (first.try_get::<_, PgTimestamp>(COLUMNS - 1)?.0, first.try_get(COLUMNS)?);
+    let (mut reserved, mut due_times, mut turns) = (0, Vec::new(), Vec::new());
+    for row in rows {
+        reserved += usize::from(row.try_get::<_, Option<&[u8]>>(COLUMNS + 1)?.is_some());
+        due_times.extend(row.try_get::<_, Option<PgTimestamp>>(COLUMNS + 4)?.map(|at| at.0));
+        if let Some(turn) = row.try_get::<_, Option<i64>>(COLUMNS + 5)? {
+            turns.push((turn, row.try_get::<_, PgTimestamp>(COLUMNS + 6)?.0));
+        }
+    }
+    let position = match turns.into_iter().min() {
+        _ if reserved < limit => ScanPosition { due_at: now, turn: (next, MIN_TIME) },
+        Some(turn) => ScanPosition { due_at: now, turn },
+        // Rescheduled operations filled the whole batch, so more may be due.
+        None => ScanPosition { due_at: due_times.into_iter().min().unwrap_or(from.due_at), turn: from.turn },
+    };
+    Ok((position, now))
+}

@@ -1,0 +1,199 @@
+//! Writes the complete record at the end of a transaction.
+
+use oncekey_core::{Event, State, Timestamp, transition};
+use oncekey_store::{Claim, Outcome};
+use tokio_postgres::types::Type;
+
+use super::protocol::{Value, as_micros};
+use crate::row::micros;
+
+macro_rules! columns {
+    () => {
+        "id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe, route, method, path, \
+         run_micros, ttl_micros, unknown_ttl_micros, status, created_at, started_at, completed_at, deadline, expires_at, sweep_at, \
+         unknown_since, claim_no, attempts, replays, response_status, response_headers, response_body"
+    };
+}
+
+/// The values for [`columns`], selected from `times`.
+macro_rules! values {
+    () => {
+        "$3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, started, started, \
+         now, deadline, expires, sweep, unknown_since, nextval('idempotency_claims'), $20, 0, $21, $22, $23"
+    };
+}
+
+/// Computes the record's timestamps from `$clock`.
+macro_rules! times {
+    ($clock:literal) => {
+        concat!(
+            "SELECT now, started, started + $15 * interval '1 microsecond' AS deadline, \
+                now + CASE $18 WHEN 'unknown' THEN $17 ELSE $16 END * interval '1 microsecond' AS expires, \
+                CASE $18 WHEN 'unknown' THEN now END AS unknown_since, \
+                CASE $18 WHEN 'unknown' THEN now + $17 * interval '1 microsecond' \
+                    ELSE started + least($16, $17) * interval '1 microsecond' END AS sweep \
+            FROM (SELECT coalesce(timestamptz 'epoch' + $1 * interval '1 microsecond', ",
+            $clock,
+            ") AS now, timestamptz 'epoch' + $19 * interval '1 microsecond' AS started) AS clock"
+        )
+    };
+}
+
+/// Whether the current transaction is the one tagged `$2`. NULL matches any transaction.
+macro_rules! same_transaction {
+    () => {
+        "($2::text IS NULL OR current_setting('oncekey.claim', true) IS NOT DISTINCT FROM $2)"
+    };
+}
+
+/// Inserts a new record and returns its expiry and completion times. An existing record violates
+/// the primary key, and a wrong transaction causes a division by zero. Both abort the transaction.
+///
+/// The statement reads no record, so its plan never becomes stale and it takes no predicate locks
+/// under SERIALIZABLE. It avoids `ON CONFLICT`, rereads and CTEs, which cost more than inserting
+/// one row.
+pub(super) const INSERT: &str = concat!(
+    "INSERT INTO idempotency_keys (",
+    columns!(),
+    ") SELECT ",
+    values!(),
+    " FROM (",
+    times!("statement_timestamp()"),
+    ") AS times WHERE 1 / ",
+    same_transaction!(),
+    "::int = 1 RETURNING ",
+    as_micros!("expires_at"),
+    ", ",
+    as_micros!("completed_at"),
+);
+
+/// Replaces the expected record, or inserts a new one if it was deleted. If neither is possible, a
+/// division by zero aborts the transaction.
+///
+/// The owner's lease is read under a lock, as in `claims`. The queued request of a finished
+/// operation is deleted. Send this after `protocol::FORCE_INDEXES`.
+pub(super) const REPLACE: &str = concat!(
+    "WITH times AS MATERIALIZED (",
+    times!("clock_timestamp()"),
+    " WHERE ",
+    same_transaction!(),
+    "), living AS MATERIALIZED ( \
+        SELECT n.owner, n.alive_until FROM idempotency_nodes AS n WHERE n.owner = ( \
+            SELECT o.owner FROM idempotency_keys AS o WHERE o.id = $3 AND o.token = $24 AND o.status = 'processing') \
+        FOR SHARE), \
+    replaced AS ( \
+        UPDATE idempotency_keys AS k SET status = $18, token = $8, owner = $9, \
+            request_hash = CASE WHEN $26 THEN $10 ELSE k.request_hash END, \
+            recipe = CASE WHEN $26 THEN $11 ELSE k.recipe END, \
+            route = $12, method = $13, path = $14, run_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17, \
+            created_at = CASE WHEN $26 THEN started ELSE k.created_at END, started_at = started, completed_at = now, \
+            deadline = t.deadline, expires_at = expires, sweep_at = sweep, unknown_since = t.unknown_since, \
+            claim_no = nextval('idempotency_claims'), \
+            attempts = CASE WHEN $26 THEN 1 ELSE least(k.attempts, 2147483646) + 1 END, \
+            replays = CASE WHEN $26 THEN 0 ELSE k.replays END, \
+            response_status = $21, response_headers = $22, response_body = $23 \
+        FROM times AS t \
+        WHERE k.id = $3 AND k.token = $24 AND k.status = $25 \
+            AND NOT (k.status = 'processing' AND k.deadline > now AND EXISTS ( \
+                SELECT FROM living AS n WHERE n.owner = k.owner AND n.alive_until > now)) \
+        RETURNING expires_at, completed_at), \
+    inserted AS ( \
+        INSERT INTO idempotency_keys (",
+    columns!(),
+    ") SELECT ",
+    values!(),
+    " FROM times WHERE NOT EXISTS (SELECT FROM replaced) ON CONFLICT (id) DO NOTHING RETURNING expires_at, completed_at), \
+    written AS (SELECT * FROM replaced UNION ALL SELECT * FROM inserted), \
+    gone AS (DELETE FROM idempotency_accepted WHERE id = $3 AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)) \
+    SELECT ",
+    as_micros!("max(expires_at)"),
+    ", ",
+    as_micros!("max(completed_at)"),
+    ", 1 / count(*) FROM written",
+);
+
+/// The parameter types of [`INSERT`], in the order of [`PendingRecord::values`].
+#[rustfmt::skip]
+pub(super) const INSERT_TYPES: [Type; 23] = [
+    Type::INT8, Type::TEXT, Type::BYTEA, Type::TEXT, Type::TEXT, Type::TEXT, Type::TEXT, Type::BYTEA, Type::BYTEA,
+    Type::BYTEA, Type::TEXT, Type::TEXT, Type::TEXT, Type::TEXT, Type::INT8, Type::INT8, Type::INT8, Type::TEXT,
+    Type::INT8, Type::INT8, Type::INT2, Type::BYTEA, Type::BYTEA,
+];
+
+pub(super) struct PendingRecord {
+    id: [u8; 16],
+    recipe: String,
+    state: State,
+    head: Option<Vec<u8>>,
+    claim: Claim,
+    outcome: Outcome,
+    started: Timestamp,
+    attempt: u32,
+}
+
+impl PendingRecord {
+    /// Returns `None` if the event does not finish a claim.
+    pub(super) fn new(claim: &Claim, outcome: Outcome, started: Timestamp, attempt: u32) -> Option<Self> {
+        let state = match outcome.event {
+            Event::Complete | Event::Fail | Event::MarkUnknown => {
+                transition(Some(State::Processing), outcome.event, true).ok()?
+            }
+            _ => return None,
+        };
+        let head = outcome.response.as_ref().map(|response| response.encode_head());
+        let recipe = claim.fingerprint.recipe().to_string();
+        let id = *claim.identity.id().as_bytes();
+        Some(Self { id, recipe, state, head, claim: claim.clone(), outcome, started, attempt })
+    }
+
+    pub(super) fn state(&self) -> State {
+        self.state
+    }
+
+    /// Returns [`INSERT`] or [`REPLACE`].
+    pub(super) fn statement(&self) -> &'static str {
+        if self.claim.replaces.is_some() { REPLACE } else { INSERT }
+    }
+
+    /// Returns the statement's parameters.
+    pub(super) fn values<'a>(&'a self, now: Option<Timestamp>, guard: Option<&'a str>) -> Vec<Value<'a>> {
+        let Claim { identity, token, owner, fingerprint, origin, lifetimes, replaces } = &self.claim;
+        let text = |text: &'a str| Value::Text(Some(text));
+        let bytes = |bytes: &'a [u8]| Value::Bytes(Some(bytes));
+        let response = self.outcome.response.as_deref();
+        let body = response.and_then(|response| response.body.stored_bytes()).map(|body| &body[..]);
+        let mut values = vec![
+            Value::Int(now.map(Timestamp::as_micros)),
+            Value::Text(guard),
+            bytes(&self.id),
+            text(identity.namespace().as_str()),
+            text(identity.scope().source()),
+            text(identity.scope().value()),
+            text(identity.key().as_str()),
+            bytes(token.as_bytes()),
+            bytes(owner.as_bytes()),
+            bytes(fingerprint.digest()),
+            text(&self.recipe),
+            text(&origin.route),
+            text(&origin.method),
+            text(&origin.path),
+            Value::Int(Some(micros(lifetimes.run))),
+            Value::Int(Some(micros(lifetimes.ttl))),
+            Value::Int(Some(micros(lifetimes.unknown_ttl))),
+            text(self.state.name()),
+            Value::Int(Some(self.started.as_micros())),
+            Value::Int(Some(i64::from(self.attempt))),
+            Value::Small(response.map(|response| i16::try_from(response.status.as_u16()).unwrap_or(i16::MAX))),
+            Value::Bytes(self.head.as_deref()),
+            Value::Bytes(body),
+        ];
+        if let Some(expected) = replaces {
+            values.extend([
+                bytes(expected.token.as_bytes()),
+                text(expected.state.name()),
+                Value::Bool(expected.expired),
+            ]);
+        }
+        values
+    }
+}

@@ -1,0 +1,143 @@
+//! The statements that read and save steps.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use oncekey_core::{Event, Timestamp};
+use oncekey_store::Fence;
+use serde::Serialize;
+use tokio_postgres::types::Type;
+
+use super::error::{self, PgStepsError};
+use crate::outcomes::transition_states;
+use crate::row::PgTimestamp;
+use crate::session::Param;
+use crate::transactions::error::TransactionError;
+use crate::transactions::pooled::PooledClient;
+use crate::transactions::protocol::{FORCE_INDEXES, SAVE_SETTINGS, millis, restore_settings};
+
+const MAX_NAME_BYTES: usize = 64;
+const MAX_VALUE_BYTES: usize = 64 * 1024;
+
+/// Limits how long a paused process can hold row locks.
+pub(super) const IDLE_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Runs after BEGIN. The setting and the savepoint end with the transaction, which reveals at
+/// commit whether the handler ended it.
+pub(super) static SETUP: LazyLock<String> = LazyLock::new(|| {
+    format!("SELECT set_config('oncekey.step', 'open', true), {SAVE_SETTINGS}; SAVEPOINT oncekey_step")
+});
+
+/// The states in which a record accepts this attempt's outcome, and therefore its steps.
+static OPEN_STATES: LazyLock<String> =
+    LazyLock::new(|| transition_states(Event::Complete).map(|(_, from)| from).unwrap_or_default());
+
+/// Whether this attempt still owns record `k`. `$1` is the ID, `$2` the token and `$3` the states.
+macro_rules! fenced {
+    () => {
+        "k.id = $1 AND k.token = $2 AND k.status = ANY (string_to_array($3, ' '))"
+    };
+}
+
+/// No row if the execution was taken over, NULL if there is no such step.
+pub(super) const READ: &str = concat!(
+    "SELECT s.value FROM idempotency_keys AS k LEFT JOIN idempotency_steps AS s \
+         ON s.id = k.id AND s.record_created_at = k.created_at AND s.name = $4 WHERE ",
+    fenced!()
+);
+
+/// Saves a step and locks the record until commit, so that any successor sees the step.
+///
+/// If the attempt was taken over, `record_created_at` is NULL and the constraint violation aborts
+/// the transaction. With `$7` set, this also happens if the original transaction has ended.
+pub(super) const SAVE: &str = concat!(
+    "WITH held AS MATERIALIZED (SELECT k.created_at, k.attempts FROM idempotency_keys AS k WHERE ",
+    fenced!(),
+    " AND (NOT $7 OR current_setting('oncekey.step', true) = 'open') FOR SHARE) \
+     INSERT INTO idempotency_steps (id, record_created_at, name, attempt, value, created_at) \
+     VALUES ($1, (SELECT created_at FROM held), $4, coalesce((SELECT attempts FROM held), 0), $5, \
+         coalesce($6, statement_timestamp()))"
+);
+
+pub(super) struct StepId<'a> {
+    id: &'a [u8],
+    token: &'a [u8],
+    name: &'a str,
+}
+
+impl<'a> StepId<'a> {
+    pub(super) fn new(fence: &'a Fence, name: &'a str) -> Self {
+        Self { id: fence.id.as_bytes(), token: fence.token.as_bytes(), name }
+    }
+
+    /// The parameters of [`READ`].
+    pub(super) fn params(&self) -> [Param<'_>; 4] {
+        [(&self.id, Type::BYTEA), (&self.token, Type::BYTEA), (&*OPEN_STATES, Type::TEXT), (&self.name, Type::TEXT)]
+    }
+}
+
+pub(super) struct PendingStep<'a> {
+    id: StepId<'a>,
+    value: String,
+    now: Option<PgTimestamp>,
+}
+
+impl<'a> PendingStep<'a> {
+    /// Fails if the name or value is invalid.
+    pub(super) fn new<T: Serialize + ?Sized>(
+        id: StepId<'a>,
+        value: &T,
+        now: Option<Timestamp>,
+    ) -> Result<Self, PgStepsError> {
+        let value = serde_json::to_string(value)?;
+        if id.name.is_empty() || id.name.len() > MAX_NAME_BYTES || id.name.contains('\0') {
+            return Err(PgStepsError::InvalidName);
+        }
+        if value.len() > MAX_VALUE_BYTES {
+            return Err(PgStepsError::TooLarge);
+        }
+        Ok(Self { id, value, now: now.map(PgTimestamp) })
+    }
+
+    pub(super) fn value(&self) -> &str {
+        &self.value
+    }
+
+    /// The parameters of [`SAVE`] outside a transaction.
+    pub(super) fn params(&self) -> [Param<'_>; 7] {
+        self.params_with(&false)
+    }
+
+    fn params_with<'p>(&'p self, in_transaction: &'p bool) -> [Param<'p>; 7] {
+        let [id, token, states, name] = self.id.params();
+        let (value, now) = ((&self.value as _, Type::TEXT), (&self.now as _, Type::TIMESTAMPTZ));
+        [id, token, states, name, value, now, (in_transaction, Type::BOOL)]
+    }
+
+    /// Saves the step and commits. The statements are pipelined, so the record is never locked
+    /// during a round trip. If one fails, later ones have no effect.
+    pub(super) async fn commit(&self, connection: &PooledClient, lock_timeout: Duration) -> Result<(), PgStepsError> {
+        let client = connection.get().map_err(TransactionError::not_applied)?;
+        let restore = restore_settings(&format!("'{}'", millis(lock_timeout)));
+        let preamble = format!("RELEASE SAVEPOINT oncekey_step; {restore}; {FORCE_INDEXES}");
+        let params = self.params_with(&true);
+        let (preamble, saved, committed) = tokio::join!(
+            client.batch_execute(&preamble),
+            client.query_typed(SAVE, &params),
+            client.batch_execute("COMMIT")
+        );
+        if let Err(error) = preamble.map_err(TransactionError::from) {
+            return Err(match error {
+                error if error.is_aborted() => TransactionError::Aborted.not_applied(),
+                error if error.is_ended_by_handler() => {
+                    oncekey_store::StoreError::MayHaveBeenApplied(TransactionError::EndedByHandler.into())
+                }
+                error => error.into_write_error(),
+            }
+            .into());
+        }
+        saved.map_err(|failure| error::from_save_error(failure.into()))?;
+        committed.map_err(|failure| TransactionError::from(failure).into_write_error())?;
+        Ok(())
+    }
+}

@@ -1,0 +1,82 @@
+//! Tamper detection and key rotation with an encrypted PostgreSQL store.
+
+use std::sync::Arc;
+
+use oncekey_core::{RecordId, State};
+use oncekey_store::Store;
+use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
+use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
+
+use crate::fixture::{NEW_KEY, OLD_KEY, SqlClient, clock, keys, migrated, open};
+
+async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    granted(&store.claim(claim.clone()).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
+    claim.identity.id()
+}
+
+/// Runs the SQL in `damage` and returns whether each of two records is unreadable.
+async fn unreadable(damage: &str) -> [bool; 2] {
+    let database = migrated(&POSTGRES_15).await;
+    let store = EncryptedStore::new(
+        Arc::new(open(&POSTGRES_15.url(&database), clock()).await),
+        keys(&[OLD_KEY]),
+        PlaintextPolicy::Allow,
+    );
+    let ids = [completed(&store, "one", "1st").await, completed(&store, "two", "2nd").await];
+    SqlClient::connect(&database).await.client.batch_execute(damage).await.expect("table modified");
+    let mut results = Vec::new();
+    for id in ids {
+        // Either the store or decryption may detect the damage. The record must never appear absent.
+        results.push(store.get(id).await.map_or(true, |found| found.expect("record exists").is_encrypted()));
+    }
+    results.try_into().expect("two")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tampered_rows_are_unreadable() {
+    let swap = |column| {
+        format!(
+            "UPDATE idempotency_keys AS k SET {column} = o.{column} FROM idempotency_keys AS o \
+             WHERE o.idempotency_key <> k.idempotency_key"
+        )
+    };
+    let edit = |set: &str| format!("UPDATE idempotency_keys SET {set} WHERE idempotency_key = 'one'");
+    for (damage, expected) in [
+        (swap("response_body"), [true, true]),
+        (swap("recipe"), [true, true]),
+        (edit("response_body = set_byte(response_body, 60, get_byte(response_body, 60) # 1)"), [true, false]),
+        (edit("response_body = substr(response_body, 1, length(response_body) - 1)"), [true, false]),
+        (edit("status = 'failed'"), [true, false]),
+        (edit("response_status = 200"), [true, false]),
+        (edit("response_status = 200, response_headers = convert_to(E'4 200 sealed\\n\\n', 'UTF8')"), [true, false]),
+        (edit("token = decode(md5('x'), 'hex')"), [true, false]),
+        (edit("response_headers = convert_to(E'1 201 stored\\n\\n', 'UTF8'), response_body = 'x'"), [true, false]),
+        (edit("response_body = response_body"), [false, false]),
+    ] {
+        assert_eq!(unreadable(&damage).await, expected, "{damage}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rekey_covers_every_row() {
+    let database = migrated(&POSTGRES_15).await;
+    let inner: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let old = EncryptedStore::new(inner.clone(), keys(&[OLD_KEY]), PlaintextPolicy::Allow);
+    let ids = [completed(&*inner, "clear", "x").await, completed(&old, "old", "x").await];
+    let running = samples::claim(&samples::identity("acc-1", "running"), samples::owner());
+    granted(&old.claim(running.clone()).await);
+    let new = EncryptedStore::new(inner.clone(), keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow);
+    let (stats, next) = new.rekey(None, 10, false).await.expect("rekey succeeds");
+    assert_eq!((stats, next.is_none()), (RekeyStats { scanned: 3, reencrypted: 3, ..RekeyStats::default() }, true));
+
+    let new_key_only = EncryptedStore::new(inner, keys(&[NEW_KEY]), PlaintextPolicy::Reject);
+    for id in ids {
+        let found = new_key_only.get(id).await.expect("read").expect("record exists");
+        assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("x"))));
+    }
+    let found = new_key_only.get(running.identity.id()).await.expect("read").expect("record exists");
+    assert_eq!(found.record.fingerprint, running.fingerprint);
+}

@@ -1,0 +1,234 @@
+//! The cost of reserving queued operations, and the cleanup of their requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::{OwnerId, State};
+use oncekey_store::{
+    Claim, ExpectedRecord, PurgeResult, QueuedRequest, ReservedOperation, Resolution, ResolveResult, RetrySchedule,
+    Store, StoreError,
+};
+use oncekey_store_postgres::PostgresStore;
+use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{Pooler, Postgres, PostgresServer, Release, by_tier};
+use tokio::task::{JoinSet, spawn_blocking};
+
+use crate::fixture::{SqlClient, clock, migrated, open, options};
+
+const RESERVE: Duration = Duration::from_hours(1);
+
+fn queued_claim(scope: &str, key: &str) -> Claim {
+    samples::claim(&samples::identity(scope, key), OwnerId::UNASSIGNED)
+}
+
+fn request() -> QueuedRequest {
+    QueuedRequest("a request".into())
+}
+
+fn worker_claim(reserved: &ReservedOperation) -> Claim {
+    let record = &reserved.snapshot.record;
+    let replaces = ExpectedRecord { token: record.token, state: record.state, expired: false };
+    samples::retry(&record.identity, samples::owner(), replaces)
+}
+
+/// Queues `operations` across 1,000 scopes, with autovacuum and autoanalyze disabled.
+async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
+    const ID: &str = "substring(sha256('oncekey/operation/v1'::bytea || int8send(7) || 'default' || int8send(19) || 'header:X-Account-Id' \
+        || int8send(length(scope)) || scope::bytea || int8send(length(key)) || key::bytea) FROM 1 FOR 16)";
+    let fill = format!(
+        "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off); \
+         ALTER TABLE idempotency_accepted SET (autovacuum_enabled = off); \
+         CREATE TEMPORARY TABLE filling AS \
+             SELECT n, scope, key, set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128) AS id \
+             FROM (SELECT *, {ID} AS name FROM ( \
+                 SELECT n, 'acc-' || n % 1000 AS scope, 'k-' || n AS key FROM generate_series(0, {operations} - 1) AS n) AS n) AS n; \
+         INSERT INTO idempotency_keys SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
+             decode(md5(key), 'hex'), 'accepted, queued', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+             t, t, NULL, t + interval '2190000 hours', NULL, t + interval '2190000 hours', NULL, 0, 0 \
+             FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
+         INSERT INTO idempotency_accepted SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n / 1000 \
+             FROM filling"
+    );
+    let database = migrated(server).await;
+    let db = SqlClient::connect_to(&server.url(&database)).await;
+    db.client.batch_execute(&fill).await.expect("filled");
+    (database, db)
+}
+
+/// Cumulative scan and read counts of the turn index.
+const INDEX_SCANS: &str = "SELECT idx_scan FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_accepted_turn'";
+const INDEX_READS: &str =
+    "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_accepted_turn'";
+
+/// No queue operation scans a table, and reserving reads about as many entries as it returns.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cost_is_independent_of_queue_length() {
+    const SCANS: &str = "SELECT sum(seq_scan)::bigint FROM pg_stat_user_tables \
+        WHERE relname IN ('idempotency_keys', 'idempotency_accepted')";
+    const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'";
+    // On a shared server, other tests' open transactions would keep dead index entries alive.
+    let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
+    let pooler = Pooler::start(&server).expect("PgBouncer starts");
+    let queued = by_tier(20_000, 100_000);
+    for pooled in [false, true] {
+        let (database, db) = fill_queue(&server, queued).await;
+        drop(db);
+        // A connection reports its statistics when it closes, or a few seconds later.
+        let db = SqlClient::connect_to(&server.url(&database)).await;
+        db.wait_for_count(
+            "SELECT n_tup_ins FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'",
+            queued.into(),
+        )
+        .await;
+        let (scans, reads) = (db.count(SCANS).await, db.count(INDEX_READS).await);
+        let store = open(&if pooled { pooler.url(&database) } else { server.url(&database) }, clock()).await;
+        for n in 0..20 {
+            granted(&store.enqueue(queued_claim("few", &format!("k-{n}")), request()).await);
+        }
+        for _ in 0..20 {
+            let reserved = store.reserve_due(16, RESERVE).await.expect("reserve succeeds");
+            assert_eq!(reserved.len(), 16);
+            let claim = worker_claim(&reserved[0]);
+            granted(&store.claim(claim.clone()).await);
+            let schedule = RetrySchedule { delay: RESERVE, attempts: 1 };
+            assert!(store.reschedule(claim.identity.id(), claim.token, schedule).await.expect("rescheduled"));
+            written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        }
+        drop(store);
+        db.wait_for_count(UPDATES, 20 * 17).await;
+        assert_eq!(db.count(SCANS).await, scans, "full table scans, pooled: {pooled}");
+        let reads = db.count(INDEX_READS).await - reads;
+        assert!((320..1000).contains(&reads), "read {reads} entries to reserve 320, pooled: {pooled}");
+
+        let control = SqlClient::connect_to(&server.url(&database)).await;
+        control.client.batch_execute("SELECT max(since) FROM idempotency_accepted").await.expect("query succeeds");
+        drop(control);
+        db.wait_for_count(SCANS, scans + 1).await;
+    }
+}
+
+/// Polls until the statistics update, then returns the index entries read per poll.
+async fn reads_per_poll(store: &PostgresStore, db: &SqlClient) -> i64 {
+    let (scans, reads) = (db.count(INDEX_SCANS).await, db.count(INDEX_READS).await);
+    loop {
+        assert_eq!(store.reserve_due(16, RESERVE).await.expect("reserve succeeds").len(), 0);
+        let new_scans = db.count(INDEX_SCANS).await - scans;
+        if new_scans > 0 {
+            return (db.count(INDEX_READS).await - reads) / new_scans;
+        }
+    }
+}
+
+/// An open transaction prevents vacuuming, but polls must still skip reserved entries. As a
+/// control, a new process without a scan position reads them all.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_transaction_does_not_slow_polling() {
+    let ((database, db), clock) = (fill_queue(&POSTGRES_15, 5000).await, clock());
+    let dump = SqlClient::connect(&database).await;
+    dump.client
+        .batch_execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM idempotency_keys")
+        .await
+        .expect("begun");
+    let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
+    for _ in 0..10 {
+        assert_eq!(store.reserve_due(500, RESERVE).await.expect("reserve succeeds").len(), 500);
+    }
+    for _ in 0..3 {
+        clock.advance(Duration::from_secs(10));
+        assert_eq!(store.reserve_due(16, RESERVE).await.expect("reserve succeeds").len(), 0);
+    }
+    reads_per_poll(&store, &db).await;
+    assert!(reads_per_poll(&store, &db).await < 10);
+
+    let fresh = open(&POSTGRES_15.url(&database), clock.clone()).await;
+    assert!(reads_per_poll(&fresh, &db).await > 2500);
+    drop(dump);
+}
+
+/// Uses the server's clock instead of a manual one.
+#[tokio::test]
+async fn finishing_operation_deletes_request() {
+    let database = migrated(&POSTGRES_15).await;
+    let (store, db) = (
+        PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens"),
+        SqlClient::connect(&database).await,
+    );
+    let count_requests = "SELECT count(*) FROM idempotency_accepted";
+    for outcome in ["completed", "failed", "purged", "resolved", "swept"] {
+        granted(&store.enqueue(queued_claim("acc-1", outcome), request()).await);
+        let reserved =
+            store.reserve_due(1, RESERVE).await.expect("reserve succeeds").pop().expect("operation is queued");
+        let claim = worker_claim(&reserved);
+        let id = claim.identity.id();
+        granted(&store.claim(claim.clone()).await);
+        match outcome {
+            "completed" => _ = written(&store.record_outcome(id, claim.token, samples::completed("x")).await),
+            "failed" => _ = written(&store.record_outcome(id, claim.token, samples::failed()).await),
+            _ => {
+                written(&store.record_outcome(id, claim.token, samples::unknown()).await);
+                assert_eq!(db.count(count_requests).await, 1, "an unknown operation may still be retried");
+            }
+        }
+        match outcome {
+            "purged" => assert_eq!(store.purge(id).await.expect("call succeeds"), PurgeResult::Done),
+            "resolved" => {
+                assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ResolveResult::Done)
+            }
+            "swept" => {
+                let later = reserved.snapshot.now.after(claim.lifetimes.unknown_ttl + RESERVE);
+                assert!(store.sweep(later, 100).await.expect("swept").deleted > 0);
+            }
+            _ => {}
+        }
+        assert_eq!(db.count(count_requests).await, 0, "{outcome}");
+    }
+}
+
+/// An unknown operation expires while its request is still stored.
+#[tokio::test]
+async fn reused_key_does_not_inherit_request() {
+    let (database, clock) = (migrated(&POSTGRES_15).await, clock());
+    let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
+    granted(&store.enqueue(queued_claim("acc-1", "k"), request()).await);
+    let lost = worker_claim(
+        &store.reserve_due(1, RESERVE).await.expect("reserve succeeds").pop().expect("operation is queued"),
+    );
+    granted(&store.claim(lost.clone()).await);
+    written(&store.record_outcome(lost.identity.id(), lost.token, samples::unknown()).await);
+    clock.advance(lost.lifetimes.unknown_ttl);
+    let replaces = ExpectedRecord { token: lost.token, state: State::Unknown, expired: true };
+    granted(&store.claim(samples::retry(&lost.identity, samples::owner(), replaces)).await);
+    assert_eq!(store.reserve_due(1, RESERVE).await.expect("reserve succeeds").len(), 0);
+    assert_eq!(store.gauges().await.expect("gauges").backlog, 0, "the orphaned request is deleted");
+}
+
+/// Also checks that a rejected row (text containing NUL) does not fail its batch.
+#[tokio::test]
+async fn concurrent_enqueues_share_commits() {
+    let database = migrated(&POSTGRES_15).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let mut calls = JoinSet::new();
+    for n in 0..200 {
+        let (store, mut claim) = (store.clone(), queued_claim("acc-1", &format!("k-{n}")));
+        if n % 50 == 7 {
+            claim.origin.path = "/a\0b".into();
+        }
+        calls.spawn(async move { (n % 50 == 7, store.enqueue(claim, request()).await) });
+    }
+    for (is_poison, result) in calls.join_all().await {
+        if is_poison {
+            assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
+        } else {
+            assert_eq!(granted(&result), 0);
+        }
+    }
+    let db = SqlClient::connect(&database).await;
+    let same_commit =
+        "SELECT count(*) FROM idempotency_accepted AS a JOIN idempotency_keys AS k USING (id) WHERE a.xmin = k.xmin";
+    assert_eq!(db.count(same_commit).await, 196, "a request is committed with its record");
+    let commits = db.count("SELECT count(DISTINCT xmin::text) FROM idempotency_accepted").await;
+    assert!(commits <= 50, "{commits} commits for 196 valid and 4 rejected operations");
+    let turns = "SELECT count(DISTINCT turn) FROM idempotency_accepted";
+    assert_eq!(db.count(turns).await, 196, "turns are distinct");
+}

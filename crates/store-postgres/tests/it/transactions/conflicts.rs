@@ -1,0 +1,176 @@
+//! Conflicts with ordinary claims, serialization failures, deadlocks and lock timeouts.
+
+use std::time::Duration;
+
+use oncekey_core::State;
+use oncekey_store::{BeginResult, ExpectedRecord, Store, TransactionAction, TransactionResult};
+use oncekey_store_postgres::{Isolation, TransactionOptions};
+use oncekey_store_test::{granted, samples, written};
+
+use super::{Driver, Harness, Target, TestTransaction, claim, describe, test_matrix, transactions};
+
+test_matrix! {
+    ordinary_claim_never_waits_for_handler
+    concurrent_reclaim_prevents_commit
+    serialization_failure_is_retryable
+    unrelated_requests_serialize
+    deadlock_is_retryable
+    lock_wait_times_out
+}
+
+/// The rival claim is granted immediately, and the transaction detects it at commit.
+async fn ordinary_claim_never_waits_for_handler(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
+    let own = claim("order");
+    let (_, mut tx) = harness.open(&own).await;
+    tx.pay("order").await;
+    let rival = claim("order");
+    granted(&harness.store.claim(rival.clone()).await);
+    let result = tx.commit().await;
+    assert!(
+        matches!(&result, Ok(TransactionResult::RecordExists(found)) if found.record.token == rival.token),
+        "{result:?}"
+    );
+    assert_eq!((harness.rows().await, harness.state(&own).await), (0, Some(State::Processing)));
+    written(&harness.store.record_outcome(rival.identity.id(), rival.token, samples::completed("rival's")).await);
+}
+
+/// Two callers retry the same failed record, and the rival claims it first.
+async fn concurrent_reclaim_prevents_commit(driver: Driver, target: Target) {
+    let harness = Harness::new(driver, target).await;
+    let first = claim("order");
+    granted(&harness.store.claim(first.clone()).await);
+    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let retry = || samples::retry(&first.identity, samples::owner(), expected);
+    let (_, mut tx) = harness.open(&retry()).await;
+    tx.pay("order").await;
+    let rival = retry();
+    granted(&harness.store.claim(rival.clone()).await);
+    let result = tx.commit().await;
+    assert!(
+        matches!(&result, Ok(TransactionResult::RecordExists(found)) if found.record.token == rival.token),
+        "{result:?}"
+    );
+    assert_eq!(harness.rows().await, 0);
+}
+
+/// Neighboring records must not conflict, whether SERIALIZABLE is explicit or the database default.
+async fn unrelated_requests_serialize(driver: Driver, target: Target) {
+    let options = TransactionOptions { isolation: Isolation::Serializable, ..TransactionOptions::default() };
+    let mut harness = Harness::with_options(driver, target, 5, options).await;
+    for by_default in [false, true] {
+        // PgBouncer's existing connections do not pick up the new default.
+        if by_default && target == Target::Pooled {
+            continue;
+        }
+        if by_default {
+            let name =
+                harness.url.rsplit('/').next().expect("a database").split('?').next().expect("a name").to_owned();
+            let sql = format!("ALTER DATABASE \"{name}\" SET default_transaction_isolation = serializable");
+            harness.db.client.batch_execute(&sql).await.expect("altered");
+            harness.transactions = transactions(driver, &harness.store, &harness.url, 5, TransactionOptions::default())
+                .await
+                .expect("transactions");
+        }
+        let mut pending = Vec::new();
+        for n in 0..5 {
+            pending.push((n, harness.open(&claim(&format!("{by_default}-{n}"))).await.1));
+        }
+        for (n, tx) in &mut pending {
+            tx.pay(&format!("{by_default}-{n}")).await;
+        }
+        for (n, tx) in pending {
+            let result = tx.commit().await;
+            assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{by_default}-{n}: {result:?}");
+        }
+        // Duplicates and retries also work at this isolation level.
+        let result = harness.transactions.begin(claim(&format!("{by_default}-0"))).await;
+        assert!(matches!(result, Ok(BeginResult::Exists(_))), "{}", describe(&result));
+        let first = claim(&format!("{by_default}-failed"));
+        let (_, tx) = harness.open(&first).await;
+        assert!(matches!(
+            tx.finish(TransactionAction::Commit(samples::failed())).await,
+            Ok(TransactionResult::Recorded { .. })
+        ));
+        let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+        let (attempt, tx) = harness.open(&samples::retry(&first.identity, first.owner, expected)).await;
+        assert_eq!((attempt, tx.finish(TransactionAction::RollBack).await.is_ok()), (2, true));
+    }
+    assert_eq!(
+        (harness.rows().await, harness.inconsistencies().await),
+        (if target == Target::Pooled { 5 } else { 10 }, 0)
+    );
+}
+
+/// Applies whether the handler ignores the failure, responds with a client error, or fails.
+async fn serialization_failure_is_retryable(driver: Driver, target: Target) {
+    let options = TransactionOptions { isolation: Isolation::Serializable, ..TransactionOptions::default() };
+    let harness = Harness::with_options(driver, target, 5, options).await;
+    harness.db.client.batch_execute("INSERT INTO ledger VALUES ('seat', 1)").await.expect("a seat");
+    let actions = [
+        TransactionAction::Commit(samples::completed("done")),
+        TransactionAction::CommitRecord(samples::completed("taken")),
+        TransactionAction::RollBack,
+    ];
+    for (n, action) in actions.into_iter().enumerate() {
+        let claim = claim(&format!("statement-{n}"));
+        let (_, mut tx) = harness.open(&claim).await;
+        tx.handle.run("SELECT * FROM ledger").await.expect("read succeeds");
+        harness.db.client.batch_execute("UPDATE ledger SET amount = amount + 1").await.expect("concurrent update");
+        let code = tx.handle.run("UPDATE ledger SET amount = amount - 1").await.expect_err("rejected");
+        assert_eq!(code, "40001");
+        let result = tx.finish(action).await;
+        assert!(matches!(result, Ok(TransactionResult::RetryableConflict)), "{result:?}");
+        assert_eq!(harness.state(&claim).await, None);
+    }
+    // Fail at commit: each transaction reads rows that the other writes.
+    let (one, two) = (claim("one"), claim("two"));
+    let ((_, mut first), (_, mut second)) = (harness.open(&one).await, harness.open(&two).await);
+    for tx in [&mut first, &mut second] {
+        tx.handle.run("SELECT count(*) FROM ledger").await.expect("read succeeds");
+    }
+    first.pay("one").await;
+    let paid = second.handle.run("INSERT INTO ledger (key) VALUES ('two')").await;
+    assert!(matches!(first.commit().await, Ok(TransactionResult::Recorded { .. })));
+    let result = second.commit().await;
+    assert!(matches!(result, Ok(TransactionResult::RetryableConflict)), "{paid:?}, {result:?}");
+    assert_eq!((harness.state(&one).await, harness.state(&two).await), (Some(State::Completed), None));
+    // The retry succeeds.
+    let (_, mut retry) = harness.open(&two).await;
+    retry.pay("two").await;
+    assert!(matches!(retry.commit().await, Ok(TransactionResult::Recorded { .. })));
+}
+
+async fn deadlock_is_retryable(driver: Driver, target: Target) {
+    let options = TransactionOptions { lock_timeout: Duration::from_mins(1), ..TransactionOptions::default() };
+    let harness = Harness::with_options(driver, target, 5, options).await;
+    harness.db.client.batch_execute("INSERT INTO ledger VALUES ('a', 0), ('b', 0)").await.expect("rows");
+    let ((_, mut first), (_, mut second)) = (harness.open(&claim("one")).await, harness.open(&claim("two")).await);
+    let update = |row: &str| format!("UPDATE ledger SET amount = amount + 1 WHERE key = '{row}'");
+    first.handle.run(&update("a")).await.expect("row locked");
+    second.handle.run(&update("b")).await.expect("row locked");
+    let update_and_commit = async |mut tx: TestTransaction, row: &str| {
+        let updated = tx.handle.run(&update(row)).await;
+        (updated, tx.commit().await)
+    };
+    let (one, two) = tokio::join!(update_and_commit(first, "b"), update_and_commit(second, "a"));
+    let (won, lost) = if one.0.is_ok() { (one, two) } else { (two, one) };
+    assert!(matches!(won, (Ok(()), Ok(TransactionResult::Recorded { .. }))), "{won:?}");
+    assert_eq!(lost.0, Err("40P01".to_owned()));
+    assert!(matches!(lost.1, Ok(TransactionResult::RetryableConflict)), "{lost:?}");
+    assert_eq!(harness.db.count("SELECT sum(amount) FROM ledger").await, 2);
+}
+
+async fn lock_wait_times_out(driver: Driver, target: Target) {
+    let options = TransactionOptions { lock_timeout: Duration::from_millis(50), ..TransactionOptions::default() };
+    let harness = Harness::with_options(driver, target, 5, options).await;
+    harness.db.client.batch_execute("BEGIN; LOCK TABLE ledger").await.expect("a lock");
+    let claim = claim("order");
+    let (_, mut tx) = harness.open(&claim).await;
+    assert_eq!(tx.handle.run("INSERT INTO ledger VALUES ('order')").await, Err("55P03".to_owned()));
+    let result = tx.finish(TransactionAction::RollBack).await;
+    assert!(matches!(result, Ok(TransactionResult::RolledBack)), "{result:?}");
+    harness.db.client.batch_execute("ROLLBACK").await.expect("lock released");
+    assert_eq!(harness.state(&claim).await, None);
+}

@@ -1,0 +1,128 @@
+//! Admin commands: resolves or purges a record atomically with its audit entry.
+//!
+//! The records of one command can be in different slots. Each is therefore read, evaluated by
+//! `change`, and updated by its own compare-and-set script.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use oncekey_core::{RecordId, RecordedResponse, State};
+use oncekey_store::change::{self, CommandChange};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Resolution,
+};
+
+use crate::error::Error;
+use crate::record::{Descriptor, RawRecord, encode_time, response_arguments};
+use crate::scripts::APPLY;
+use crate::servers::{Call, Servers};
+use crate::{audit_log, keys, lookup, notifications};
+
+/// Attempts to update a single record that is being modified concurrently.
+const MAX_ATTEMPTS: u32 = 5;
+
+/// See [`oncekey_store::Store::apply`].
+pub(crate) async fn apply(
+    servers: &Servers,
+    ids: &[RecordId],
+    command: &AdminCommand,
+) -> Result<Vec<ActionResult>, Error> {
+    if ids.len() > MAX_ADMIN_BATCH {
+        return Err(Error::InvalidArgument("too many records for one admin command"));
+    }
+    // Bulk commands skip records that change concurrently. A command for one record retries.
+    let attempts = if ids.len() == 1 && command.filter.is_none() { MAX_ATTEMPTS } else { 1 };
+    join_all(ids.iter().map(|id| apply_one(servers, *id, command, attempts))).await.into_iter().collect()
+}
+
+async fn apply_one(
+    servers: &Servers,
+    id: RecordId,
+    command: &AdminCommand,
+    attempts: u32,
+) -> Result<ActionResult, Error> {
+    for _ in 0..attempts {
+        let Some(raw) = lookup::get_raw(servers, &[id]).await?.pop().flatten() else {
+            return Ok(ActionResult::NotFound);
+        };
+        let field = |name: &str| raw.fields.get(name).unwrap_or_default().to_vec();
+        let (token, state) = (field("token"), field("state"));
+        let planned = match plan(id, raw, command)? {
+            Plan::Unchanged(result) => return Ok(result),
+            Plan::Change(planned) => planned,
+        };
+        let mut arguments = vec![servers.time_override(), token, state];
+        arguments.extend(planned);
+        arguments.extend(notifications::script_arguments(servers.keys(), id));
+        let call = Call::script(&APPLY, keys::bucket(id), servers.keys().for_record(id), arguments);
+        if servers.run(call).await?.is(b"done") {
+            return Ok(ActionResult::Done);
+        }
+    }
+    if attempts > 1 { Err(Error::Contended) } else { Ok(ActionResult::Unmatched) }
+}
+
+/// The effect of a command on one record.
+enum Plan {
+    Unchanged(ActionResult),
+    /// Arguments 4 to 15 of `scripts/apply.lua`.
+    Change(Vec<Vec<u8>>),
+}
+
+fn plan(id: RecordId, raw: RawRecord, command: &AdminCommand) -> Result<Plan, Error> {
+    let fallback = fallback_subject(id, &raw);
+    let (now, alive) = (raw.now, raw.owner_alive);
+    let found = match raw.decode(id) {
+        Ok(found) => found,
+        // Operators must be able to purge corrupt records. The script checks for a live claim.
+        Err(Error::Corrupt { .. }) if matches!(command.action, AdminAction::Purge) && command.filter.is_none() => {
+            let change =
+                AuditChange::Record { subject: fallback, before: State::Unknown, after: None, response_status: None };
+            let entry = command.operator.clone().map(|operator| AuditEntry { at: now, operator, change });
+            return Ok(Plan::Change(delete_arguments(id, entry.as_ref())));
+        }
+        Err(error) => return Err(error),
+    };
+    Ok(match change::on_command(&found.record, alive, command, now) {
+        CommandChange::Unchanged(result) => Plan::Unchanged(result),
+        CommandChange::Delete(entry) => Plan::Change(delete_arguments(id, entry.as_ref())),
+        CommandChange::Put(record, entry) => {
+            let response: Option<&Arc<RecordedResponse>> = match &command.action {
+                AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(response),
+                AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
+            };
+            let [ended, expires] =
+                [record.times.ended, record.times.expires].map(|at| at.map(encode_time).unwrap_or_default());
+            let mut arguments = vec![b"put".to_vec()];
+            arguments.extend(audit_arguments(id, entry.as_ref()));
+            arguments.extend([record.state.name().as_bytes().to_vec(), record.token.as_bytes().to_vec()]);
+            arguments.extend([ended.into_bytes(), expires.into_bytes()]);
+            arguments.extend(response_arguments(response.map(AsRef::as_ref)).map(Cow::into_owned));
+            Plan::Change(arguments)
+        }
+    })
+}
+
+fn delete_arguments(id: RecordId, entry: Option<&AuditEntry>) -> Vec<Vec<u8>> {
+    let mut arguments = vec![b"delete".to_vec()];
+    arguments.extend(audit_arguments(id, entry));
+    arguments.extend(std::iter::repeat_n(Vec::new(), 4));
+    arguments.extend(response_arguments(None).map(Cow::into_owned));
+    arguments
+}
+
+/// Returns the bucket marker, the encoded entry and its score.
+fn audit_arguments(id: RecordId, entry: Option<&AuditEntry>) -> [Vec<u8>; 3] {
+    let encoded = entry.map(audit_log::encode).unwrap_or_default();
+    [audit_log::bucket_marker(keys::bucket(id)), encoded, entry.map(audit_log::score).unwrap_or_default().into_bytes()]
+}
+
+/// Builds an audit subject from the unvalidated fields of a corrupt record.
+fn fallback_subject(id: RecordId, raw: &RawRecord) -> AuditSubject {
+    let about = raw.fields.get("about").and_then(|about| serde_json::from_slice(about).ok());
+    let Descriptor { namespace, scope_source, scope, key, route, .. } = about.unwrap_or_default();
+    let [namespace, scope_source, scope, key, route] =
+        [namespace, scope_source, scope, key, route].map(Cow::into_owned);
+    AuditSubject { id, namespace, scope_source, scope, key, route }
+}

@@ -1,0 +1,239 @@
+//! Reserves, reschedules and discards queued operations. The `claims` module enqueues them.
+//!
+//! The request is a field of its record, so both are deleted together. Each bucket has its own
+//! queue. This module serves buckets round-robin, and `scripts/reserve_due.lua` does the same for
+//! scopes within a bucket.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_core::{OwnerId, RecordId, Token};
+use oncekey_store::queue::FOREVER;
+use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout};
+
+use crate::error::Error;
+use crate::keys::{self, BUCKETS};
+use crate::record::{self, METADATA_FIELDS, RawRecord};
+use crate::scripts::{DISCARD, READY, RESCHEDULE, RESERVE_DUE};
+use crate::servers::{Call, Servers};
+use crate::value::{Fields, Value};
+
+/// How long cached queue lengths are used. This limits how long busy buckets can delay new
+/// operations in other buckets.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Timeout for reading a queue length, so that an unavailable server does not block the others.
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Round-robin scheduler over the buckets, local to this process.
+pub(crate) struct Scheduler(Mutex<SchedulerState>);
+
+struct SchedulerState {
+    /// The number of due operations in each bucket.
+    ready: [u64; BUCKETS as usize],
+    /// The next bucket to serve.
+    next: usize,
+    refreshed_at: Option<Instant>,
+}
+
+impl Default for Scheduler {
+    fn default() -> Self {
+        Self(Mutex::new(SchedulerState { ready: [0; BUCKETS as usize], next: 0, refreshed_at: None }))
+    }
+}
+
+impl Scheduler {
+    /// See [`oncekey_store::Store::reserve_due`]. Uses cached queue lengths, and refreshes them
+    /// when they are stale or yield fewer than `limit` operations.
+    pub(crate) async fn reserve_due(
+        &self,
+        servers: &Servers,
+        limit: u32,
+        reserve_for: Duration,
+    ) -> Result<Vec<ReservedOperation>, Error> {
+        let (limit, mut reserved) = (u64::from(limit), Vec::new());
+        let is_fresh = self.0.lock().refreshed_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL);
+        if is_fresh {
+            self.fetch(servers, limit, reserve_for, &mut reserved).await?;
+        }
+        let missing = limit.saturating_sub(reserved.len() as u64);
+        if missing > 0 {
+            let more = async {
+                self.refresh(servers).await?;
+                self.fetch(servers, missing, reserve_for, &mut reserved).await
+            };
+            match more.await {
+                // Operations that are already reserved are returned despite the error.
+                Err(error) if reserved.is_empty() => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(reserved)
+    }
+
+    /// Reads the queue lengths. A bucket that does not reply counts as empty.
+    async fn refresh(&self, servers: &Servers) -> Result<(), Error> {
+        let (keys, time) = (servers.keys(), servers.time_override());
+        // The queues are usually empty, so try a cheap EXISTS before running a script.
+        let exists_call = |bucket| {
+            let mut command = redis::cmd("EXISTS");
+            command.arg(keys.index(bucket, "waiting")).arg(keys.index(bucket, "later"));
+            Call::plain(bucket, command)
+        };
+        let non_empty = poll_buckets(servers, (0..BUCKETS).map(exists_call)).await?;
+        let non_empty = non_empty.into_iter().filter(|(_, found)| !matches!(found, Value::Number(0)));
+        let calls = non_empty.map(|(bucket, _)| Call::script(&READY, bucket, keys.for_bucket(bucket), [time.clone()]));
+        let mut ready = [0; BUCKETS as usize];
+        for (bucket, count) in poll_buckets(servers, calls).await? {
+            ready[usize::from(bucket)] = count.count()?;
+        }
+        let mut state = self.0.lock();
+        (state.ready, state.refreshed_at) = (ready, Some(Instant::now()));
+        Ok(())
+    }
+
+    /// Reserves up to `limit` operations based on the cached queue lengths.
+    async fn fetch(
+        &self,
+        servers: &Servers,
+        limit: u64,
+        reserve_for: Duration,
+        reserved: &mut Vec<ReservedOperation>,
+    ) -> Result<(), Error> {
+        let shares = self.0.lock().allocate(limit);
+        let reserve_for = record::micros(reserve_for).max(1).to_string();
+        let calls = (0..BUCKETS).zip(shares).filter(|(_, share)| *share > 0).map(|(bucket, share)| {
+            let arguments = [servers.time_override(), share.to_string().into_bytes(), reserve_for.clone().into_bytes()];
+            let arguments = arguments.into_iter().chain(METADATA_FIELDS.map(|name| name.as_bytes().to_vec()));
+            // A retry would reserve different operations. If the reply is lost, these become due
+            // again when the reservation expires.
+            Call {
+                at_most_once: true,
+                ..Call::script(&RESERVE_DUE, bucket, servers.keys().for_bucket(bucket), arguments)
+            }
+        });
+        for (bucket, reply) in successful_replies(join_all(calls.map(|call| run_call(servers, call))).await)? {
+            let mut reply = reply.into_vec()?.into_iter();
+            let mut next = || reply.next().ok_or(Error::UnexpectedReply);
+            let (now, remaining) = (next()?, next()?.count()?);
+            self.0.lock().ready[usize::from(bucket)] = remaining;
+            reserved.extend(reply.filter_map(|entry| decode_reserved(&now, entry)));
+        }
+        Ok(())
+    }
+}
+
+impl SchedulerState {
+    /// Distributes `limit` round-robin over non-empty buckets and deducts the shares from `ready`.
+    fn allocate(&mut self, limit: u64) -> [u64; BUCKETS as usize] {
+        let mut shares = [0; BUCKETS as usize];
+        for _ in 0..limit.min(self.ready.iter().sum()) {
+            while self.ready[self.next] == 0 {
+                self.next = (self.next + 1) % self.ready.len();
+            }
+            self.ready[self.next] -= 1;
+            shares[self.next] += 1;
+            self.next = (self.next + 1) % self.ready.len();
+        }
+        shares
+    }
+}
+
+async fn run_call(servers: &Servers, call: Call) -> (u8, Result<Value, Error>) {
+    (call.bucket, servers.run(call).await)
+}
+
+/// Runs the calls concurrently and returns the replies that arrive within [`POLL_TIMEOUT`].
+async fn poll_buckets(servers: &Servers, calls: impl Iterator<Item = Call>) -> Result<Vec<(u8, Value)>, Error> {
+    let timed_out =
+        || Error::Unreachable { address: servers.options().location(), cause: "timed out waiting for a reply".into() };
+    let polls = calls.map(|call| async {
+        let bucket = call.bucket;
+        timeout(POLL_TIMEOUT, run_call(servers, call)).await.unwrap_or_else(|_| (bucket, Err(timed_out())))
+    });
+    successful_replies(join_all(polls).await)
+}
+
+/// Drops failed calls. Returns an error only if all of them failed.
+fn successful_replies(replies: Vec<(u8, Result<Value, Error>)>) -> Result<Vec<(u8, Value)>, Error> {
+    if replies.iter().any(|(_, reply)| reply.is_ok()) {
+        return Ok(replies.into_iter().filter_map(|(bucket, reply)| Some((bucket, reply.ok()?))).collect());
+    }
+    replies.into_iter().map(|(bucket, reply)| Ok((bucket, reply?))).collect()
+}
+
+/// Decodes one entry from `scripts/reserve_due.lua`. A corrupt entry is skipped so that it does not
+/// block the others.
+fn decode_reserved(now: &Value, entry: Value) -> Option<ReservedOperation> {
+    let decode = || -> Result<ReservedOperation, Error> {
+        let [id, alive, values, queue_token, request] = entry.into_array()?;
+        let id = RecordId::from_bytes(decode_id(id)?);
+        let found = RawRecord::new(now, &alive, Fields::from_hmget(&METADATA_FIELDS, values)?)?.decode(id)?;
+        Ok(ReservedOperation {
+            snapshot: found,
+            request: QueuedRequest(request.bytes()?.into()),
+            queue_token: Token::from_bytes(decode_id(queue_token)?),
+        })
+    };
+    decode().inspect_err(|failure| tracing::error!(%failure, "skipping a queued operation that cannot be decoded")).ok()
+}
+
+fn decode_id(value: Value) -> Result<[u8; 16], Error> {
+    value.bytes()?.try_into().map_err(|_| Error::UnexpectedReply)
+}
+
+/// See [`oncekey_store::Store::reschedule`]. Returns `false` if the request was discarded, since no
+/// worker could execute it.
+pub(crate) async fn reschedule(
+    servers: &Servers,
+    id: RecordId,
+    token: Token,
+    schedule: RetrySchedule,
+) -> Result<bool, Error> {
+    let arguments = [
+        servers.time_override(),
+        token.as_bytes().to_vec(),
+        record::micros(schedule.delay).to_string().into_bytes(),
+        schedule.attempts.to_string().into_bytes(),
+        OwnerId::UNASSIGNED.as_bytes().to_vec(),
+        record::micros(FOREVER).to_string().into_bytes(),
+    ];
+    let call = Call::script(&RESCHEDULE, keys::bucket(id), servers.keys().for_record(id), arguments);
+    Ok(servers.run(call).await?.is(b"waits"))
+}
+
+/// See [`oncekey_store::Store::discard`].
+pub(crate) async fn discard(servers: &Servers, id: RecordId, queue_token: Token) -> Result<(), Error> {
+    let arguments = [Vec::new(), queue_token.as_bytes().to_vec()];
+    servers.run(Call::script(&DISCARD, keys::bucket(id), servers.keys().for_record(id), arguments)).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state(ready: &[(usize, u64)]) -> SchedulerState {
+        let mut state = SchedulerState { ready: [0; BUCKETS as usize], next: 5, refreshed_at: None };
+        for (bucket, count) in ready {
+            state.ready[*bucket] = *count;
+        }
+        state
+    }
+
+    fn shares(state: &mut SchedulerState, limit: u64) -> Vec<(usize, u64)> {
+        state.allocate(limit).into_iter().enumerate().filter(|(_, share)| *share > 0).collect()
+    }
+
+    #[test]
+    fn buckets_are_served_round_robin() {
+        let mut state = state(&[(3, 1), (6, 1000), (63, 2)]);
+        assert_eq!(shares(&mut state, 1), [(6, 1)]);
+        assert_eq!(shares(&mut state, 1), [(63, 1)]);
+        assert_eq!(shares(&mut state, 1), [(3, 1)]);
+        assert_eq!(shares(&mut state, 10), [(6, 9), (63, 1)]);
+        assert_eq!(shares(&mut state, 2000), [(6, 990)]);
+        assert_eq!(shares(&mut state, 1), []);
+    }
+}

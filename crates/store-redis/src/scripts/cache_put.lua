@@ -1,0 +1,16 @@
+-- Caches a record, unless it may have changed since it was read.
+--
+-- KEYS: 1 cache entry.
+-- ARGV: 1 '', 2 server time before the read, 3 maximum age of the read (µs), 4 tag and token,
+-- 5 payload, 6 TTL (ms).
+-- Returns 'put', or the reason for not writing: 'barred', 'ended' or 'late'.
+
+local existing = redis.call('GETRANGE', KEYS[1], '0', '16')
+local kind, token = string.sub(existing, 1, 1), string.sub(existing, 2)
+if kind == 'B' then return 'barred' end
+if string.sub(ARGV[4], 1, 1) == 'R' and kind ~= 'R' and token == string.sub(ARGV[4], 2) then return 'ended' end
+-- Microseconds since 1970 are exact in Lua's numbers up to the year 2255.
+local age = tonumber(now) - tonumber(ARGV[2])
+if age < 0 or age > tonumber(ARGV[3]) then return 'late' end
+redis.call('SET', KEYS[1], ARGV[4] .. ARGV[5], 'PX', ARGV[6])
+return 'put'

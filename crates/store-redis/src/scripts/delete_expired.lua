@@ -1,0 +1,24 @@
+-- Deletes an expired record, or the stale index entries of a missing record.
+--
+-- ARGV: 1 time, 2 member.
+-- Returns 'deleted', or 'kept' if the record has not expired.
+
+local member = ARGV[2]
+local current = redis.call('HMGET', record, 'state', 'expires', 'queued')
+if current[1] and (current[1] == 'processing' or not current[2] or before(now, current[2])) then
+  -- The key was claimed again. If the server had dropped the earlier record, the indexes need
+  -- repair.
+  for state, index in pairs(ended) do
+    if state == current[1] and current[2] then
+      redis.call('ZADD', index, current[2], member)
+    else
+      redis.call('ZREM', index, member)
+    end
+  end
+  return 'kept'
+end
+discard(member, current[3])
+redis.call('DEL', record)
+for _, index in pairs(ended) do redis.call('ZREM', index, member) end
+unindex_record(member)
+return 'deleted'

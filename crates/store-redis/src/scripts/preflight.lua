@@ -1,0 +1,30 @@
+-- Runs each required command on temporary keys to check permissions.
+--
+-- ARGV: 1 ''.
+-- Returns {time, {rejected commands}}.
+
+local rejected = {}
+local function try(...)
+  local reply = redis.pcall(...)
+  if type(reply) == 'table' and reply.err then rejected[#rejected + 1] = (...) end
+end
+local key, index = KEYS[1] .. ':trial', KEYS[1] .. ':trial-index'
+try('EXISTS', key)
+try('HSET', key, 'n', '0')
+try('HINCRBY', key, 'n', '1')
+try('HGET', key, 'n')
+try('HMGET', key, 'n')
+try('HGETALL', key)
+try('HKEYS', key)
+try('PERSIST', key)
+try('PEXPIRE', key, '1000')
+try('HDEL', key, 'n')
+try('ZADD', index, '0', 'n')
+try('ZINCRBY', index, '1', 'n')
+try('ZRANGE', index, '0', '0')
+try('ZCARD', index)
+try('ZCOUNT', index, '0', '0')
+try('ZRANDMEMBER', index, '1')
+try('ZREM', index, 'n')
+try('DEL', key, index)
+return { now, rejected }

@@ -1,0 +1,38 @@
+-- Reserves a bucket's queued operations, starting with delayed ones that are now due.
+--
+-- KEYS: 1 record key prefix.
+-- ARGV: 1 time or '', 2 limit, 3 reservation (µs), 4... fields to read.
+-- Returns {time, remaining, {id, alive, values, enqueue token, request}...}.
+
+-- Removes the next member from the queue. This also works on a full server.
+local function pop()
+  local member = redis.call('ZRANGE', delayed, '-inf', now, 'BYSCORE', 'LIMIT', '0', '1')[1]
+  if member then
+    redis.call('ZREM', delayed, member)
+    return member
+  end
+  local name = peek_next()
+  if not name then return end
+  local scope = string.sub(name, 1, 8)
+  redis.call('ZREM', waiting, name)
+  redis.call('HSET', scopes, 'served', scope)
+  return string.sub(name, -16) .. scope
+end
+
+local reply, prefix, remaining = { now, 0 }, record, tonumber(ARGV[2])
+while remaining > 0 do
+  local member = pop()
+  if not member then break end
+  local id = string.sub(member, 1, 16)
+  record = prefix .. id
+  local stored = redis.call('HMGET', record, 'owner', 'accepted', 'request')
+  -- If the server dropped the record, it is not added back to the queue.
+  if stored[3] then
+    defer(member, ARGV[3])
+    local values = redis.call('HMGET', record, unpack(ARGV, 4))
+    reply[#reply + 1] = { id, is_alive(stored[1]) and '1' or '0', values, stored[2], stored[3] }
+    remaining = remaining - 1
+  end
+end
+reply[2] = ready()
+return reply

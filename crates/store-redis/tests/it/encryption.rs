@@ -1,0 +1,143 @@
+//! Encryption over Redis: confidentiality, tamper detection and key rotation.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http::HeaderValue;
+use oncekey_core::{Event, Fingerprint, Recipe, RecordId, RecordedResponse, State};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store};
+use oncekey_store_redis::RedisStore;
+use oncekey_store_sealed::RekeyStats;
+use oncekey_store_test::{granted, samples, written};
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
+
+use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, options};
+
+/// Returns a store with a unique prefix and a pattern that matches its keys.
+async fn open() -> (Arc<dyn Store>, String) {
+    let prefix = key_prefix();
+    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
+    (Arc::new(store), format!("{{{prefix}:*"))
+}
+
+async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    granted(&store.claim(claim.clone()).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
+    claim.identity.id()
+}
+
+fn canary_response() -> Arc<RecordedResponse> {
+    let mut response = RecordedResponse::clone(&samples::with_body(Bytes::from_static(b"CANARY in the body")));
+    response.headers.insert("x-canary", HeaderValue::from_static("CANARY in a header"));
+    Arc::new(response)
+}
+
+/// Stores a response through each write path, then counts the canaries in all keys and values.
+async fn count_canaries(store: &dyn Store, pattern: &str) -> usize {
+    const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
+    for (key, outcome) in [
+        ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
+        ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
+        ("unknown", samples::unknown()),
+    ] {
+        let mut claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
+        claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
+        granted(&store.claim(claim.clone()).await);
+        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    }
+    let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
+    let (ids, command) =
+        ([samples::identity("acc-1", "unknown").id()], samples::command(AdminAction::Resolve(resolution)));
+    assert_eq!(store.apply(&ids, &command).await.expect("resolve"), [ActionResult::Done]);
+    for key in ["completed", "failed", "unknown"] {
+        let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
+        assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
+    }
+    REDIS_7.dump(pattern).expect("dumped").to_ascii_lowercase().matches("canary").count()
+}
+
+#[tokio::test]
+async fn encrypted_store_contains_no_plaintext() {
+    let (store, pattern) = open().await;
+    assert_eq!(count_canaries(&encrypted(store, &[OLD_KEY]), &pattern).await, 0);
+}
+
+#[tokio::test]
+async fn control_unencrypted_store_contains_plaintext() {
+    let (store, pattern) = open().await;
+    assert!(count_canaries(&*store, &pattern).await >= 3 * 4);
+}
+
+/// Runs a Lua script with `one` and `other` bound to the keys of those records.
+fn run_script(pattern: &str, script: &str) -> String {
+    let script = format!(
+        "local one, other for _, key in ipairs(redis.call('KEYS', ARGV[1] .. 'r:*')) do \
+           if string.find(redis.call('HGET', key, 'about'), '\"key\":\"one\"', 1, true) then one = key else other = key end \
+         end {script}"
+    );
+    REDIS_7.command(&["EVAL", &script, "0", pattern]).expect("run script")
+}
+
+/// Returns whether each of two records is unreadable after the `damage` script has run.
+async fn unreadable_after(damage: &str) -> [bool; 2] {
+    let (store, pattern) = open().await;
+    let store = encrypted(store, &[OLD_KEY]);
+    let ids = [completed(&store, "one", "1st").await, completed(&store, "other", "2nd").await];
+    run_script(&pattern, damage);
+    // Either layer may detect the corruption, but the record must never appear absent.
+    let is_unreadable =
+        async |id| store.get(id).await.map_or(true, |found| found.expect("record exists").is_encrypted());
+    [is_unreadable(ids[0]).await, is_unreadable(ids[1]).await]
+}
+
+#[tokio::test]
+async fn tampered_records_are_unreadable() {
+    for damage in [
+        "redis.call('HSET', one, 'body', redis.call('HGET', other, 'body'))",
+        "redis.call('HSET', one, 'fingerprint', redis.call('HGET', other, 'fingerprint'))",
+        "redis.call('HSET', one, 'body', string.sub(redis.call('HGET', one, 'body'), 1, -2))",
+        "redis.call('HSET', one, 'state', 'failed')",
+        "redis.call('HSET', one, 'token', string.rep('x', 16))",
+        "redis.call('HSET', one, 'response_status', '200')",
+        "redis.call('HSET', one, 'head', '1 201 stored\\n\\n', 'body', 'x')",
+    ] {
+        assert_eq!(unreadable_after(damage).await, [true, false], "{damage}");
+    }
+    assert_eq!(
+        unreadable_after("redis.call('HSET', one, 'body', redis.call('HGET', one, 'body'))").await,
+        [false, false]
+    );
+}
+
+#[tokio::test]
+async fn rekey_covers_all_records_and_preserves_expiry() {
+    let (inner, pattern) = open().await;
+    let old = encrypted(inner.clone(), &[OLD_KEY]);
+    let ids = [completed(&*inner, "one", "x").await, completed(&old, "other", "x").await];
+    let running = samples::claim(&samples::identity("acc-1", "running"), samples::owner());
+    granted(&old.claim(running.clone()).await);
+    // The absolute expiry times of the keys, in milliseconds.
+    let expiries =
+        || run_script(&pattern, "return { redis.call('PEXPIRETIME', one), redis.call('PEXPIRETIME', other) }");
+    let before = expiries();
+    let new = encrypted(inner.clone(), &[NEW_KEY, OLD_KEY]);
+    let (stats, next) = new.rekey(None, 10, false).await.expect("rekey");
+    assert_eq!((stats, next.is_none()), (RekeyStats { scanned: 3, reencrypted: 3, ..RekeyStats::default() }, true));
+    assert_eq!(expiries(), before);
+
+    let new_key_only = encrypted(inner, &[NEW_KEY]);
+    for id in ids {
+        let found = new_key_only.get(id).await.expect("read").expect("record exists");
+        assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("x"))));
+    }
+    let found = new_key_only.get(running.identity.id()).await.expect("read").expect("record exists");
+    assert_eq!(found.record.fingerprint, running.fingerprint);
+}
+
+#[tokio::test]
+async fn encrypted_store_forwards_notifications() {
+    let (store, _) = open().await;
+    assert!(encrypted(store, &[OLD_KEY]).watch_completion(&[samples::identity("acc-1", "k").id()]).is_some());
+}

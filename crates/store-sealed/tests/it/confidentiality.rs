@@ -1,0 +1,64 @@
+//! The database files contain no plaintext from requests or responses.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http::HeaderValue;
+use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store};
+use oncekey_store_test::{granted, samples, written};
+
+use crate::fixture::{OLD, TestDatabase, clock, encrypted};
+
+const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
+
+fn canary_response() -> Arc<RecordedResponse> {
+    let mut response = RecordedResponse::clone(&samples::with_body(Bytes::from_static(b"CANARY in the body")));
+    response.headers.insert("x-canary", HeaderValue::from_static("CANARY in a header"));
+    response.trailers.insert("x-canary", HeaderValue::from_static("CANARY in a trailer"));
+    Arc::new(response)
+}
+
+/// Stores a response in every possible way: by completing, failing and resolving.
+async fn fill(store: &dyn Store) {
+    for (key, outcome) in [
+        ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
+        ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
+        ("unknown", samples::unknown()),
+    ] {
+        let mut claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
+        claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
+        granted(&store.claim(claim.clone()).await);
+        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    }
+    let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
+    let (ids, command) =
+        ([samples::identity("acc-1", "unknown").id()], samples::command(AdminAction::Resolve(resolution)));
+    assert_eq!(store.apply(&ids, &command).await.expect("resolved"), [ActionResult::Done]);
+    for key in ["completed", "failed", "unknown"] {
+        let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
+        assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
+    }
+}
+
+fn canaries(database: &TestDatabase) -> usize {
+    database.dump().to_ascii_lowercase().windows(6).filter(|window| *window == b"canary").count()
+}
+
+#[tokio::test]
+async fn files_contain_no_plaintext() {
+    let database = TestDatabase::new();
+    let store = encrypted(database.open(clock()), &[OLD]);
+    fill(&store).await;
+    assert_eq!(canaries(&database), 0);
+    drop(store);
+    assert_eq!(canaries(&database), 0, "after the WAL checkpoint");
+}
+
+#[tokio::test]
+async fn control_unencrypted_files_contain_plaintext() {
+    let database = TestDatabase::new();
+    fill(&*database.open(clock())).await;
+    assert!(canaries(&database) >= 3 * 5, "{}", canaries(&database));
+}

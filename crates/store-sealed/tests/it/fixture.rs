@@ -1,0 +1,129 @@
+//! Encrypted memory and SQLite stores. Pairs of stores are in mid-rotation, with different primary keys.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use oncekey_core::RecordId;
+use oncekey_store::{
+    Clock, ManualClock, MemoryStore, Store, StoreError, Transaction, TransactionAction, TransactionResult,
+};
+use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
+use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
+use oncekey_store_test::{Fixture, Rows, START, TransactionFixture, granted, samples, written};
+use parking_lot::Mutex;
+use rusqlite::Connection;
+use tempfile::TempDir;
+
+pub(crate) const OLD: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
+pub(crate) const NEW: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
+
+pub(crate) fn keys(texts: &[&str]) -> Arc<Keys> {
+    Arc::new(Keys::parse(texts.iter().copied()).expect("keys"))
+}
+
+pub(crate) fn encrypted(inner: Arc<dyn Store>, texts: &[&str]) -> EncryptedStore {
+    EncryptedStore::new(inner, keys(texts), PlaintextPolicy::Allow)
+}
+
+fn rotating(mut fixture: Fixture) -> Fixture {
+    fixture.store = Arc::new(encrypted(fixture.store, &[OLD, NEW]));
+    fixture.other = Arc::new(encrypted(fixture.other, &[NEW, OLD]));
+    fixture
+}
+
+pub(crate) fn memory() -> Fixture {
+    rotating(Fixture::new(|clock| Arc::new(MemoryStore::new(clock))))
+}
+
+pub(crate) fn sqlite() -> Fixture {
+    rotating(Fixture::shared(TestDatabase::new(), |database, clock| database.open(clock)))
+}
+
+/// A directory with an empty database.
+pub(crate) struct TestDatabase(TempDir);
+
+impl TestDatabase {
+    pub(crate) fn new() -> Self {
+        let database = Self(tempfile::tempdir().expect("a temporary directory"));
+        migrate(&database.options()).expect("a new database");
+        database
+    }
+
+    fn options(&self) -> SqliteOptions {
+        SqliteOptions::new(self.0.path().join("records.db"))
+    }
+
+    pub(crate) fn open(&self, clock: Arc<dyn Clock>) -> Arc<SqliteStore> {
+        Arc::new(SqliteStore::open(self.options(), clock).expect("the database opens"))
+    }
+
+    /// Opens a connection that bypasses the store.
+    pub(crate) fn connect(&self) -> Connection {
+        Connection::open(self.0.path().join("records.db")).expect("a connection")
+    }
+
+    /// Returns the contents of all database files.
+    pub(crate) fn dump(&self) -> Vec<u8> {
+        let files = std::fs::read_dir(self.0.path()).expect("a directory");
+        files.flat_map(|file| std::fs::read(file.expect("an entry").path()).expect("readable")).collect()
+    }
+}
+
+pub(crate) fn clock() -> Arc<ManualClock> {
+    Arc::new(ManualClock::at(START))
+}
+
+/// A completed record with this body.
+pub(crate) async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    granted(&store.claim(claim.clone()).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
+    claim.identity.id()
+}
+
+pub(crate) fn transactions() -> TransactionFixture {
+    let database = TestDatabase::new();
+    database.connect().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("a table");
+    let rows = Arc::new(BeforeCommitRows(database.0.path().join("records.db")));
+    let stores = Mutex::new(Vec::new());
+    let base = Fixture::shared(database, |database, clock| {
+        let store = database.open(clock);
+        stores.lock().push(store.clone());
+        store
+    });
+    let [one, two] = stores.into_inner().try_into().expect("two stores");
+    TransactionFixture {
+        base: rotating(base),
+        transactions: Arc::new(EncryptedTransactions::new(one, keys(&[OLD, NEW]), PlaintextPolicy::Allow)),
+        other: Arc::new(EncryptedTransactions::new(two, keys(&[NEW, OLD]), PlaintextPolicy::Allow)),
+        rows,
+    }
+}
+
+/// Writes rows in a before-commit callback.
+struct BeforeCommitRows(std::path::PathBuf);
+
+#[async_trait]
+impl Rows for BeforeCommitRows {
+    async fn write_and_finish(
+        &self,
+        transaction: Box<dyn Transaction>,
+        row: &str,
+        action: TransactionAction,
+    ) -> Result<TransactionResult, StoreError> {
+        let row = row.to_owned();
+        let before_commit = move |connection: &dyn std::any::Any| {
+            let connection: &Connection = connection.downcast_ref().expect("SQLite's connection");
+            connection.execute("INSERT INTO rows VALUES (?1)", [row]).expect("a row");
+            action
+        };
+        transaction.finish(TransactionAction::BeforeCommit(Box::new(before_commit))).await
+    }
+
+    async fn count(&self, row: &str) -> u64 {
+        let connection = Connection::open(&self.0).expect("a connection");
+        let count = "SELECT count(*) FROM rows WHERE row = ?1";
+        let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("a count");
+        u64::try_from(count).expect("a count")
+    }
+}

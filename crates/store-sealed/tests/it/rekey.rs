@@ -1,0 +1,169 @@
+//! Key rotation, including interruption and concurrent writes.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use oncekey_core::State;
+use oncekey_store::{ExpectedRecord, Filter, RecordSnapshot, Store};
+use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
+use oncekey_store_test::{Fault, FaultyStore, Op, granted, samples, written};
+use tokio::task::JoinSet;
+
+use crate::fixture::{NEW, OLD, TestDatabase, clock, completed, encrypted, keys};
+
+/// Runs one full pass, two records at a time.
+async fn rekey_all(store: &EncryptedStore) -> RekeyStats {
+    let (mut total, mut cursor) = (RekeyStats::default(), None);
+    loop {
+        let (stats, next) = store.rekey(cursor, 2, false).await.expect("rekey succeeds");
+        total += stats;
+        cursor = next;
+        if cursor.is_none() {
+            return total;
+        }
+    }
+}
+
+async fn get(store: &dyn Store, key: &str) -> RecordSnapshot {
+    store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists")
+}
+
+async fn create_without_response(store: &dyn Store, key: &str, failed: bool) {
+    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    granted(&store.claim(claim.clone()).await);
+    if failed {
+        written(&store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+    }
+}
+
+#[tokio::test]
+async fn reencrypts_old_and_plaintext_records() {
+    let database = TestDatabase::new();
+    let plaintext = database.open(clock());
+    completed(&*plaintext, "clear", "one").await;
+    create_without_response(&*plaintext, "clear-running", false).await;
+    let old = encrypted(plaintext.clone(), &[OLD]);
+    completed(&old, "old", "two").await;
+    create_without_response(&old, "old-failed", true).await;
+    let new = encrypted(plaintext.clone(), &[NEW, OLD]);
+    completed(&new, "new", "three").await;
+    let before = new.list(&Filter::default(), None, 10).await.expect("listed");
+
+    let (dry, _) = new.rekey(None, 10, true).await.expect("rekey succeeds");
+    assert_eq!(dry, RekeyStats { scanned: 5, reencrypted: 4, ..RekeyStats::default() });
+    assert!(get(&encrypted(plaintext.clone(), &[NEW]), "old").await.is_encrypted(), "a dry run changes nothing");
+    assert_eq!(rekey_all(&new).await, dry);
+    assert_eq!(rekey_all(&new).await, RekeyStats { scanned: 5, ..RekeyStats::default() });
+
+    let new_key_only = EncryptedStore::new(plaintext, keys(&[NEW]), PlaintextPolicy::Reject);
+    for (key, body) in [("clear", "one"), ("old", "two"), ("new", "three")] {
+        assert_eq!(get(&new_key_only, key).await.response, Some(samples::response(body)), "{key}");
+    }
+    let after = new_key_only.list(&Filter::default(), None, 10).await.expect("listed");
+    let records = |page: oncekey_store::Page| page.records.into_iter().map(|listed| listed.record).collect::<Vec<_>>();
+    assert_eq!(records(after), records(before), "nothing else has changed");
+}
+
+#[tokio::test]
+async fn unreadable_records_are_counted_and_skipped() {
+    let database = TestDatabase::new();
+    let inner = database.open(clock());
+    completed(&encrypted(inner.clone(), &[OLD]), "lost", "one").await;
+    completed(&*inner, "clear", "two").await;
+    let dump = database
+        .connect()
+        .query_row("SELECT group_concat(hex(body)) FROM responses", [], |row| row.get::<_, String>(0));
+    let strict = EncryptedStore::new(inner, keys(&[NEW]), PlaintextPolicy::Reject);
+    assert_eq!(rekey_all(&strict).await, RekeyStats { scanned: 2, unreadable: 2, ..RekeyStats::default() });
+    let after = database
+        .connect()
+        .query_row("SELECT group_concat(hex(body)) FROM responses", [], |row| row.get::<_, String>(0));
+    assert_eq!(after, dump, "a possibly forged record must not be encrypted");
+}
+
+/// A retry claims the record between the read and the write. The next pass reencrypts it.
+#[tokio::test]
+async fn concurrent_write_wins() {
+    let database = TestDatabase::new();
+    let inner = database.open(clock());
+    let old = encrypted(inner.clone(), &[OLD]);
+    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    granted(&old.claim(claim.clone()).await);
+    written(&old.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+
+    let faulty = Arc::new(FaultyStore::new(inner.clone()));
+    let new = Arc::new(encrypted(faulty.clone(), &[NEW, OLD]));
+    let gate = faulty.hold_before(Op::Reencrypt);
+    let mut rekeying = JoinSet::new();
+    let store = new.clone();
+    rekeying.spawn(async move { store.rekey(None, 10, false).await.expect("rekey succeeds").0 });
+    gate.reached().await;
+    let replaces = ExpectedRecord { token: claim.token, state: State::Failed, expired: false };
+    let retry = samples::retry(&claim.identity, samples::owner(), replaces);
+    assert_eq!(granted(&old.claim(retry.clone()).await), 2);
+    gate.open();
+    let changed = RekeyStats { scanned: 1, changed: 1, ..RekeyStats::default() };
+    assert_eq!(rekeying.join_all().await[0], changed);
+    let current = get(&*new, "k").await;
+    assert_eq!((current.record.token, current.record.state), (retry.token, State::Processing));
+    written(&old.record_outcome(claim.identity.id(), retry.token, samples::completed("done")).await);
+    assert_eq!(rekey_all(&new).await.reencrypted, 1);
+    assert_eq!(get(&encrypted(inner, &[NEW]), "k").await.response, Some(samples::response("done")));
+}
+
+#[tokio::test]
+async fn interrupted_rekey_resumes() {
+    let database = TestDatabase::new();
+    let inner = database.open(clock());
+    for key in ["a", "b", "c"] {
+        completed(&encrypted(inner.clone(), &[OLD]), key, "x").await;
+    }
+    let faulty = Arc::new(FaultyStore::new(inner.clone()));
+    let new = encrypted(faulty.clone(), &[NEW, OLD]);
+    faulty.fail_next(Op::Reencrypt, Fault::ReplyLost);
+    new.rekey(None, 10, false).await.expect_err("interrupted");
+    assert_eq!(rekey_all(&new).await.reencrypted, 2, "the interrupted write was applied");
+    let new_key_only = encrypted(inner, &[NEW]);
+    for key in ["a", "b", "c"] {
+        assert!(!get(&new_key_only, key).await.is_encrypted(), "{key}");
+    }
+}
+
+/// Two nodes with different primary keys write during rekeying. Every record stays readable and
+/// finally needs only the new key.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rotation_under_load_loses_nothing() {
+    const RECORDS: usize = 200;
+    let database = TestDatabase::new();
+    let inner = database.open(clock());
+    let behind = Arc::new(encrypted(inner.clone(), &[OLD, NEW]));
+    let ahead = Arc::new(encrypted(inner.clone(), &[NEW, OLD]));
+    let done = Arc::new(AtomicBool::new(false));
+    let mut load = JoinSet::new();
+    load.spawn({
+        let (behind, ahead, done) = (behind.clone(), ahead.clone(), done.clone());
+        async move {
+            for number in 0..RECORDS {
+                let (one, two) = if number % 2 == 0 { (&behind, &ahead) } else { (&ahead, &behind) };
+                let key = format!("k-{number}");
+                completed(&**one, &key, "x").await;
+                assert_eq!(get(&**two, &key).await.response, Some(samples::response("x")));
+            }
+            done.store(true, Ordering::Release);
+        }
+    });
+    let mut reencrypted = 0;
+    while !done.load(Ordering::Acquire) {
+        let total = rekey_all(&ahead).await;
+        assert_eq!(total.unreadable, 0);
+        reencrypted += total.reencrypted;
+    }
+    load.join_all().await;
+    reencrypted += rekey_all(&ahead).await.reencrypted;
+    // A record reencrypted while processing is counted again once it has a response.
+    assert!(reencrypted >= RECORDS as u64 / 2, "too few records reencrypted: {reencrypted}");
+    let new_key_only = encrypted(inner, &[NEW]);
+    for number in 0..RECORDS {
+        assert!(!get(&new_key_only, &format!("k-{number}")).await.is_encrypted());
+    }
+}

@@ -1,0 +1,128 @@
+//! Admin commands: resolves or purges records atomically with their audit entries.
+
+use oncekey_core::{Record, RecordId, RecordedResponse, State};
+use oncekey_store::change::{self, CommandChange};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Resolution,
+};
+use rusqlite::{Connection, OptionalExtension, Row, params};
+
+use crate::audit_log;
+use crate::error::Error;
+use crate::outcomes::{body_size, write_outcome};
+use crate::queue::discard_for_row;
+use crate::writer::{Operation, Transaction};
+
+/// See [`oncekey_store::Store::apply`].
+pub(crate) struct ApplyCommand {
+    pub(crate) ids: Vec<RecordId>,
+    pub(crate) command: AdminCommand,
+}
+
+/// The planned change to one record.
+enum Step {
+    Resolve { seq: i64, record: Box<Record>, entry: Option<AuditEntry> },
+    Delete { seq: i64, entry: Option<AuditEntry> },
+    Skip(ActionResult),
+}
+
+impl Operation for ApplyCommand {
+    type Output = Vec<ActionResult>;
+
+    fn record_id(&self) -> Option<RecordId> {
+        match self.ids[..] {
+            [id] => Some(id),
+            _ => None,
+        }
+    }
+
+    fn size(&self) -> usize {
+        self.response().map_or(0, body_size).saturating_mul(self.ids.len())
+    }
+
+    /// Plans all changes before writing, so that an error cannot leave the command partly applied.
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Vec<ActionResult>, Error> {
+        if self.ids.len() > MAX_ADMIN_BATCH {
+            return Err(Error::Rejected("too many records for one admin command"));
+        }
+        let steps = self.ids.iter().map(|id| self.plan(transaction, *id)).collect::<Result<Vec<_>, _>>()?;
+        if steps.iter().any(|step| !matches!(step, Step::Skip(_))) {
+            transaction
+                .write(self.record_id(), |connection| steps.iter().try_for_each(|step| self.apply(connection, step)))?;
+        }
+        Ok(steps.iter().map(|step| if let Step::Skip(result) = step { *result } else { ActionResult::Done }).collect())
+    }
+}
+
+impl ApplyCommand {
+    fn response(&self) -> Option<&RecordedResponse> {
+        match &self.command.action {
+            AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(response),
+            AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
+        }
+    }
+
+    fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
+        if matches!(self.command.action, AdminAction::Purge) && self.command.filter.is_none() {
+            return self.plan_purge(transaction, id);
+        }
+        let now = transaction.now();
+        let Some(stored) = transaction.find(id)? else { return Ok(Step::Skip(ActionResult::NotFound)) };
+        Ok(match change::on_command(&stored.record, stored.owner_alive(now), &self.command, now) {
+            CommandChange::Put(record, entry) => Step::Resolve { seq: stored.seq, record, entry },
+            CommandChange::Delete(entry) => Step::Delete { seq: stored.seq, entry },
+            CommandChange::Unchanged(result) => Step::Skip(result),
+        })
+    }
+
+    /// Reads columns instead of decoding the record, so that operators can purge corrupt records.
+    fn plan_purge(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
+        let now = transaction.now();
+        let mut select = transaction.connection().prepare_cached(
+            "SELECT seq, iif(state = ?2 AND NOT waits, 'unknown', state), \
+             state = ?2 AND deadline > ?3 AND coalesce(alive_until > ?3, FALSE), \
+             namespace, scope_source, scope, key, route FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1",
+        )?;
+        let read = |row: &Row<'_>| {
+            let before = row.get_ref(1)?.as_str().ok().and_then(|name| name.parse().ok());
+            let subject = AuditSubject {
+                id,
+                namespace: row.get(3)?,
+                scope_source: row.get(4)?,
+                scope: row.get(5)?,
+                key: row.get(6)?,
+                route: row.get(7)?,
+            };
+            Ok((row.get::<_, i64>(0)?, row.get::<_, bool>(2)?, before, subject))
+        };
+        let params = params![id.as_bytes(), State::Processing.name(), now.as_micros()];
+        Ok(match select.query_row(params, read).optional()? {
+            None => Step::Skip(ActionResult::NotFound),
+            Some((_, true, ..)) => Step::Skip(ActionResult::Live),
+            Some((seq, false, before, subject)) => {
+                // Like an expired claim, an unreadable state is logged as unknown.
+                let before = before.unwrap_or(State::Unknown);
+                let change = AuditChange::Record { subject, before, after: None, response_status: None };
+                let entry =
+                    |operator: &oncekey_store::Operator| AuditEntry { at: now, operator: operator.clone(), change };
+                Step::Delete { seq, entry: self.command.operator.as_ref().map(entry) }
+            }
+        })
+    }
+
+    fn apply(&self, connection: &Connection, step: &Step) -> Result<(), Error> {
+        let entry = match step {
+            Step::Resolve { seq, record, entry } => {
+                write_outcome(connection, *seq, record, self.response())?;
+                entry
+            }
+            Step::Delete { seq, entry } => {
+                discard_for_row(connection, *seq)?;
+                connection.prepare_cached("DELETE FROM records WHERE seq = ?1")?.execute([seq])?;
+                entry
+            }
+            Step::Skip(_) => return Ok(()),
+        };
+        entry.as_ref().map_or(Ok(()), |entry| audit_log::append(connection, entry))
+    }
+}

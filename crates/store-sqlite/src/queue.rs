@@ -1,0 +1,120 @@
+//! Enqueues, reschedules and discards requests. The `reserve` module hands them to workers.
+
+use oncekey_core::{Record, RecordId, Timestamp, Token};
+use oncekey_store::{QueuedRequest, RetrySchedule, change};
+use rusqlite::{Connection, params};
+
+use crate::error::Error;
+use crate::writer::{Operation, Transaction};
+
+/// Stores the request of a newly queued record, replacing any earlier one.
+///
+/// Its turn follows the last turn of its scope, but is never before the head of the queue. A scope
+/// with a large backlog therefore cannot starve the others (protocol rule L6).
+pub(crate) fn enqueue(
+    connection: &Connection,
+    id: RecordId,
+    record: &Record,
+    request: &QueuedRequest,
+) -> Result<(), Error> {
+    let mut insert = connection.prepare_cached(
+        "INSERT OR REPLACE INTO accepted (id, token, since, namespace, scope_source, scope, turn) \
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, max( \
+             ifnull((SELECT min(turn) FROM accepted INDEXED BY accepted_turn WHERE turn IS NOT NULL), 0), \
+             ifnull((SELECT max(turn) + 1 FROM accepted INDEXED BY accepted_scope \
+                 WHERE turn IS NOT NULL AND scope = ?6 AND scope_source = ?5 AND namespace = ?4), 0)))",
+    )?;
+    let identity = &record.identity;
+    insert.execute(params![
+        id.as_bytes(),
+        record.token.as_bytes(),
+        record.times.started.as_micros(),
+        identity.namespace().as_str(),
+        identity.scope().source(),
+        identity.scope().value(),
+    ])?;
+    connection
+        .prepare_cached("INSERT INTO accepted_requests (no, request) VALUES (?1, ?2)")?
+        .execute(params![connection.last_insert_rowid(), &request.0[..]])?;
+    Ok(())
+}
+
+/// Discards the queued request of a finished or deleted record. Most records have none, which costs
+/// one index lookup.
+pub(crate) fn discard_for_row(connection: &Connection, seq: i64) -> Result<(), Error> {
+    let delete = "DELETE FROM accepted WHERE id = (SELECT id FROM records WHERE seq = ?1)";
+    connection.prepare_cached(delete)?.execute([seq])?;
+    Ok(())
+}
+
+/// Discards the request enqueued under `queue_token`, if it still exists.
+pub(crate) fn discard(connection: &Connection, id: RecordId, queue_token: Token) -> Result<(), Error> {
+    let delete = "DELETE FROM accepted WHERE id = ?1 AND token = ?2";
+    connection.prepare_cached(delete)?.execute(params![id.as_bytes(), queue_token.as_bytes()])?;
+    Ok(())
+}
+
+/// Prevents an operation from being reserved before `until`. Returns `false` if it is not queued.
+pub(crate) fn defer(connection: &Connection, id: RecordId, until: Timestamp) -> Result<bool, Error> {
+    let update = "UPDATE accepted SET turn = NULL, not_before = ?2 WHERE id = ?1";
+    Ok(connection.prepare_cached(update)?.execute(params![id.as_bytes(), until.as_micros()])? > 0)
+}
+
+/// See [`oncekey_store::Store::discard`].
+pub(crate) struct Discard {
+    pub(crate) id: RecordId,
+    pub(crate) queue_token: Token,
+}
+
+impl Operation for Discard {
+    type Output = ();
+
+    fn record_id(&self) -> Option<RecordId> {
+        Some(self.id)
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
+        transaction.write(Some(self.id), |connection| discard(connection, self.id, self.queue_token))
+    }
+}
+
+/// See [`oncekey_store::Store::reschedule`]. Returns `false` if the request was discarded, since no
+/// worker could execute it.
+pub(crate) struct Reschedule {
+    pub(crate) id: RecordId,
+    pub(crate) token: Token,
+    pub(crate) schedule: RetrySchedule,
+}
+
+impl Operation for Reschedule {
+    type Output = bool;
+
+    fn record_id(&self) -> Option<RecordId> {
+        Some(self.id)
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<bool, Error> {
+        let now = transaction.now();
+        let Some(stored) = transaction.find(self.id)? else { return Ok(false) };
+        let Some(record) = change::on_reschedule(&stored.record, self.token, self.schedule, now) else {
+            return Ok(false);
+        };
+        transaction.write(Some(self.id), |connection| {
+            let is_queued = defer(connection, self.id, now.after(self.schedule.delay))?;
+            if is_queued {
+                connection
+                    .prepare_cached(
+                        "UPDATE records SET owner = ?2, started = ?3, deadline = ?4, attempts = ?5 WHERE seq = ?1",
+                    )?
+                    .execute(params![
+                        stored.seq,
+                        record.owner.as_bytes(),
+                        record.times.started.as_micros(),
+                        record.times.deadline.as_micros(),
+                        record.attempts,
+                    ])?;
+            }
+            Ok(is_queued)
+        })
+    }
+}

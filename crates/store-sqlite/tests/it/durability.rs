@@ -1,0 +1,95 @@
+//! Persistence across restarts, and limits on file growth.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+
+use oncekey_core::State;
+use oncekey_store::{AuditFilter, Clock, Filter, MAX_AUDIT_ENTRIES, Store, SweepStats};
+use oncekey_store_test::{LEASE, existing_record, granted, samples, written};
+
+use crate::fixture::{TestDatabase, clock};
+
+#[tokio::test]
+async fn records_survive_reopen() {
+    let database = TestDatabase::migrated();
+    let clock = clock();
+    let store = database.open(clock.clone());
+    let owner = samples::owner();
+    store.heartbeat(owner, LEASE).await.expect("heartbeat");
+    let done = samples::claim(&samples::identity("acc-1", "done"), owner);
+    let running = samples::claim(&samples::identity("acc-1", "running"), owner);
+    granted(&store.claim(done.clone()).await);
+    granted(&store.claim(running.clone()).await);
+    written(&store.record_outcome(done.identity.id(), done.token, samples::completed("x")).await);
+    store.add_replays(&[(done.identity.id(), 4)]).await.expect("count");
+    drop(store);
+
+    let store = database.open(clock);
+    let found = existing_record(store.claim(samples::claim(&done.identity, owner)).await);
+    assert_eq!((found.record.state, found.record.replays), (State::Completed, 4));
+    assert_eq!(found.response, Some(samples::response("x")));
+    let found = existing_record(store.claim(samples::claim(&running.identity, owner)).await);
+    assert_eq!(found.record.token, running.token);
+    assert!(found.owner_alive, "leases should persist");
+}
+
+#[tokio::test]
+async fn drop_finishes_submitted_writes() {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock());
+    for n in 0..100 {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let mut future = store.claim(claim);
+        // The first poll submits the claim, so the future can be dropped afterwards.
+        assert!(poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx).is_pending())).await);
+    }
+    drop(store);
+    let listed = database.open(clock()).list(&Filter::default(), None, 1000).await.expect("list");
+    assert_eq!(listed.records.len(), 100);
+}
+
+#[tokio::test]
+async fn drop_removes_wal() {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock());
+    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    drop(store);
+    let mut wal = database.path().into_os_string();
+    wal.push("-wal");
+    assert!(!std::path::Path::new(&wal).exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn checkpoints_limit_wal_size() {
+    let database = TestDatabase::migrated();
+    let mut options = database.options();
+    options.checkpoint_pages = 100;
+    let store = Arc::new(oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database"));
+    for n in 0..60 {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        granted(&store.claim(claim.clone()).await);
+        let body = samples::with_body(vec![n; 200_000].into());
+        let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
+        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    }
+    let mut wal = database.path().into_os_string();
+    wal.push("-wal");
+    let size = std::fs::metadata(&wal).expect("a log").len();
+    assert!(size < 4_000_000, "12 MB were written, and the log has {size} bytes");
+}
+
+/// The size limit is based on entry numbers, so the test can skip ahead.
+#[tokio::test]
+async fn sweep_trims_oversized_audit_log() {
+    let database = TestDatabase::migrated();
+    let (store, clock) = (database.open(clock()), clock());
+    for call in ["first", "second", "third"] {
+        store.log_sweep(SweepStats::default(), &samples::operator(call)).await.expect("log sweep");
+    }
+    let newest = i64::try_from(MAX_AUDIT_ENTRIES).expect("a number") + 2;
+    database.raw().execute("UPDATE audit SET no = ?1 WHERE call = 'third'", [newest]).expect("renumber entry");
+    while store.sweep(clock.now(), 1).await.expect("sweep").has_more {}
+    let remaining = store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries;
+    assert_eq!(remaining.iter().map(|entry| &*entry.operator.call_id).collect::<Vec<_>>(), ["third"]);
+}

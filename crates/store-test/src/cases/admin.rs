@@ -1,0 +1,224 @@
+//! Admin commands: resolve and purge.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_core::State;
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, ExpectedRecord, Filter, MAX_ADMIN_BATCH, PurgeResult, Resolution,
+    ResolveResult, StoreError,
+};
+
+use crate::{Fixture, LEASE, existing_record, granted, samples, written};
+
+fn completed() -> Resolution {
+    Resolution::Completed { response: samples::response("operator"), token: samples::token() }
+}
+
+/// Retries get the operator's response, which has the normal TTL.
+pub async fn resolve_completed_stores_response(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    let id = claim.identity.id();
+    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
+    f.clock.advance(LEASE);
+    let token = samples::token();
+    let resolution = Resolution::Completed { response: samples::response("operator"), token };
+    assert_eq!(f.other.resolve(id, resolution.clone()).await.expect("resolve"), ResolveResult::Done);
+    let found = existing_record(f.store.claim(samples::claim(&claim.identity, f.owner().await)).await);
+    assert_eq!((found.record.state, found.record.token), (State::Completed, token));
+    assert_eq!(found.record.response_status, Some(201));
+    assert_eq!(found.record.times.ended, Some(f.now()));
+    assert_eq!(found.record.times.expires, Some(f.now().after(claim.lifetimes.ttl)));
+    assert_eq!(found.response, Some(samples::response("operator")));
+    assert_eq!(
+        f.store.resolve(id, resolution).await.expect("resolve"),
+        ResolveResult::Done,
+        "resolve should be idempotent"
+    );
+}
+
+/// The next claim is granted as the next attempt.
+pub async fn resolve_failed_allows_retry(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    let id = claim.identity.id();
+    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
+    assert_eq!(f.store.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    let record = f.snapshot(&claim.identity).await.record;
+    assert_eq!((record.state, record.token), (State::Failed, claim.token));
+    assert_eq!(record.times.expires, Some(f.now().after(claim.lifetimes.ttl)));
+    let expected = ExpectedRecord { token: claim.token, state: State::Failed, expired: false };
+    assert_eq!(granted(&f.store.claim(samples::retry(&claim.identity, claim.owner, expected)).await), 2);
+}
+
+/// An expired claim counts as unknown even before a sweep.
+pub async fn expired_claim_can_be_resolved(f: Fixture) {
+    for (key, resolution, state) in
+        [("completed", completed(), State::Completed), ("failed", Resolution::Failed, State::Failed)]
+    {
+        let claim = f.claimed("acc-1", key).await;
+        f.clock.advance(LEASE);
+        assert_eq!(f.store.resolve(claim.identity.id(), resolution).await.expect("resolve"), ResolveResult::Done);
+        assert_eq!(f.snapshot(&claim.identity).await.record.state, state);
+    }
+}
+
+/// Records in other states are unchanged, and the result names their state.
+pub async fn only_unknown_records_are_resolved(f: Fixture) {
+    let outcomes = [
+        (State::Processing, None),
+        (State::Completed, Some(samples::completed("own"))),
+        (State::Failed, Some(samples::failed())),
+    ];
+    for (state, outcome) in outcomes {
+        let claim = f.claimed("acc-1", state.name()).await;
+        let id = claim.identity.id();
+        if let Some(outcome) = outcome {
+            written(&f.store.record_outcome(id, claim.token, outcome).await);
+        }
+        let before = f.snapshot(&claim.identity).await;
+        for resolution in [completed(), Resolution::Failed] {
+            assert_eq!(f.other.resolve(id, resolution).await.expect("store call"), ResolveResult::NotUnknown(state));
+        }
+        let after = f.snapshot(&claim.identity).await;
+        assert_eq!((after.record, after.response), (before.record, before.response));
+    }
+}
+
+/// Missing and expired records return `NotFound`.
+pub async fn absent_record_is_not_resolved(f: Fixture) {
+    let absent = samples::identity("acc-1", "absent").id();
+    assert_eq!(f.store.resolve(absent, completed()).await.expect("store call"), ResolveResult::NotFound);
+    let claim = f.claimed("acc-1", "k").await;
+    let id = claim.identity.id();
+    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
+    f.clock.advance(claim.lifetimes.unknown_ttl);
+    assert_eq!(f.store.resolve(id, Resolution::Failed).await.expect("store call"), ResolveResult::NotFound);
+    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Unknown);
+}
+
+/// Purging deletes a finished record and its response, and frees the key.
+pub async fn purge_deletes_record(f: Fixture) {
+    let outcomes = [samples::completed("x"), samples::failed(), samples::unknown()];
+    for (n, outcome) in outcomes.into_iter().enumerate() {
+        let claim = f.claimed("acc-1", &format!("key-{n}")).await;
+        let id = claim.identity.id();
+        written(&f.store.record_outcome(id, claim.token, outcome).await);
+        assert_eq!(f.other.purge(id).await.expect("purge"), PurgeResult::Done);
+        assert!(f.get(&claim.identity).await.is_none());
+        assert_eq!(f.store.purge(id).await.expect("purge"), PurgeResult::NotFound);
+        assert_eq!(granted(&f.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
+        assert!(f.snapshot(&claim.identity).await.response.is_none());
+    }
+}
+
+/// A running record can be purged only after its claim expires.
+pub async fn live_claim_is_not_purged(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    assert_eq!(f.other.purge(claim.identity.id()).await.expect("store call"), PurgeResult::Live);
+    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Processing);
+    f.clock.advance(LEASE);
+    assert_eq!(f.other.purge(claim.identity.id()).await.expect("purge"), PurgeResult::Done);
+}
+
+/// A bulk command returns independent results in the order of its IDs.
+pub async fn command_reports_result_per_record(f: Fixture) {
+    let unknown = f.claimed("acc-1", "unknown").await;
+    written(&f.store.record_outcome(unknown.identity.id(), unknown.token, samples::unknown()).await);
+    let done = f.claimed("acc-1", "completed").await;
+    written(&f.store.record_outcome(done.identity.id(), done.token, samples::completed("own")).await);
+    let running = f.claimed("acc-1", "running").await;
+    let absent = samples::identity("acc-1", "absent").id();
+    let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
+    let resolved =
+        f.other.apply(&ids, &samples::command(AdminAction::Resolve(completed()))).await.expect("apply command");
+    let not_unknown = ActionResult::NotUnknown;
+    assert_eq!(
+        resolved,
+        [ActionResult::NotFound, not_unknown(State::Processing), ActionResult::Done, not_unknown(State::Completed)]
+    );
+    let found = f.snapshot(&unknown.identity).await;
+    assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("operator"))));
+    assert_eq!(f.snapshot(&done.identity).await.response, Some(samples::response("own")));
+
+    let purged = f.other.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    assert_eq!(purged, [ActionResult::NotFound, ActionResult::Live, ActionResult::Done, ActionResult::Done]);
+    assert_eq!(f.snapshot(&running.identity).await.record.state, State::Processing);
+    assert!(f.get(&unknown.identity).await.is_none() && f.get(&done.identity).await.is_none());
+    assert_eq!(f.store.apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
+}
+
+/// Records that have changed since they were selected are skipped.
+pub async fn command_rechecks_filter(f: Fixture) {
+    let older_than = Some(Duration::from_mins(5));
+    let old_failed =
+        Filter { scope: Some("acc-1".into()), state: Some(State::Failed), older_than, ..Filter::default() };
+    let purge = AdminCommand { filter: Some(old_failed), ..samples::command(AdminAction::Purge) };
+    let mut ids = Vec::new();
+    for (scope, key) in [("acc-1", "again"), ("acc-1", "still"), ("acc-1", "ended"), ("acc-2", "other")] {
+        let claim = f.claimed(scope, key).await;
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+        ids.push(claim.identity.id());
+    }
+    f.clock.advance(Duration::from_mins(10));
+    for (key, outcome) in [("again", samples::failed()), ("ended", samples::completed("late"))] {
+        let identity = samples::identity("acc-1", key);
+        let current = f.snapshot(&identity).await.record;
+        let expected = ExpectedRecord { token: current.token, state: current.state, expired: false };
+        let retry = samples::retry(&identity, f.owner().await, expected);
+        granted(&f.store.claim(retry.clone()).await);
+        written(&f.store.record_outcome(identity.id(), retry.token, outcome).await);
+    }
+    let results = f.store.apply(&ids, &purge).await.expect("apply command");
+    assert_eq!(
+        results,
+        [ActionResult::Unmatched, ActionResult::Done, ActionResult::Unmatched, ActionResult::Unmatched]
+    );
+    assert_eq!(f.snapshot(&samples::identity("acc-1", "again")).await.record.attempts, 2);
+}
+
+/// A command with too many IDs has no effect.
+pub async fn oversized_command_is_rejected(f: Fixture) {
+    let owner = f.owner().await;
+    let ids = join_all((0..=MAX_ADMIN_BATCH).map(async |n| {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("k-{n}")), owner);
+        assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+        claim.identity.id()
+    }))
+    .await;
+    let rejected = f.store.apply(&ids, &samples::command(AdminAction::Purge)).await;
+    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
+    let done = f.store.apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
+    assert_eq!(done, vec![ActionResult::Done; MAX_ADMIN_BATCH]);
+    assert!(f.get(&samples::identity("acc-1", "k-0")).await.is_some(), "the rejected command should have no effect");
+}
+
+/// Two purges race with outcomes. All calls succeed and each record is purged once.
+pub async fn concurrent_purges_and_outcomes_are_consistent(f: Fixture) {
+    let mut claims = Vec::new();
+    for n in 0..40 {
+        claims.push(f.claimed("acc-1", &format!("k-{n}")).await);
+    }
+    let ids: Vec<_> = claims.iter().map(|claim| claim.identity.id()).collect();
+    let reversed: Vec<_> = ids.iter().rev().copied().collect();
+    let complete = async {
+        for claim in &claims {
+            written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        }
+    };
+    let purge = |ids: Vec<_>| {
+        let store = &f.other;
+        async move {
+            let mut done = 0;
+            for _ in 0..5 {
+                let results = store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+                done += results.iter().filter(|results| **results == ActionResult::Done).count();
+            }
+            done
+        }
+    };
+    let ((), first, second) = futures_util::future::join3(complete, purge(ids.clone()), purge(reversed)).await;
+    let remaining = f.store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let remaining = remaining.iter().filter(|results| **results == ActionResult::Done).count();
+    assert_eq!(first + second + remaining, 40);
+}

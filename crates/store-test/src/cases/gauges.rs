@@ -1,0 +1,171 @@
+//! Counters, statistics, gauges and the guarantee level.
+
+use std::time::Duration;
+
+use oncekey_core::{GuaranteeLevel, State};
+use oncekey_store::ExpectedRecord;
+
+use crate::{Fixture, granted, samples, written};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Replay counts add up across calls and handles. Missing records are skipped.
+pub async fn replays_accumulate(f: Fixture) {
+    let (one, two) = (f.claimed("acc-1", "one").await, f.claimed("acc-1", "two").await);
+    let absent = samples::identity("acc-1", "absent").id();
+    written(&f.store.record_outcome(one.identity.id(), one.token, samples::completed("x")).await);
+    let before = f.snapshot(&one.identity).await;
+    f.store.add_replays(&[(one.identity.id(), 2), (absent, 9), (two.identity.id(), 1)]).await.expect("count");
+    f.other.add_replays(&[(one.identity.id(), 3)]).await.expect("count");
+    f.store.add_replays(&[]).await.expect("count");
+    let after = f.snapshot(&one.identity).await;
+    assert_eq!((after.record.replays, f.snapshot(&two.identity).await.record.replays), (5, 1));
+    assert_eq!(after.response, before.response);
+    assert_eq!(after.record.times, before.record.times);
+    assert!(f.store.get(absent).await.expect("read").is_none());
+}
+
+/// The count matches namespace, source and value, covers all handles and stops at the limit.
+pub async fn scope_count_matches_exact_scope(f: Fixture) {
+    let count = async |scope: &str, limit| {
+        let identity = samples::identity(scope, "k");
+        f.store.count_scope(identity.namespace(), identity.scope(), limit).await.expect("count")
+    };
+    assert_eq!(count("acc-1", 100).await, 0);
+    for key in ["a", "b", "c"] {
+        f.claimed("acc-1", key).await;
+    }
+    f.claimed("acc-2", "a").await;
+    let other_namespace = samples::identity("acc-1", "d").with_namespace("other".parse().expect("a namespace"));
+    let other_source = samples::with_scope(&samples::identity("acc-1", "e"), "jwt:sub", "acc-1");
+    for identity in [&other_namespace, &other_source] {
+        granted(&f.store.claim(samples::claim(identity, f.owner().await)).await);
+    }
+    let remote_claim = samples::claim(&samples::identity("acc-1", "f"), f.owner().await);
+    granted(&f.other.claim(remote_claim).await);
+    assert_eq!(count("acc-1", 100).await, 4);
+    assert_eq!((count("acc-1", 4).await, count("acc-1", 3).await, count("acc-1", 0).await), (4, 3, 0));
+    assert_eq!((count("acc-2", 100).await, count("acc", 100).await), (1, 0));
+}
+
+/// A record counts once, whatever its state, until it is purged or swept.
+pub async fn scope_count_follows_record_lifecycle(f: Fixture) {
+    let identity = samples::identity("acc-1", "a");
+    let count = async || f.store.count_scope(identity.namespace(), identity.scope(), 100).await.expect("count");
+    let (a, b) = (f.claimed("acc-1", "a").await, f.claimed("acc-1", "b").await);
+    assert_eq!(count().await, 2);
+    written(&f.store.record_outcome(a.identity.id(), a.token, samples::completed("x")).await);
+    written(&f.store.record_outcome(b.identity.id(), b.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: b.token, state: State::Failed, expired: false };
+    assert_eq!(granted(&f.store.claim(samples::retry(&b.identity, f.owner().await, expected)).await), 2);
+    assert_eq!(count().await, 2);
+    f.store.purge(a.identity.id()).await.expect("purge");
+    assert_eq!(count().await, 1);
+    f.clock.advance(samples::LIFETIMES.run + samples::LIFETIMES.unknown_ttl);
+    f.store.sweep(f.now(), 100).await.expect("sweep");
+    assert_eq!(count().await, 0);
+}
+
+/// Every state has a count, even if it is zero. Expired claims count as unknown.
+pub async fn stats_count_by_state(f: Fixture) {
+    let empty = f.store.stats().await.expect("stats");
+    assert_eq!(empty.records.len(), State::ALL.len());
+    assert!(empty.records.values().all(|count| *count == 0));
+    for (key, outcome) in [
+        ("a", Some(samples::completed("x"))),
+        ("b", Some(samples::completed("x"))),
+        ("c", Some(samples::failed())),
+        ("d", None),
+        ("e", None),
+        ("f", None),
+    ] {
+        let claim = f.claimed("acc-1", key).await;
+        if let Some(outcome) = outcome {
+            written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+        }
+    }
+    let stats = f.other.stats().await.expect("stats");
+    let expected = [("processing", 3), ("completed", 2), ("failed", 1), ("unknown", 0)];
+    assert_eq!(stats.records, expected.into());
+    f.clock.advance(samples::LIFETIMES.run);
+    let stats = f.other.stats().await.expect("stats");
+    let expected = [("processing", 0), ("completed", 2), ("failed", 1), ("unknown", 3)];
+    assert_eq!(stats.records, expected.into());
+}
+
+/// The reported size grows with the stored data.
+pub async fn stats_report_size(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    let before = f.store.stats().await.expect("stats").bytes;
+    let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
+    let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    let after = f.store.stats().await.expect("stats").bytes;
+    assert!(after >= before + 1024 * 1024, "{before} then {after}");
+}
+
+/// Gauges are exact for a small store. Expired claims count as unknown.
+pub async fn gauges_agree_with_stats(f: Fixture) {
+    let gauges = f.store.gauges().await.expect("gauges");
+    assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 0), ("failed", 0), ("unknown", 0)].into());
+    for (key, outcome) in [
+        ("a", Some(samples::completed("x"))),
+        ("b", Some(samples::failed())),
+        ("c", Some(samples::unknown())),
+        ("d", None),
+        ("e", None),
+    ] {
+        let claim = f.claimed("acc-1", key).await;
+        if let Some(outcome) = outcome {
+            written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+        }
+    }
+    let abandoned = f.claimed("acc-1", "f").await;
+    f.other.release_lease(abandoned.owner).await.expect("release lease");
+    let gauges = f.other.gauges().await.expect("gauges");
+    assert_eq!(gauges.stats.records, [("processing", 2), ("completed", 1), ("failed", 1), ("unknown", 2)].into());
+    assert_eq!(gauges.stats.records, f.store.stats().await.expect("stats").records);
+    f.clock.advance(samples::LIFETIMES.run);
+    f.store.sweep(f.now(), 100).await.expect("sweep");
+    let gauges = f.other.gauges().await.expect("gauges");
+    assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 1), ("failed", 1), ("unknown", 4)].into());
+}
+
+/// Only live claims count toward the age.
+pub async fn gauges_report_oldest_claim(f: Fixture) {
+    let oldest = async || f.store.gauges().await.expect("gauges").oldest_processing;
+    assert_eq!(oldest().await, None);
+    let first = f.claimed("acc-1", "a").await;
+    f.clock.advance(SECOND);
+    f.claimed("acc-1", "b").await;
+    f.clock.advance(SECOND);
+    assert_eq!(oldest().await, Some(2 * SECOND));
+    written(&f.store.record_outcome(first.identity.id(), first.token, samples::completed("x")).await);
+    assert_eq!(oldest().await, Some(SECOND));
+    f.clock.advance(crate::LEASE);
+    assert_eq!(oldest().await, None, "an expired claim is not running");
+}
+
+/// The lag is the time since the oldest unswept record expired.
+pub async fn gauges_report_sweep_lag(f: Fixture) {
+    let lag = async || f.store.gauges().await.expect("gauges").oldest_expired;
+    for key in ["a", "b"] {
+        let claim = f.claimed("acc-1", key).await;
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        f.clock.advance(SECOND);
+    }
+    assert_eq!(lag().await, None);
+    f.clock.advance(samples::LIFETIMES.ttl);
+    assert_eq!(lag().await, Some(2 * SECOND));
+    f.store.sweep(f.now(), 1).await.expect("sweep");
+    assert_eq!(lag().await, Some(SECOND));
+    f.store.sweep(f.now(), 100).await.expect("sweep");
+    assert_eq!(lag().await, None);
+}
+
+/// A store reports limits exactly when its level is below `at_most_once`.
+pub async fn weak_guarantee_reports_limits(f: Fixture) {
+    let guarantee = f.store.guarantee().await.expect("read guarantee");
+    assert_eq!(guarantee.level < GuaranteeLevel::AtMostOnce, !guarantee.limits.is_empty(), "{guarantee:?}");
+    assert!(!f.store.describe().is_empty());
+}

@@ -1,0 +1,119 @@
+//! Claims that replace an existing record.
+
+use oncekey_core::State;
+use oncekey_store::{ExpectedRecord, PurgeResult};
+
+use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
+
+/// Reclaiming a failed record starts the next attempt at the same operation.
+pub async fn failed_record_is_retried(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    let id = first.identity.id();
+    written(&f.store.record_outcome(id, first.token, samples::failed()).await);
+    f.store.add_replays(&[(id, 3)]).await.expect("count");
+    let before = f.snapshot(&first.identity).await.record;
+    f.clock.advance(LEASE);
+
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&first.identity, f.owner().await, expected);
+    assert_eq!(granted(&f.other.claim(second.clone()).await), 2);
+    let after = f.snapshot(&first.identity).await;
+    assert_eq!((after.record.state, after.record.token), (State::Processing, second.token));
+    assert_eq!(after.record.owner, second.owner);
+    assert_eq!((after.record.attempts, after.record.replays), (2, 3));
+    assert_eq!(after.record.times.created, before.times.created);
+    assert_eq!(after.record.times.started, f.now());
+    assert_eq!(after.record.times.deadline, f.now().after(second.lifetimes.run));
+    assert_eq!((after.record.times.ended, after.record.times.expires), (None, None));
+    assert!(after.record.response_status.is_none() && after.response.is_none());
+    assert_eq!(
+        fenced(f.store.record_outcome(id, first.token, samples::completed("late")).await).map(|f| f.record.attempts),
+        Some(2)
+    );
+}
+
+/// The next attempt keeps the original fingerprint and recipe.
+pub async fn retry_keeps_fingerprint(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let mut second = samples::retry(&first.identity, f.owner().await, expected);
+    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    granted(&f.store.claim(second).await);
+    assert_eq!(f.snapshot(&first.identity).await.record.fingerprint, first.fingerprint);
+}
+
+/// The new record inherits nothing from the expired one.
+pub async fn expired_record_is_replaced(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    let id = first.identity.id();
+    written(&f.store.record_outcome(id, first.token, samples::completed("old")).await);
+    f.store.add_replays(&[(id, 3)]).await.expect("count");
+    f.clock.advance(first.lifetimes.ttl);
+
+    let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
+    let mut second = samples::retry(&first.identity, f.owner().await, expected);
+    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    assert_eq!(granted(&f.store.claim(second.clone()).await), 1);
+    let after = f.snapshot(&first.identity).await;
+    assert_eq!((after.record.attempts, after.record.replays), (1, 0));
+    assert_eq!(after.record.times.created, f.now());
+    assert_eq!(after.record.fingerprint, second.fingerprint);
+    assert!(after.response.is_none(), "the old response should be deleted");
+}
+
+/// A late outcome under the same token is not overwritten.
+pub async fn changed_state_blocks_reclaim(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    let id = first.identity.id();
+    written(&f.store.record_outcome(id, first.token, samples::unknown()).await);
+    written(&f.store.record_outcome(id, first.token, samples::completed("late")).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Unknown, expired: false };
+    let found = existing_record(f.store.claim(samples::retry(&first.identity, f.owner().await, expected)).await);
+    assert_eq!(found.record.state, State::Completed);
+}
+
+/// Only one of two claims that expect the same record replaces it.
+pub async fn changed_token_blocks_reclaim(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&first.identity, f.owner().await, expected);
+    let third = samples::retry(&first.identity, f.owner().await, expected);
+    assert_eq!(granted(&f.store.claim(second.clone()).await), 2);
+    assert_eq!(granted(&f.other.claim(second.clone()).await), 2, "a repeated claim should not add an attempt");
+    assert_eq!(existing_record(f.store.claim(third).await).record.token, second.token);
+}
+
+/// A claim is not taken over if its owner has renewed the lease since it was read.
+pub async fn renewed_lease_blocks_reclaim(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    f.clock.advance(LEASE);
+    let expected = ExpectedRecord { token: first.token, state: State::Processing, expired: false };
+    let second = samples::retry(&first.identity, f.owner().await, expected);
+    f.store.heartbeat(first.owner, LEASE).await.expect("a late heartbeat");
+    assert_eq!(existing_record(f.store.claim(second.clone()).await).record.token, first.token);
+    f.clock.advance(LEASE);
+    assert_eq!(granted(&f.store.claim(second).await), 2, "the lease has expired again");
+}
+
+/// After a purge and a new claim, the old token cannot write.
+pub async fn token_of_purged_record_is_fenced(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    f.store.release_lease(first.owner).await.expect("release lease");
+    assert_eq!(f.store.purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let second = f.claimed("acc-1", "k").await;
+    let found = fenced(f.store.record_outcome(first.identity.id(), first.token, samples::completed("stale")).await);
+    assert_eq!(found.map(|found| found.record.token), Some(second.token));
+    assert_eq!(f.snapshot(&first.identity).await.record.state, State::Processing);
+}
+
+/// If the expected record no longer exists, the claim is attempt 1.
+pub async fn reclaim_of_purged_record_is_first_attempt(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    assert_eq!(f.store.purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&first.identity, f.owner().await, expected);
+    assert_eq!(granted(&f.store.claim(second).await), 1);
+}

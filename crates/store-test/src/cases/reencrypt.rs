@@ -1,0 +1,91 @@
+//! Reencryption changes only the fingerprint and response, and never undoes a concurrent write.
+
+use oncekey_core::{Fingerprint, Recipe, Record, RecordId, State};
+use oncekey_store::{Claim, Reencryption};
+use tokio::task::JoinSet;
+
+use crate::{Fixture, samples, written};
+
+fn reencryption(claim: &Claim, state: State, body: Option<&'static str>) -> Reencryption {
+    let recipe: Recipe = "v2 ignore=/at".parse().expect("a recipe");
+    let fingerprint = Fingerprint::from_parts([9; 32], recipe);
+    Reencryption { token: claim.token, state, fingerprint, response: body.map(samples::response) }
+}
+
+async fn completed(f: &Fixture, key: &str) -> (Claim, RecordId) {
+    let claim = f.claimed("acc-1", key).await;
+    let id = claim.identity.id();
+    written(&f.store.record_outcome(id, claim.token, samples::completed("kept")).await);
+    (claim, id)
+}
+
+/// Other handles see the new fingerprint and response, and no other change.
+pub async fn reencrypt_replaces_only_fingerprint_and_response(f: Fixture) {
+    let (claim, id) = completed(&f, "k").await;
+    f.store.add_replays(&[(id, 3)]).await.expect("count");
+    let before = f.snapshot(&claim.identity).await;
+    f.clock.advance(crate::LEASE);
+    let update = reencryption(&claim, State::Completed, Some("anew"));
+    assert!(f.store.reencrypt(id, update.clone()).await.expect("reencrypt"));
+    let after = f.other.get(id).await.expect("read").expect("record exists");
+    assert_eq!(after.record, Record { fingerprint: update.fingerprint, ..before.record });
+    assert_eq!(after.response, Some(samples::response("anew")));
+}
+
+/// An update without a response neither removes nor adds one.
+pub async fn omitted_response_is_unchanged(f: Fixture) {
+    let (claim, id) = completed(&f, "k").await;
+    assert!(f.store.reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("kept")));
+    let bare = f.claimed("acc-1", "bare").await;
+    written(&f.store.record_outcome(bare.identity.id(), bare.token, samples::failed()).await);
+    assert!(f.store.reencrypt(bare.identity.id(), reencryption(&bare, State::Failed, None)).await.expect("reencrypt"));
+    let found = f.snapshot(&bare.identity).await;
+    assert_eq!(found.record.fingerprint.digest(), &[9; 32]);
+    assert!(found.response.is_none() && found.record.response_status.is_none());
+}
+
+/// The update is skipped if the token or state differs, or the record is missing.
+pub async fn changed_record_is_not_reencrypted(f: Fixture) {
+    let (claim, id) = completed(&f, "k").await;
+    let before = f.snapshot(&claim.identity).await;
+    let another = Claim { token: samples::token(), ..claim.clone() };
+    for stale in [reencryption(&another, State::Completed, Some("anew")), reencryption(&claim, State::Processing, None)]
+    {
+        assert!(!f.store.reencrypt(id, stale).await.expect("store call"));
+    }
+    let after = f.snapshot(&claim.identity).await;
+    assert_eq!((after.record, after.response), (before.record, before.response));
+    let absent = samples::identity("acc-1", "absent").id();
+    assert!(!f.store.reencrypt(absent, reencryption(&claim, State::Completed, None)).await.expect("store call"));
+}
+
+/// The owner can still record its outcome.
+pub async fn running_record_completes_after_reencrypt(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    let id = claim.identity.id();
+    assert!(f.store.reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
+    written(&f.store.record_outcome(id, claim.token, samples::completed("done")).await);
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
+}
+
+/// The outcome is stored regardless of which write comes first.
+pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
+    let mut tasks = JoinSet::new();
+    let mut claims = Vec::new();
+    for number in 0..32 {
+        let claim = f.claimed("acc-1", &format!("k-{number}")).await;
+        let (id, token, store, other) = (claim.identity.id(), claim.token, f.store.clone(), f.other.clone());
+        let update = reencryption(&claim, State::Processing, None);
+        tasks.spawn(async move { _ = written(&store.record_outcome(id, token, samples::completed("done")).await) });
+        tasks.spawn(async move { _ = other.reencrypt(id, update).await.expect("store call") });
+        claims.push(claim);
+    }
+    while let Some(done) = tasks.join_next().await {
+        done.expect("join task");
+    }
+    for claim in claims {
+        let found = f.snapshot(&claim.identity).await;
+        assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("done"))));
+    }
+}

@@ -1,0 +1,81 @@
+//! Shadow mode counters and records.
+
+use oncekey_core::{Namespace, OwnerId};
+use oncekey_store::shadow::SHADOW_RETENTION_DAYS;
+use oncekey_store::{ShadowCount, Store, StoreError};
+
+use crate::{Fixture, granted, samples};
+
+const DAY: u32 = 20_000;
+
+fn count(route: &str, kind: &str, day: u32, count: u64) -> ShadowCount {
+    ShadowCount { namespace: Namespace::default(), route: route.to_owned(), kind: kind.to_owned(), day, count }
+}
+
+/// Returns the sorted counts from day `since` on, or `None` if the store does not support them.
+async fn load(store: &dyn Store, owner: OwnerId, since: u32) -> Option<Vec<(u32, String, String, u64)>> {
+    match store.save_shadow_counts(owner, &[]).await {
+        Ok(()) => {}
+        Err(StoreError::Misconfigured(_)) => {
+            let counts = store.load_shadow_counts(&Namespace::default(), since).await;
+            assert!(matches!(counts, Err(StoreError::Misconfigured(_))), "{counts:?}");
+            return None;
+        }
+        Err(error) => panic!("cannot save shadow counts: {error}"),
+    }
+    let counts = store.load_shadow_counts(&Namespace::default(), since).await.expect("counts");
+    let mut counts: Vec<_> =
+        counts.into_iter().map(|count| (count.day, count.route, count.kind, count.count)).collect();
+    counts.sort();
+    Some(counts)
+}
+
+/// The store keeps the highest total of each owner and sums across owners.
+pub async fn shadow_counts_sum_owner_totals(f: Fixture) {
+    let (one, two) = (samples::owner(), samples::owner());
+    let Some(initial) = load(&*f.store, one, 0).await else { return };
+    assert_eq!(initial, []);
+    let counts =
+        [count("/orders", "executed", DAY, 3), count("/orders", "replayed", DAY, 1), count("*", "no_key", DAY, 7)];
+    for _ in 0..2 {
+        f.store.save_shadow_counts(one, &counts).await.expect("count");
+    }
+    f.other.save_shadow_counts(two, &[count("/orders", "executed", DAY, 40)]).await.expect("count");
+    f.store.save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
+    // A stale total must not lower the count.
+    f.store.save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
+    let row = |route: &str, kind: &str, count| (DAY, route.to_owned(), kind.to_owned(), count);
+    let expected = [row("*", "no_key", 7), row("/orders", "executed", 45), row("/orders", "replayed", 1)];
+    assert_eq!(load(&*f.store, one, 0).await.expect("shadow counts"), expected);
+    assert_eq!(load(&*f.other, one, DAY).await.expect("shadow counts"), expected);
+}
+
+/// Each day and namespace has its own counts, and old days are deleted.
+pub async fn shadow_counts_are_per_day_and_namespace(f: Fixture) {
+    let owner = samples::owner();
+    if load(&*f.store, owner, 0).await.is_none() {
+        return;
+    }
+    let other_namespace =
+        ShadowCount { namespace: "staging".parse().expect("valid"), ..count("/orders", "executed", DAY, 9) };
+    let days = [count("/orders", "executed", DAY, 1), count("/orders", "executed", DAY + 1, 2), other_namespace];
+    f.store.save_shadow_counts(owner, &days).await.expect("count");
+    let row = |day, count| (day, "/orders".to_owned(), "executed".to_owned(), count);
+    assert_eq!(load(&*f.store, owner, 0).await.expect("shadow counts"), [row(DAY, 1), row(DAY + 1, 2)]);
+    assert_eq!(load(&*f.store, owner, DAY + 1).await.expect("shadow counts"), [row(DAY + 1, 2)]);
+    let later = DAY + 1 + SHADOW_RETENTION_DAYS;
+    f.store.save_shadow_counts(owner, &[count("/orders", "executed", later, 4)]).await.expect("count");
+    assert_eq!(load(&*f.store, owner, 0).await.expect("shadow counts"), [row(DAY + 1, 2), row(later, 4)]);
+}
+
+/// Records in the shadow namespaces do not affect the real namespace.
+pub async fn shadow_records_are_isolated(f: Fixture) {
+    let real = samples::identity("acc-1", "k");
+    for namespace in [real.namespace().shadow(), real.namespace().shadow_keys()] {
+        let identity = real.with_namespace(namespace);
+        granted(&f.store.claim(samples::claim(&identity, f.owner().await)).await);
+        assert_eq!(f.snapshot(&identity).await.record.identity, identity);
+        assert!(f.get(&real).await.is_none());
+    }
+    assert_eq!(granted(&f.store.claim(samples::claim(&real, f.owner().await)).await), 1);
+}

@@ -1,0 +1,162 @@
+//! Sweeps delete expired records and mark expired claims as unknown.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_core::{EffectiveState, State, effective_state};
+use oncekey_store::{ClaimResult, ExpectedRecord, SweepStats};
+use tokio::task::JoinSet;
+
+use crate::{Fixture, LEASE, granted, samples, written};
+
+const MICRO: Duration = Duration::from_micros(1);
+
+async fn sweep(f: &Fixture, limit: u32) -> SweepStats {
+    f.store.sweep(f.now(), limit).await.expect("sweep")
+}
+
+/// A record is deleted at its expiry time and not earlier.
+pub async fn only_expired_records_are_deleted(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    f.clock.advance(claim.lifetimes.ttl.saturating_sub(MICRO));
+    assert_eq!(sweep(&f, 10).await, SweepStats::default());
+    f.clock.advance(MICRO);
+    assert_eq!(sweep(&f, 10).await, SweepStats { deleted: 1, marked_unknown: 0, has_more: false });
+    assert!(f.get(&claim.identity).await.is_none());
+    assert_eq!(granted(&f.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
+}
+
+/// The sweep uses the caller's trusted time, since the store's clock may have jumped ahead.
+pub async fn sweep_uses_given_time(f: Fixture) {
+    let trusted = f.now();
+    let done = f.claimed("acc-1", "done").await;
+    written(&f.store.record_outcome(done.identity.id(), done.token, samples::completed("x")).await);
+    let running = f.claimed("acc-1", "running").await;
+    f.clock.jump(Duration::from_hours(365 * 24));
+    assert_eq!(f.store.sweep(trusted, 10).await.expect("sweep"), SweepStats::default());
+    assert_eq!(f.snapshot(&running.identity).await.record.state, State::Processing);
+    assert!(f.get(&done.identity).await.is_some());
+}
+
+/// A live claim is neither marked nor deleted, regardless of its age.
+pub async fn live_claim_is_never_swept(f: Fixture) {
+    let mut claim = samples::claim(&samples::identity("acc-1", "k"), f.owner().await);
+    claim.lifetimes.run = Duration::from_hours(365 * 24);
+    granted(&f.store.claim(claim.clone()).await);
+    f.clock.advance(Duration::from_hours(300 * 24));
+    f.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
+    assert_eq!(sweep(&f, 10).await, SweepStats::default());
+    let found = f.snapshot(&claim.identity).await;
+    assert_eq!(effective_state(&found.record, found.now, found.owner_alive, true), EffectiveState::Processing);
+}
+
+/// A claim whose lease has expired becomes unknown at the time of the sweep.
+pub async fn abandoned_claim_is_marked_unknown(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    f.clock.advance(LEASE);
+    assert_eq!(sweep(&f, 10).await, SweepStats { deleted: 0, marked_unknown: 1, has_more: false });
+    let record = f.snapshot(&claim.identity).await.record;
+    assert_eq!((record.state, record.token), (State::Unknown, claim.token));
+    assert_eq!(record.times.ended, Some(f.now()));
+    assert_eq!(record.times.expires, Some(f.now().after(claim.lifetimes.unknown_ttl)));
+}
+
+/// The end time is the deadline, regardless of when the sweep runs.
+pub async fn overdue_claim_is_marked_at_deadline(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    let deadline = f.now().after(claim.lifetimes.run);
+    f.clock.advance(claim.lifetimes.run + Duration::from_hours(1));
+    f.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
+    assert_eq!(sweep(&f, 10).await.marked_unknown, 1);
+    let record = f.snapshot(&claim.identity).await.record;
+    assert_eq!(record.times.ended, Some(deadline));
+    assert_eq!(record.times.expires, Some(deadline.after(claim.lifetimes.unknown_ttl)));
+}
+
+/// A claim that expired more than `unknown_ttl` ago is deleted.
+pub async fn long_expired_claim_is_deleted(f: Fixture) {
+    let claim = f.claimed("acc-1", "k").await;
+    f.clock.advance(claim.lifetimes.run + claim.lifetimes.unknown_ttl);
+    while sweep(&f, 10).await != SweepStats::default() {}
+    assert!(f.get(&claim.identity).await.is_none());
+}
+
+/// Each call stays within its limit and reports whether work remains.
+pub async fn sweep_respects_limit(f: Fixture) {
+    let owner = f.owner().await;
+    for n in 0..25 {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("done-{n}")), owner);
+        granted(&f.store.claim(claim.clone()).await);
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    }
+    f.clock.advance(samples::LIFETIMES.ttl);
+    for n in 0..25 {
+        granted(&f.store.claim(samples::claim(&samples::identity("acc-1", &format!("gone-{n}")), owner)).await);
+    }
+    let (mut deleted, mut marked_unknown) = (0, 0);
+    loop {
+        let stats = sweep(&f, 10).await;
+        assert!(stats.deleted <= 10 && stats.marked_unknown <= 10, "{stats:?}");
+        deleted += stats.deleted;
+        marked_unknown += stats.marked_unknown;
+        if !stats.has_more {
+            break;
+        }
+    }
+    assert_eq!((deleted, marked_unknown), (25, 25));
+    assert_eq!(sweep(&f, 10).await, SweepStats::default());
+}
+
+/// Claims replace expired records while two sweepers run. All are granted and none is swept.
+pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
+    let owner = f.owner().await;
+    let expired = join_all((0..200).map(async |n| {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
+        granted(&f.store.claim(claim.clone()).await);
+        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("old")).await);
+        claim
+    }))
+    .await;
+    f.clock.advance(samples::LIFETIMES.ttl);
+    let owner = f.owner().await;
+    let mut sweepers = JoinSet::new();
+    for store in [f.store.clone(), f.other.clone()] {
+        let now = f.now();
+        sweepers.spawn(async move {
+            let mut deleted = 0;
+            loop {
+                let stats = store.sweep(now, 7).await.expect("sweep");
+                deleted += stats.deleted;
+                if !stats.has_more {
+                    return deleted;
+                }
+            }
+        });
+    }
+    let mut claimants = JoinSet::new();
+    for old in expired {
+        let store = f.other.clone();
+        let expected = ExpectedRecord { token: old.token, state: State::Completed, expired: true };
+        let claim = samples::retry(&old.identity, owner, expected);
+        claimants.spawn(async move {
+            let result = store.claim(claim.clone()).await.expect("a claim");
+            assert!(
+                matches!(result, ClaimResult::Granted { attempt: 1, .. }),
+                "the claim should be granted whether or not the record was swept"
+            );
+            claim
+        });
+    }
+    let claims = claimants.join_all().await;
+    let deleted: u64 = sweepers.join_all().await.into_iter().sum();
+    assert!(deleted <= 200);
+    let mut tokens = HashSet::new();
+    for claim in claims {
+        let record = f.snapshot(&claim.identity).await.record;
+        assert_eq!((record.token, record.state), (claim.token, State::Processing));
+        tokens.insert(record.token);
+    }
+    assert_eq!(tokens.len(), 200);
+}

@@ -1,0 +1,199 @@
+//! Conflicts when a transaction begins.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_core::{OwnerId, State};
+use oncekey_store::{BeginResult, ExpectedRecord, QueuedRequest, TransactionAction, TransactionResult};
+
+use crate::{TransactionFixture, existing_record, granted, samples, written};
+
+/// A second transaction in the same process gets `Busy`. The first has no visible record yet.
+pub async fn open_transaction_blocks_duplicate(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let (attempt, transaction) = f.begin(&claim).await;
+    assert_eq!(attempt, 1);
+    let second = f.transactions.begin(f.claim("k").await).await.expect("begin");
+    assert!(matches!(second, BeginResult::Busy));
+    assert!(f.base.get(&claim.identity).await.is_none(), "nothing is committed");
+    let (_, other) = f.begin(&f.claim("other").await).await;
+    drop((transaction, other));
+}
+
+/// The second process either gets `Busy` or loses when it finishes.
+pub async fn only_one_of_two_processes_commits(f: TransactionFixture) {
+    let (first, second) = (f.claim("k").await, f.claim("k").await);
+    let (_, transaction) = f.begin(&first).await;
+    let second_begin = f.other.begin(second).await.expect("begin");
+    let result =
+        f.finish(transaction, "row", TransactionAction::Commit(samples::completed("first"))).await.expect("commit");
+    assert!(matches!(result, TransactionResult::Recorded { .. }));
+    match second_begin {
+        BeginResult::Busy => {}
+        BeginResult::Open { transaction, .. } => {
+            let result = f
+                .finish(transaction, "row", TransactionAction::Commit(samples::completed("second")))
+                .await
+                .expect("finish");
+            assert!(
+                matches!(result, TransactionResult::RetryableConflict)
+                    || matches!(&result, TransactionResult::RecordExists(existing) if existing.record.token == first.token)
+            );
+        }
+        BeginResult::Exists(found) => panic!("found a record before any commit: {found:?}"),
+    }
+    assert_eq!((f.rows.count("row").await, f.base.snapshot(&first.identity).await.record.token), (1, first.token));
+}
+
+/// 32 transactions race for one record across both handles.
+pub async fn only_one_concurrent_transaction_commits(f: TransactionFixture) {
+    let mut claims = Vec::new();
+    for _ in 0..32 {
+        claims.push(f.claim("k").await);
+    }
+    let tasks = claims.into_iter().enumerate().map(|(number, claim)| {
+        let f = &f;
+        async move {
+            let store = if number % 2 == 0 { &f.transactions } else { &f.other };
+            let BeginResult::Open { transaction, .. } = store.begin(claim).await.expect("begin") else { return false };
+            let result = f
+                .finish(transaction, "row", TransactionAction::Commit(samples::completed("one")))
+                .await
+                .expect("finish");
+            matches!(result, TransactionResult::Recorded { .. })
+        }
+    });
+    let committed = join_all(tasks).await.into_iter().filter(|committed| *committed).count();
+    assert_eq!((committed, f.rows.count("row").await), (1, 1));
+}
+
+/// Transactions on different records do not conflict.
+pub async fn transactions_on_distinct_records_all_commit(f: TransactionFixture) {
+    let tasks = (0..32).map(|number| {
+        let f = &f;
+        async move {
+            let (_, transaction) = f.begin(&f.claim(&format!("k-{number}")).await).await;
+            f.finish(transaction, "row", TransactionAction::Commit(samples::completed("one"))).await.expect("commit")
+        }
+    });
+    assert!(join_all(tasks).await.iter().all(|result| matches!(result, TransactionResult::Recorded { .. })));
+    assert_eq!(f.rows.count("row").await, 32);
+}
+
+/// Both `begin` and `claim` find a committed record, on every handle.
+pub async fn committed_record_blocks_begin(f: TransactionFixture) {
+    let first = f.claim("k").await;
+    let (_, transaction) = f.begin(&first).await;
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("first"))).await.expect("commit");
+    let found = f.expect_existing(&f.claim("k").await).await;
+    assert_eq!((found.record.token, found.response), (first.token, Some(samples::response("first"))));
+    assert!(matches!(f.other.begin(f.claim("k").await).await, Ok(BeginResult::Exists(_))));
+    assert_eq!(existing_record(f.base.store.claim(f.claim("k").await).await).record.token, first.token);
+}
+
+/// `begin` finds a non-transactional claim, and later its outcome.
+pub async fn plain_claim_blocks_begin(f: TransactionFixture) {
+    let first = f.base.claimed("acc-1", "k").await;
+    let found = f.expect_existing(&f.claim("k").await).await;
+    assert_eq!((found.record.token, found.record.state, found.owner_alive), (first.token, State::Processing, true));
+    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::completed("first")).await);
+    let found = f.expect_existing(&f.claim("k").await).await;
+    assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("first"))));
+}
+
+/// The next attempt keeps the original fingerprint.
+pub async fn transaction_retries_failed_record(f: TransactionFixture) {
+    let first = f.base.claimed("acc-1", "k").await;
+    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let mut second = samples::retry(&first.identity, f.base.owner().await, expected);
+    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    let (attempt, transaction) = f.begin(&second).await;
+    assert_eq!(attempt, 2);
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("second"))).await.expect("commit");
+    let record = f.base.snapshot(&first.identity).await.record;
+    assert_eq!((record.attempts, record.token, record.fingerprint), (2, second.token, first.fingerprint));
+}
+
+/// The new record inherits nothing from the expired one.
+pub async fn transaction_replaces_expired_record(f: TransactionFixture) {
+    let first = f.base.claimed("acc-1", "k").await;
+    let id = first.identity.id();
+    written(&f.base.store.record_outcome(id, first.token, samples::completed("old")).await);
+    f.base.store.add_replays(&[(id, 3)]).await.expect("count");
+    f.base.clock.advance(first.lifetimes.ttl);
+    let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
+    let (attempt, transaction) = f.begin(&samples::retry(&first.identity, f.base.owner().await, expected)).await;
+    assert_eq!(attempt, 1);
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("new"))).await.expect("commit");
+    let found = f.base.snapshot(&first.identity).await;
+    assert_eq!((found.record.attempts, found.record.replays), (1, 0));
+    assert_eq!((found.record.times.created, found.response), (f.base.now(), Some(samples::response("new"))));
+}
+
+/// Both the token and the state must match the expected record.
+pub async fn changed_record_blocks_begin(f: TransactionFixture) {
+    let first = f.base.claimed("acc-1", "k").await;
+    let id = first.identity.id();
+    written(&f.base.store.record_outcome(id, first.token, samples::failed()).await);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let other = samples::retry(&first.identity, f.base.owner().await, expected);
+    granted(&f.base.store.claim(other.clone()).await);
+    written(&f.base.store.record_outcome(id, other.token, samples::failed()).await);
+    let owner = f.base.owner().await;
+    let found = f.expect_existing(&samples::retry(&first.identity, owner, expected)).await;
+    assert_eq!(found.record.token, other.token);
+    let unknown = ExpectedRecord { token: other.token, state: State::Unknown, expired: false };
+    let found = f.expect_existing(&samples::retry(&first.identity, owner, unknown)).await;
+    assert_eq!(found.record.state, State::Failed);
+}
+
+/// A rollback leaves the operation queued, and a commit discards its request.
+pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
+    if !f.base.supports_queue {
+        return;
+    }
+    let reserve_for = Duration::from_secs(10);
+    let queued = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
+    let request = QueuedRequest("the request".into());
+    granted(&f.base.store.enqueue(queued.clone(), request.clone()).await);
+    assert!(
+        f.expect_existing(&f.claim("k").await).await.record.is_queued(),
+        "a new claim should find the queued record"
+    );
+    for (action, rows) in [(TransactionAction::RollBack, 0), (TransactionAction::Commit(samples::completed("done")), 1)]
+    {
+        let due = f
+            .base
+            .store
+            .reserve_due(10, reserve_for)
+            .await
+            .expect("reserve due operations")
+            .pop()
+            .expect("queued operation");
+        assert_eq!((&due.request, due.queue_token, due.snapshot.record.is_queued()), (&request, queued.token, true));
+        let expected = ExpectedRecord { token: due.snapshot.record.token, state: State::Processing, expired: false };
+        let claim = samples::retry(&queued.identity, f.base.owner().await, expected);
+        let (attempt, transaction) = f.begin_when_free(&claim).await;
+        assert_eq!(attempt, 1, "a rollback should not count as an attempt");
+        f.finish(transaction, "row", action).await.expect("finish");
+        assert_eq!(f.rows.count("row").await, rows);
+        f.base.clock.advance(reserve_for);
+    }
+    assert_eq!(f.base.snapshot(&queued.identity).await.record.state, State::Completed);
+    assert_eq!(
+        f.base.store.reserve_due(10, reserve_for).await.expect("reserve due operations").len(),
+        0,
+        "the commit should discard the request"
+    );
+}
+
+/// Cancelling `begin` does not block later transactions.
+pub async fn cancelled_begin_releases_record(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    // Drops either the pending future or the transaction that it returned.
+    drop(tokio::time::timeout(Duration::ZERO, f.transactions.begin(claim)).await);
+    let (attempt, transaction) = f.begin_when_free(&f.claim("k").await).await;
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("one"))).await.expect("commit");
+    assert_eq!((attempt, f.rows.count("row").await), (1, 1));
+}

@@ -1,0 +1,107 @@
+//! The effects of committing and rolling back a transaction.
+
+use oncekey_core::State;
+use oncekey_store::{Claim, ExpectedRecord, TransactionAction, TransactionResult};
+
+use crate::{TransactionFixture, fenced, samples, written};
+
+/// The committed record has the claim's token and the store's timestamps.
+pub async fn commit_writes_row_and_record(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let (_, transaction) = f.begin(&claim).await;
+    let result =
+        f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    let TransactionResult::Recorded { expires, now } = result else { panic!("expected Recorded, got {result:?}") };
+    assert_eq!(expires, now.after(claim.lifetimes.ttl));
+    let found = f.base.snapshot(&claim.identity).await;
+    assert_eq!((f.rows.count("row").await, found.response), (1, Some(samples::response("done"))));
+    let record = found.record;
+    assert_eq!((record.state, record.token, record.owner), (State::Completed, claim.token, claim.owner));
+    assert_eq!((record.attempts, record.response_status, record.fingerprint), (1, Some(201), claim.fingerprint));
+    assert_eq!((record.times.expires, record.origin, record.lifetimes), (Some(expires), claim.origin, claim.lifetimes));
+}
+
+/// `CommitRecord` stores the response without the handler's rows.
+pub async fn commit_record_discards_rows(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let (_, transaction) = f.begin(&claim).await;
+    let result =
+        f.finish(transaction, "row", TransactionAction::CommitRecord(samples::completed("no"))).await.expect("commit");
+    assert!(matches!(result, TransactionResult::Recorded { .. }));
+    let found = f.base.snapshot(&claim.identity).await;
+    assert_eq!((f.rows.count("row").await, found.response), (0, Some(samples::response("no"))));
+}
+
+async fn assert_rolled_back(f: &TransactionFixture, claim: &Claim) {
+    assert!(f.base.get(&claim.identity).await.is_none());
+    assert_eq!(f.rows.count("row").await, 0);
+    let (attempt, transaction) = f.begin_when_free(&f.claim("k").await).await;
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("second"))).await.expect("commit");
+    assert_eq!((attempt, f.rows.count("row").await), (1, 1), "the rollback should leave no trace");
+}
+
+/// After a rollback, the next claim is attempt 1.
+pub async fn rollback_discards_row_and_record(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let (_, transaction) = f.begin(&claim).await;
+    let result = f.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
+    assert!(matches!(result, TransactionResult::RolledBack));
+    assert_rolled_back(&f, &claim).await;
+}
+
+/// A transaction rolls back when its task is cancelled.
+pub async fn dropped_transaction_rolls_back(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let (_, transaction) = f.begin(&claim).await;
+    let handle = transaction.handle();
+    drop(transaction);
+    drop(handle);
+    assert_rolled_back(&f, &claim).await;
+}
+
+/// The record that the claim would have replaced is unchanged.
+pub async fn rollback_preserves_previous_record(f: TransactionFixture) {
+    let first = f.base.claimed("acc-1", "k").await;
+    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let before = f.base.snapshot(&first.identity).await.record;
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    for _ in 0..2 {
+        let (attempt, transaction) = f.begin(&samples::retry(&first.identity, f.base.owner().await, expected)).await;
+        assert_eq!(attempt, 2);
+        f.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
+        assert_eq!(f.base.snapshot(&first.identity).await.record, before);
+    }
+}
+
+/// Other tokens cannot change the record, and repeating its outcome succeeds.
+pub async fn committed_record_is_fenced(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let id = claim.identity.id();
+    let (_, transaction) = f.begin(&claim).await;
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    let other = f.base.store.record_outcome(id, samples::token(), samples::completed("late")).await;
+    assert_eq!(fenced(other).map(|found| found.record.token), Some(claim.token));
+    written(&f.base.store.record_outcome(id, claim.token, samples::completed("done")).await);
+    assert_eq!(f.base.snapshot(&claim.identity).await.response, Some(samples::response("done")));
+}
+
+/// A 900 KiB response is stored intact.
+pub async fn large_response_is_committed(f: TransactionFixture) {
+    let claim = f.claim("k").await;
+    let response = samples::with_body(vec![0xfe; 900 * 1024].into());
+    let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(response.clone()) };
+    let (_, transaction) = f.begin(&claim).await;
+    f.finish(transaction, "row", TransactionAction::Commit(outcome)).await.expect("commit");
+    assert_eq!(f.base.snapshot(&claim.identity).await.response, Some(response));
+}
+
+/// Claims, sweeps, heartbeats and listings proceed while a transaction is open.
+pub async fn open_transaction_does_not_block_store(f: TransactionFixture) {
+    let (_, transaction) = f.begin(&f.claim("k").await).await;
+    let other = f.base.claimed("acc-1", "other").await;
+    written(&f.base.store.record_outcome(other.identity.id(), other.token, samples::completed("other")).await);
+    f.base.store.sweep(f.base.now(), 100).await.expect("sweep");
+    assert_eq!(f.base.store.list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(), 1);
+    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    assert_eq!(f.rows.count("row").await, 1);
+}

@@ -1,0 +1,344 @@
+//! Lock mode (`fast_mode = "lock"`): Redis grants claims and only outcomes are durable.
+//!
+//! A running claim exists only in Redis and is written to the durable tier with its outcome. This
+//! saves a commit before execution but weakens the guarantee. If Redis loses the claim in a flush,
+//! eviction or failover, a duplicate can execute.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures_util::future::try_join;
+use oncekey_core::{Namespace, OwnerId, Record, RecordId, Scope, State, Timestamp, Token};
+use oncekey_store::change::{self, ClaimChange};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, ExpectedRecord,
+    Filter, Gauges, Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, ShadowCount, Stats, Store,
+    StoreError, SweepStats, WriteResult,
+};
+use oncekey_store_redis::RedisStore;
+use parking_lot::Mutex;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::listing;
+
+/// Delay between attempts to remove a finished claim from Redis.
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+
+/// After this many retries, the claim is left to expire at its deadline.
+const MAX_RETRIES: u32 = 240;
+
+/// A store that keeps claims in Redis and outcomes in a durable store.
+///
+/// If the two disagree, the recorded outcome wins. Losing Redis data can cause duplicate
+/// executions, so do not use this store for payments.
+pub struct LockModeStore {
+    durable: Arc<dyn Store>,
+    redis: Arc<RedisStore>,
+    /// The unfinished claims of this process.
+    active_claims: Mutex<HashMap<Token, Claim>>,
+    tasks: Mutex<JoinSet<()>>,
+}
+
+impl LockModeStore {
+    /// Creates a store with claims in `redis` and outcomes in `durable`.
+    pub fn new(durable: Arc<dyn Store>, redis: Arc<RedisStore>) -> Self {
+        Self { durable, redis, active_claims: Mutex::default(), tasks: Mutex::default() }
+    }
+
+    /// Removes a finished or rejected claim from Redis, retrying in the background. Removal is
+    /// atomic, so a purge sees either a running claim or only its outcome.
+    async fn release_claim(&self, id: RecordId, token: Token) {
+        if self.redis.withdraw(id, token).await.is_ok() {
+            return;
+        }
+        tracing::warn!(operation = %id, "cannot remove a finished claim from Redis; retrying");
+        let redis = Arc::clone(&self.redis);
+        let mut tasks = self.tasks.lock();
+        while tasks.try_join_next().is_some() {}
+        tasks.spawn(async move {
+            for _ in 0..MAX_RETRIES {
+                sleep(RETRY_DELAY).await;
+                if redis.withdraw(id, token).await.is_ok() {
+                    return;
+                }
+            }
+        });
+    }
+
+    /// Writes an outcome to the durable tier, preceded by its claim if necessary.
+    async fn write_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        // If Redis is unavailable or lost the claim, only a durable record can fence this write.
+        let running = self.redis.get(id).await.ok().flatten();
+        let claim = self.active_claims.lock().get(&token).cloned();
+        let claim = match (claim, running) {
+            // The claim was taken over, so this outcome is fenced.
+            (_, Some(running)) if running.record.token != token => {
+                let result = self.durable.get(id).await?;
+                return Ok(WriteResult::Fenced(effective_record(Some(running), result).map(Box::new)));
+            }
+            (Some(claim), _) => claim,
+            (None, Some(running)) if running.record.state != State::Completed => {
+                rebuild_claim(running.record, self.durable.get(id).await?.as_ref())
+            }
+            (None, _) => return self.durable.record_outcome(id, token, outcome).await,
+        };
+        match self.durable.claim(claim).await? {
+            ClaimResult::Exists(found) if found.record.token != token => Ok(WriteResult::Fenced(Some(found))),
+            ClaimResult::Granted { .. } | ClaimResult::Exists(_) => {
+                self.durable.record_outcome(id, token, outcome).await
+            }
+        }
+    }
+
+    /// Gives a retry the fingerprint of the operation's earlier attempts.
+    async fn inherit_fingerprint(&self, claim: Claim) -> Result<Claim, StoreError> {
+        let Some(expected) = claim.replaces.filter(|expected| !expected.expired) else { return Ok(claim) };
+        let earlier = self.durable.get(claim.identity.id()).await?.filter(|found| found.record.token == expected.token);
+        Ok(match earlier {
+            Some(earlier) => Claim { fingerprint: earlier.record.fingerprint, ..claim },
+            None => claim,
+        })
+    }
+}
+
+/// Chooses between the record in Redis and the durable one.
+fn effective_record(running: Option<RecordSnapshot>, result: Option<RecordSnapshot>) -> Option<RecordSnapshot> {
+    let (mut running, result) = match (running, result) {
+        (Some(running), Some(result)) => (running, result),
+        (running, result) => return running.or(result),
+    };
+    let is_unexpired = result.record.times.expires.is_none_or(|expires| result.now < expires);
+    let is_completed = result.record.state == State::Completed && is_unexpired;
+    if result.record.token == running.record.token || is_completed {
+        return Some(result);
+    }
+    if is_unexpired {
+        // The running claim is a retry of the durable record.
+        running.record.attempts = running.record.attempts.saturating_add(result.record.attempts);
+        running.record.replays += result.record.replays;
+        running.record.times.created = result.record.times.created;
+    }
+    Some(running)
+}
+
+/// Rebuilds the claim of a running record so that it replaces the durable record, if any.
+fn rebuild_claim(running: Record, result: Option<&RecordSnapshot>) -> Claim {
+    let replaces = result.map(|result| ExpectedRecord {
+        token: result.record.token,
+        state: result.record.state,
+        expired: result.record.times.expires.is_some_and(|expires| expires <= result.now),
+    });
+    let Record { identity, token, owner, fingerprint, origin, lifetimes, .. } = running;
+    // An unexpired completed record is never replaced.
+    let replaces = replaces.filter(|expected| expected.expired || expected.state != State::Completed);
+    Claim { identity, token, owner, fingerprint, origin, lifetimes, replaces }
+}
+
+impl std::fmt::Debug for LockModeStore {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LockModeStore").field("location", &self.describe()).finish_non_exhaustive()
+    }
+}
+
+#[async_trait]
+impl Store for LockModeStore {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        let claim = self.inherit_fingerprint(claim).await?;
+        let (id, token) = (claim.identity.id(), claim.token);
+        let (attempt, now) = match self.redis.claim(claim.clone()).await? {
+            ClaimResult::Granted { attempt, now } => (attempt, now),
+            // A live claim in Redis is conclusive. Otherwise there may be a durable outcome.
+            ClaimResult::Exists(found) if change::is_live(&found.record, found.owner_alive, found.now) => {
+                return Ok(ClaimResult::Exists(found));
+            }
+            ClaimResult::Exists(found) => {
+                let result = self.durable.get(id).await?;
+                return Ok(ClaimResult::Exists(effective_record(Some(*found.clone()), result).map_or(found, Box::new)));
+            }
+        };
+        let attempt = match self.durable.get(id).await {
+            Ok(None) => attempt,
+            Ok(Some(found)) => match change::on_claim(Some((&found.record, found.owner_alive)), &claim, found.now) {
+                ClaimChange::Put(record) => record.attempts.max(attempt),
+                ClaimChange::AlreadyGranted { attempt } => attempt,
+                ClaimChange::Exists => {
+                    self.release_claim(id, token).await;
+                    return Ok(ClaimResult::Exists(Box::new(found)));
+                }
+            },
+            Err(error) => {
+                self.release_claim(id, token).await;
+                return Err(error);
+            }
+        };
+        self.active_claims.lock().insert(token, claim);
+        Ok(ClaimResult::Granted { attempt, now })
+    }
+
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        let recorded = self.write_outcome(id, token, outcome).await?;
+        self.active_claims.lock().remove(&token);
+        // Keep the claim if there is no record to take its place.
+        if !matches!(recorded, WriteResult::Fenced(None)) {
+            self.release_claim(id, token).await;
+        }
+        Ok(recorded)
+    }
+
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        let (running, result) = try_join(self.redis.get(id), self.durable.get(id)).await?;
+        Ok(effective_record(running, result))
+    }
+
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let (running, results) = try_join(self.redis.get_metadata(ids), self.durable.get_metadata(ids)).await?;
+        let by_id = |snapshots: Vec<RecordSnapshot>| -> HashMap<_, _> {
+            snapshots.into_iter().map(|found| (found.record.identity.id(), found)).collect()
+        };
+        let (mut running, mut results) = (by_id(running), by_id(results));
+        Ok(ids.iter().filter_map(|id| effective_record(running.remove(id), results.remove(id))).collect())
+    }
+
+    async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
+        let (redis, durable) =
+            try_join(self.redis.heartbeat(owner, lease), self.durable.heartbeat(owner, lease)).await?;
+        // Use the earlier time, so that records expire late instead of early.
+        Ok(redis.min(durable))
+    }
+
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        try_join(self.redis.release_lease(owner), self.durable.release_lease(owner)).await.map(drop)
+    }
+
+    async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
+        let (redis, durable) = try_join(self.redis.sweep(now, limit), self.durable.sweep(now, limit)).await?;
+        Ok(SweepStats {
+            deleted: redis.deleted + durable.deleted,
+            marked_unknown: redis.marked_unknown + durable.marked_unknown,
+            has_more: redis.has_more || durable.has_more,
+        })
+    }
+
+    async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
+        let running = self.redis.count_scope(namespace, scope, limit);
+        let (running, results) = try_join(running, self.durable.count_scope(namespace, scope, limit)).await?;
+        Ok((running + results).min(limit))
+    }
+
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.durable.save_shadow_counts(owner, counts).await
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.durable.load_shadow_counts(namespace, since).await
+    }
+
+    /// Reencrypts the record in the tier that holds it. A running retry is skipped, because it
+    /// inherits the durable record's stored fingerprint when it finishes.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        match self.durable.get_metadata(&[id]).await?.pop() {
+            Some(result) if result.record.token == update.token => self.durable.reencrypt(id, update).await,
+            Some(result) if result.record.times.expires.is_none_or(|expires| result.now < expires) => Ok(false),
+            Some(_) | None => self.redis.reencrypt(id, update).await,
+        }
+    }
+
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        try_join(self.redis.add_replays(replays), self.durable.add_replays(replays)).await.map(drop)
+    }
+
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let (mut records, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
+        // Hide durable records that a running retry supersedes.
+        let ids: Vec<_> = records.iter().map(|listed| listed.record.identity.id()).collect();
+        let running: HashMap<_, _> = self.redis.get_metadata(&ids).await?.iter().map(id_and_token).collect();
+        records.retain(|listed| {
+            running.get(&listed.record.identity.id()).is_none_or(|token| *token == listed.record.token)
+        });
+        Ok(Page { records, next })
+    }
+
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        let running = self.redis.apply(ids, command).await?;
+        // A purge applies to both tiers. A live claim protects the durable record from changes.
+        let remaining: Vec<_> = ids
+            .iter()
+            .zip(&running)
+            .filter(|(_, result)| match result {
+                ActionResult::NotFound | ActionResult::Unmatched => true,
+                ActionResult::Done => matches!(command.action, AdminAction::Purge),
+                ActionResult::Live | ActionResult::NotUnknown(_) | ActionResult::Encrypted => false,
+            })
+            .map(|(id, _)| *id)
+            .collect();
+        let results: HashMap<_, _> =
+            remaining.iter().copied().zip(self.durable.apply(&remaining, command).await?).collect();
+        let combine = |id: &RecordId, running: ActionResult| match (running, results.get(id)) {
+            (ActionResult::NotFound | ActionResult::Unmatched, Some(result)) if *result != ActionResult::NotFound => {
+                *result
+            }
+            (running, _) => running,
+        };
+        Ok(ids.iter().zip(running).map(|(id, running)| combine(id, running)).collect())
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.durable.log_sweep(stats, operator).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        let (entries, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
+        Ok(AuditPage { entries, next })
+    }
+
+    async fn stats(&self) -> Result<Stats, StoreError> {
+        let (running, results) = try_join(self.redis.stats(), self.durable.stats()).await?;
+        Ok(sum(running, &results))
+    }
+
+    async fn gauges(&self) -> Result<Gauges, StoreError> {
+        let (running, results) = try_join(self.redis.gauges(), self.durable.gauges()).await?;
+        Ok(Gauges {
+            stats: sum(running.stats, &results.stats),
+            oldest_processing: running.oldest_processing.max(results.oldest_processing),
+            oldest_expired: running.oldest_expired.max(results.oldest_expired),
+            backlog: 0,
+            oldest_queued: None,
+        })
+    }
+
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        let (running, results) = try_join(self.redis.guarantee(), self.durable.guarantee()).await?;
+        let mut limits =
+            vec!["with `fast_mode` = \"lock\", claims are stored only in Redis; do not use it for payments".to_owned()];
+        limits.extend(running.limits);
+        limits.extend(results.limits);
+        let mut declared = running.declared;
+        declared.extend(results.declared);
+        Ok(Guarantee { level: running.level.min(results.level), limits, declared })
+    }
+
+    fn describe(&self) -> String {
+        format!("{} with claims in {}", self.durable.describe(), self.redis.describe())
+    }
+}
+
+fn id_and_token(found: &RecordSnapshot) -> (RecordId, Token) {
+    (found.record.identity.id(), found.record.token)
+}
+
+fn sum(mut total: Stats, other: &Stats) -> Stats {
+    for (state, count) in &other.records {
+        *total.records.entry(state).or_default() += count;
+    }
+    total.bytes += other.bytes;
+    total
+}

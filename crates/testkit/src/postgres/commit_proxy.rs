@@ -1,0 +1,296 @@
+//! A PostgreSQL proxy that counts statements and cuts connections just before or after a commit.
+//!
+//! It supports simple queries such as `COMMIT`, and extended-protocol statements that autocommit at
+//! `Sync`. It does not support TLS.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+use bytes::{Buf, Bytes, BytesMut};
+use parking_lot::Mutex;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::TEST_TIMEOUT;
+
+/// When to cut a connection, relative to a commit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CutPoint {
+    /// The server executes the statement but never commits it.
+    BeforeCommit,
+    /// The server commits, but the client gets no acknowledgement.
+    AfterCommit,
+}
+
+/// A loopback proxy that injects faults around commits. Dropping it closes all its connections.
+#[derive(Debug)]
+pub struct CommitFaultProxy {
+    address: SocketAddr,
+    shared: Arc<Shared>,
+    _server: JoinSet<Infallible>,
+}
+
+#[derive(Debug)]
+struct Shared {
+    target: SocketAddr,
+    rules: Mutex<Vec<Rule>>,
+    statements: Mutex<HashMap<String, u64>>,
+    parsed: Mutex<HashMap<String, u64>>,
+    cuts: watch::Sender<u32>,
+}
+
+#[derive(Debug)]
+struct Rule {
+    pattern: &'static str,
+    period: u32,
+    matches: u32,
+    at: CutPoint,
+}
+
+impl CommitFaultProxy {
+    /// Starts a proxy to a server or pooler on a free port.
+    ///
+    /// # Panics
+    /// If binding a loopback port fails.
+    pub async fn start(target: SocketAddr) -> Self {
+        let listener =
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("binding a loopback port should succeed");
+        let address = listener.local_addr().expect("a bound socket has an address");
+        let shared = Arc::new(Shared {
+            target,
+            rules: Mutex::default(),
+            statements: Mutex::default(),
+            parsed: Mutex::default(),
+            cuts: watch::Sender::new(0),
+        });
+        let mut server = JoinSet::new();
+        server.spawn(accept(listener, Arc::clone(&shared)));
+        Self { address, shared, _server: server }
+    }
+
+    /// Returns the URL of a database through this proxy.
+    pub fn url(&self, database: &str) -> String {
+        format!("{}?sslmode=disable", super::PostgresServer::url_at(self.address, database))
+    }
+
+    /// Cuts the connection on one in every `period` statements that contain `pattern`.
+    pub fn cut_every(&self, period: u32, pattern: &'static str, at: CutPoint) {
+        self.shared.rules.lock().push(Rule { pattern, period, matches: 0, at });
+    }
+
+    /// Stops cutting connections.
+    pub fn clear_faults(&self) {
+        self.shared.rules.lock().clear();
+    }
+
+    /// Returns the number of connections cut so far.
+    pub fn cuts(&self) -> u32 {
+        *self.shared.cuts.borrow()
+    }
+
+    /// Waits until at least `cuts` connections have been cut.
+    ///
+    /// # Panics
+    /// After [`TEST_TIMEOUT`].
+    pub async fn wait_for_cuts(&self, cuts: u32) {
+        let mut count = self.shared.cuts.subscribe();
+        let reached = tokio::time::timeout(TEST_TIMEOUT, count.wait_for(|count| *count >= cuts)).await;
+        assert!(reached.is_ok(), "waited {TEST_TIMEOUT:?} for {cuts} cuts, saw {}", self.cuts());
+    }
+
+    /// Returns the number of executed statements that contain `pattern`. An empty pattern matches all.
+    pub fn statements(&self, pattern: &str) -> u64 {
+        total(&self.shared.statements, pattern)
+    }
+
+    /// Returns the number of `Parse` messages that contain `pattern`. A prepared statement counts once.
+    pub fn parsed(&self, pattern: &str) -> u64 {
+        total(&self.shared.parsed, pattern)
+    }
+}
+
+fn total(counts: &Mutex<HashMap<String, u64>>, pattern: &str) -> u64 {
+    counts.lock().iter().filter(|(text, _)| text.contains(pattern)).map(|(_, count)| count).sum()
+}
+
+impl Shared {
+    /// Counts a statement and decides whether to cut its connection.
+    fn on_statement(&self, statement: &str) -> Option<CutPoint> {
+        *self.statements.lock().entry(statement.to_owned()).or_default() += 1;
+        let mut rules = self.rules.lock();
+        let rule = rules.iter_mut().find(|rule| statement.contains(rule.pattern))?;
+        rule.matches += 1;
+        (rule.matches % rule.period == 0).then_some(rule.at)
+    }
+}
+
+async fn accept(listener: TcpListener, shared: Arc<Shared>) -> Infallible {
+    let mut connections = JoinSet::new();
+    loop {
+        tokio::select! {
+            Ok((client, _)) = listener.accept() => {
+                connections.spawn(connect(client, Arc::clone(&shared)));
+            }
+            Some(_) = connections.join_next() => {}
+        }
+    }
+}
+
+async fn connect(client: TcpStream, shared: Arc<Shared>) {
+    if let Ok(server) = TcpStream::connect(shared.target).await {
+        for stream in [&client, &server] {
+            let _ = stream.set_nodelay(true);
+        }
+        let mut session = Session {
+            client,
+            shared,
+            startup_seen: false,
+            pending: 1,
+            planned_cut: None,
+            stop_reading: false,
+            parsed: HashMap::new(),
+        };
+        // Both connections close afterwards. The client sees a reset if this was a cut.
+        if session.relay(server).await.is_ok_and(|cut| cut) {
+            let _ = session.client.set_zero_linger();
+            session.shared.cuts.send_modify(|cuts| *cuts += 1);
+        }
+    } else {
+        let _ = client.set_zero_linger();
+    }
+}
+
+/// One connection through the proxy.
+struct Session {
+    client: TcpStream,
+    shared: Arc<Shared>,
+    /// Whether the startup message, which has no type byte, was received.
+    startup_seen: bool,
+    /// Number of outstanding `ReadyForQuery` messages, initially one for startup.
+    pending: u32,
+    /// Where to cut, and how many earlier responses to forward first.
+    planned_cut: Option<(CutPoint, u32)>,
+    /// Set once the statement that triggers the cut has been fully read.
+    stop_reading: bool,
+    /// The SQL of each prepared statement by name. The unnamed statement has an empty name.
+    parsed: HashMap<String, String>,
+}
+
+impl Session {
+    /// Relays messages. Returns `true` at the cut point and `false` if either side closes.
+    async fn relay(&mut self, mut server: TcpStream) -> io::Result<bool> {
+        let (mut up, mut down) = (BytesMut::new(), BytesMut::new());
+        loop {
+            tokio::select! {
+                read = self.client.read_buf(&mut up), if !self.stop_reading => {
+                    if read? == 0 {
+                        return Ok(false);
+                    }
+                    let forward = self.filter_client(&mut up);
+                    server.write_all(&forward).await?;
+                }
+                read = server.read_buf(&mut down) => {
+                    if read? == 0 {
+                        return Ok(false);
+                    }
+                    let (forward, cut) = self.filter_server(&mut down);
+                    self.client.write_all(&forward).await?;
+                    if cut {
+                        return Ok(true);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Consumes complete client messages and returns the bytes to send to the server.
+    fn filter_client(&mut self, buffer: &mut BytesMut) -> BytesMut {
+        /// Replaces `Sync` to get the results without committing.
+        const FLUSH: &[u8] = b"H\0\0\0\x04";
+        /// Replaces a simple query.
+        const NOOP_QUERY: &[u8] = b"Q\0\0\0\x0bSELECT\0";
+        let mut forward = BytesMut::new();
+        while let Some((kind, message)) = take_message(buffer, self.startup_seen) {
+            self.startup_seen = true;
+            let text = match kind {
+                Some(b'P') => {
+                    let [name, text] = strings(&message);
+                    *self.shared.parsed.lock().entry(text.clone()).or_default() += 1;
+                    self.parsed.insert(name, text);
+                    None
+                }
+                Some(b'B') => {
+                    let [_portal, name] = strings(&message);
+                    self.parsed.get(&name).cloned()
+                }
+                Some(b'Q') => {
+                    let [text, _] = strings(&message);
+                    Some(text)
+                }
+                _ => None,
+            };
+            if let Some(at) = text.and_then(|text| self.shared.on_statement(&text)) {
+                self.planned_cut = Some((at, self.pending));
+            }
+            let commits = matches!(kind, Some(b'S' | b'Q'));
+            self.stop_reading = commits && self.planned_cut.is_some();
+            if self.stop_reading && matches!(self.planned_cut, Some((CutPoint::BeforeCommit, _))) {
+                forward.extend_from_slice(if kind == Some(b'Q') { NOOP_QUERY } else { FLUSH });
+            } else {
+                forward.extend_from_slice(&message);
+                self.pending += u32::from(commits);
+            }
+            if self.stop_reading {
+                break;
+            }
+        }
+        forward
+    }
+
+    /// Consumes complete server messages. Returns the bytes to send to the client and whether to cut.
+    fn filter_server(&mut self, buffer: &mut BytesMut) -> (BytesMut, bool) {
+        let mut forward = BytesMut::new();
+        while let Some((kind, message)) = take_message(buffer, true) {
+            match (&mut self.planned_cut, kind) {
+                // `C` is `CommandComplete`, `E` is `ErrorResponse` and `Z` is `ReadyForQuery`.
+                (Some((CutPoint::BeforeCommit, 0)), Some(b'C' | b'E'))
+                | (Some((CutPoint::AfterCommit, 0)), Some(b'Z')) => {
+                    return (forward, true);
+                }
+                (Some((_, 0)), _) => {}
+                (planned_cut, kind) => {
+                    if kind == Some(b'Z') {
+                        self.pending = self.pending.saturating_sub(1);
+                        if let Some((_, before)) = planned_cut {
+                            *before -= 1;
+                        }
+                    }
+                    forward.extend_from_slice(&message);
+                }
+            }
+        }
+        (forward, false)
+    }
+}
+
+/// Removes one complete message from `buffer`. Returns its type byte, if `typed`, and all its bytes.
+fn take_message(buffer: &mut BytesMut, typed: bool) -> Option<(Option<u8>, Bytes)> {
+    let head = usize::from(typed);
+    let length = buffer.get(head..head + 4)?.get_u32() as usize;
+    if buffer.len() < head + length {
+        return None;
+    }
+    let message = buffer.split_to(head + length).freeze();
+    Some((typed.then(|| message[0]), message))
+}
+
+/// Returns the first two strings: name and SQL for `Parse`, portal and statement for `Bind`.
+fn strings(message: &[u8]) -> [String; 2] {
+    let mut strings = message[5..].split(|byte| *byte == 0).map(|text| String::from_utf8_lossy(text).into_owned());
+    [(); 2].map(|()| strings.next().unwrap_or_default())
+}

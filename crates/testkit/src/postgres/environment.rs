@@ -1,0 +1,104 @@
+//! Runs a server with a small disk or an adjustable clock.
+
+use std::ffi::OsString;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use rustix::process::{getegid, geteuid};
+
+use super::{NOBODY, chown_to_server, unprivileged};
+
+/// The simulated disk and clock of a server.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Environment {
+    /// The mount point and size in bytes of a private tmpfs that lasts as long as the server.
+    disk: Option<(PathBuf, u64)>,
+    /// The file that holds the clock offset.
+    clock: Option<PathBuf>,
+}
+
+impl Environment {
+    pub(super) fn small_disk(directory: PathBuf, bytes: u64) -> io::Result<Self> {
+        fs::create_dir(&directory)?;
+        Ok(Self { disk: Some((directory, bytes)), clock: None })
+    }
+
+    pub(super) fn clock(file: PathBuf) -> io::Result<Self> {
+        set_clock(&file, 0)?;
+        Ok(Self { disk: None, clock: Some(file) })
+    }
+
+    pub(super) fn disk(&self) -> Option<&Path> {
+        self.disk.as_ref().map(|(directory, _)| directory.as_path())
+    }
+
+    /// Offsets the clock by `seconds`.
+    pub(super) fn set_clock(&self, seconds: i64) -> io::Result<()> {
+        let file = self
+            .clock
+            .as_ref()
+            .ok_or_else(|| io::Error::other("the server was not started with an adjustable clock"))?;
+        set_clock(file, seconds)
+    }
+
+    /// Builds a command that runs `program` in this environment.
+    pub(super) fn command(&self, program: &Path) -> io::Result<Command> {
+        let mut command = match &self.disk {
+            None => unprivileged(program),
+            Some((directory, bytes)) => with_tmpfs(directory, *bytes, &unprivileged(program)),
+        };
+        if let Some(file) = &self.clock {
+            // Preload after dropping privileges. The server cannot access libfaketime state created by root.
+            command = unprivileged(Path::new("env"));
+            command
+                .arg(env_assignment("LD_PRELOAD", &libfaketime()?))
+                .arg(env_assignment("FAKETIME_TIMESTAMP_FILE", file));
+            // Reread the offset on every call, and leave the monotonic clock alone so that timeouts work.
+            command.args(["FAKETIME_NO_CACHE=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]).arg(program);
+        }
+        Ok(command)
+    }
+}
+
+fn env_assignment(name: &str, value: &Path) -> OsString {
+    let mut assignment = OsString::from(format!("{name}="));
+    assignment.push(value);
+    assignment
+}
+
+/// Wraps a command in a mount namespace with a tmpfs at `directory`.
+fn with_tmpfs(directory: &Path, bytes: u64, inner: &Command) -> Command {
+    let is_root = geteuid().is_root();
+    let owner = if is_root { format!(",uid={NOBODY},gid={NOBODY}") } else { String::new() };
+    let mount = format!("mount -t tmpfs -o size={bytes},mode=700{owner} tmpfs \"$0\" && exec \"$@\"");
+    let mut command = Command::new("unshare");
+    if !is_root {
+        command.args(["--user", "--map-root-user"]);
+    }
+    command.args(["--mount", "sh", "-c", &mount]).arg(directory);
+    if !is_root {
+        // Map back to the original user, since PostgreSQL does not run as root.
+        let (user, group) = (geteuid().as_raw(), getegid().as_raw());
+        command.args(["unshare", "--user", &format!("--map-user={user}"), &format!("--map-group={group}")]);
+    }
+    command.arg(inner.get_program()).args(inner.get_args());
+    command
+}
+
+/// Replaces the file atomically, since the server may read it at any time.
+fn set_clock(file: &Path, seconds: i64) -> io::Result<()> {
+    let temp = file.with_extension("new");
+    fs::write(&temp, format!("{seconds:+}\n"))?;
+    chown_to_server(&temp)?;
+    fs::rename(&temp, file)
+}
+
+/// Returns the path of Debian's `libfaketime`.
+pub(crate) fn libfaketime() -> io::Result<PathBuf> {
+    let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH);
+    let library = PathBuf::from(library);
+    let missing = || io::Error::new(io::ErrorKind::NotFound, format!("{}: install faketime", library.display()));
+    if library.exists() { Ok(library) } else { Err(missing()) }
+}

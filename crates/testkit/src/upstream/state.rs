@@ -1,0 +1,238 @@
+//! The counting upstream's request history, counters and gates.
+
+use std::collections::{HashMap, HashSet};
+use std::fs::File;
+use std::io::{self, Write};
+use std::sync::Arc;
+
+use http::request::Parts;
+use http::{HeaderMap, Method};
+use parking_lot::Mutex;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinSet;
+
+use super::Options;
+use crate::TEST_TIMEOUT;
+
+/// A request received by the upstream.
+#[derive(Clone, Debug)]
+pub struct RecordedRequest {
+    /// The position among all requests, starting at 1.
+    pub serial: u32,
+    /// The position among requests with the same scope and key, starting at 1.
+    pub execution: u32,
+    /// The scope header's value; empty when absent.
+    pub scope: String,
+    /// The key header's value as it arrived; empty when absent.
+    pub key: String,
+    /// The method.
+    pub method: Method,
+    /// The request target as sent: path and query.
+    pub target: String,
+    /// The request headers.
+    pub headers: HeaderMap,
+}
+
+#[derive(Debug)]
+pub(super) struct State {
+    options: Options,
+    history: Mutex<History>,
+    arrived: watch::Sender<u32>,
+    received: watch::Sender<u32>,
+    refused: watch::Sender<u32>,
+    effect_count: watch::Sender<u32>,
+    /// Gated effects run as tasks so that they outlive their connections.
+    pending: Mutex<JoinSet<()>>,
+    gates: Mutex<HashMap<String, watch::Sender<bool>>>,
+}
+
+#[derive(Debug, Default)]
+struct History {
+    executions: HashMap<(String, String), u32>,
+    refused: HashSet<(String, String)>,
+    effects: HashMap<(String, String), Vec<RecordedRequest>>,
+    probes: u32,
+    requests: Vec<RecordedRequest>,
+    ledger: Option<File>,
+}
+
+impl State {
+    pub(super) fn open(options: Options) -> io::Result<Self> {
+        let append = |path| File::options().create(true).append(true).open(path);
+        let ledger = options.ledger.as_ref().map(append).transpose()?;
+        Ok(Self {
+            options,
+            history: Mutex::new(History { ledger, ..History::default() }),
+            arrived: watch::Sender::new(0),
+            received: watch::Sender::new(0),
+            refused: watch::Sender::new(0),
+            effect_count: watch::Sender::new(0),
+            pending: Mutex::default(),
+            gates: Mutex::default(),
+        })
+    }
+
+    /// Records an execution. If writing the ledger fails, the caller must not respond.
+    pub(super) fn record(&self, head: &Parts) -> io::Result<RecordedRequest> {
+        let (scope, key) = self.scope_and_key(head);
+        let mut history = self.history.lock();
+        let execution = history.executions.entry((scope.clone(), key.clone())).or_default();
+        *execution += 1;
+        let recorded = RecordedRequest {
+            execution: *execution,
+            serial: count(history.requests.len() + 1),
+            scope,
+            key,
+            method: head.method.clone(),
+            target: head.uri.to_string(),
+            headers: head.headers.clone(),
+        };
+        history.requests.push(recorded.clone());
+        let written =
+            history.ledger.as_mut().map_or(Ok(()), |ledger| ledger.write_all(recorded.ledger_line().as_bytes()));
+        drop(history);
+        self.arrived.send_modify(|arrived| *arrived += 1);
+        written.map(|()| recorded)
+    }
+
+    fn scope_and_key(&self, head: &Parts) -> (String, String) {
+        let text = |name: &str| {
+            let value = head.headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
+            value.unwrap_or_default()
+        };
+        (text(&self.options.scope_header), text(&self.options.key_header))
+    }
+
+    pub(super) fn is_http2(&self) -> bool {
+        self.options.http2
+    }
+
+    /// Returns `true` only for the first request with this scope and key.
+    pub(super) fn refuse_once(&self, head: &Parts) -> bool {
+        let first = self.history.lock().refused.insert(self.scope_and_key(head));
+        if first {
+            self.refused.send_modify(|refused| *refused += 1);
+        }
+        first
+    }
+
+    /// Counts a probe and returns the first effect for the scope and key.
+    pub(super) fn probe(&self, scope: &str, key: &str) -> Option<RecordedRequest> {
+        let mut history = self.history.lock();
+        history.probes += 1;
+        history.effects.get(&(scope.to_owned(), key.to_owned()))?.first().cloned()
+    }
+
+    /// Applies the effect once the gate opens, even if this future is dropped. Returns the
+    /// execution to build the response from, which is the first one in idempotent mode.
+    pub(super) async fn take_effect(
+        self: &Arc<Self>,
+        recorded: RecordedRequest,
+        gate: Option<String>,
+    ) -> RecordedRequest {
+        let Some(gate) = gate else { return self.apply_effect(recorded) };
+        let (sender, receiver) = oneshot::channel();
+        let (state, request) = (Arc::clone(self), recorded.clone());
+        self.pending.lock().spawn(async move {
+            state.wait_for_gate(&gate).await;
+            let _ = sender.send(state.apply_effect(request)); // The receiver may have been dropped.
+        });
+        receiver.await.unwrap_or(recorded)
+    }
+
+    fn apply_effect(&self, recorded: RecordedRequest) -> RecordedRequest {
+        let mut history = self.history.lock();
+        let effects = history.effects.entry((recorded.scope.clone(), recorded.key.clone())).or_default();
+        if let Some(first) = effects.first().filter(|_| self.options.idempotent) {
+            return first.clone();
+        }
+        effects.push(recorded.clone());
+        drop(history);
+        self.effect_count.send_modify(|effect_count| *effect_count += 1);
+        recorded
+    }
+
+    pub(super) fn body_received(&self) {
+        self.received.send_modify(|received| *received += 1);
+    }
+
+    pub(super) fn executions(&self, scope: &str, key: &str) -> u32 {
+        self.history.lock().executions.get(&(scope.to_owned(), key.to_owned())).copied().unwrap_or(0)
+    }
+
+    pub(super) fn effects(&self, scope: &str, key: &str) -> u32 {
+        self.history.lock().effects.get(&(scope.to_owned(), key.to_owned())).map_or(0, |effects| count(effects.len()))
+    }
+
+    pub(super) fn probes(&self) -> u32 {
+        self.history.lock().probes
+    }
+
+    pub(super) async fn wait_for_effects(&self, effects: u32) {
+        wait_for_count(&self.effect_count, effects, "to take effect").await;
+    }
+
+    pub(super) fn total(&self) -> u32 {
+        count(self.history.lock().requests.len())
+    }
+
+    pub(super) fn requests_after(&self, count: u32) -> Vec<RecordedRequest> {
+        self.history.lock().requests.iter().skip(count as usize).cloned().collect()
+    }
+
+    pub(super) async fn wait_for_requests(&self, requests: u32) {
+        wait_for_count(&self.arrived, requests, "to arrive").await;
+    }
+
+    pub(super) async fn wait_for_refusals(&self, requests: u32) {
+        wait_for_count(&self.refused, requests, "to be refused").await;
+    }
+
+    pub(super) fn bodies(&self) -> u32 {
+        *self.received.borrow()
+    }
+
+    pub(super) async fn wait_for_bodies(&self, requests: u32) {
+        wait_for_count(&self.received, requests, "to be fully received").await;
+    }
+
+    pub(super) fn open_gate(&self, name: &str) {
+        self.gate(name).send_replace(true);
+    }
+
+    /// Waits without a timeout until the test opens the gate.
+    pub(super) async fn wait_for_gate(&self, name: &str) {
+        let mut state = self.gate(name).subscribe();
+        // This cannot fail because `self` owns the sender.
+        let _ = state.wait_for(|open| *open).await;
+    }
+
+    fn gate(&self, name: &str) -> watch::Sender<bool> {
+        self.gates.lock().entry(name.to_owned()).or_default().clone()
+    }
+}
+
+/// Returns the scope and key if the request is `GET /effects/SCOPE/KEY`.
+pub(super) fn parse_probe(head: &Parts) -> Option<(&str, &str)> {
+    let path = head.uri.path().strip_prefix("/effects/").filter(|_| head.method == Method::GET)?;
+    path.split_once('/')
+}
+
+impl RecordedRequest {
+    fn ledger_line(&self) -> String {
+        let Self { serial, execution, scope, key, .. } = self;
+        let line = serde_json::json!({ "serial": serial, "execution": execution, "scope": scope, "key": key });
+        format!("{line}\n")
+    }
+}
+
+/// Waits for `counter` to reach `target`. Panics on timeout.
+async fn wait_for_count(counter: &watch::Sender<u32>, target: u32, description: &str) {
+    let mut receiver = counter.subscribe();
+    let reached = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|count| *count >= target)).await;
+    assert!(reached.is_ok(), "waited {TEST_TIMEOUT:?} for {target} requests {description}, saw {}", *counter.borrow());
+}
+
+fn count(requests: usize) -> u32 {
+    u32::try_from(requests).expect("a test sends fewer than 2^32 requests")
+}

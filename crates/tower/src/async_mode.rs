@@ -1,0 +1,200 @@
+//! Asynchronous requests: the `Prefer` header, the 202 response and the queue encoding (protocol
+//! rules L1 and L2).
+
+use bytes::{Buf, BufMut, Bytes};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, StatusCode, Uri, Version, request};
+use oncekey_core::RecordId;
+use oncekey_engine::ExecutionMode;
+use oncekey_store::QueuedRequest;
+
+use crate::body::ResponseBody;
+use crate::context::RequestContext;
+use crate::key::SentKey;
+use crate::metrics::OutcomeLabel;
+use crate::problem::retry_after_value;
+use crate::request::KeyedRequest;
+use crate::responses::{OPERATION_ID, add_identity_headers, header_value};
+use crate::route::Route;
+
+const PREFER: HeaderName = HeaderName::from_static("prefer");
+pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
+const RESPOND_ASYNC: &str = "respond-async";
+
+/// Selects which requests of a route are queued for a worker.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AsyncMode {
+    /// Execute every request immediately.
+    #[default]
+    Never,
+    /// Queue requests that send `Prefer: respond-async`.
+    Allowed,
+    /// Queue every keyed request.
+    Always,
+}
+
+/// Returns the first value of an RFC 7240 preference, or an empty string if it has no value.
+pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
+    let lines = headers.get_all(PREFER).iter().filter_map(|line| line.to_str().ok());
+    let mut members = lines.flat_map(|line| line.split(',')).map(|member| member.split(';').next().unwrap_or_default());
+    members.find_map(|member| {
+        let (name, value) = member.split_once('=').unwrap_or((member, ""));
+        name.trim().eq_ignore_ascii_case(wanted).then(|| value.trim().trim_matches('"'))
+    })
+}
+
+/// Returns whether to queue the request, and whether the client asked for that.
+pub(crate) fn should_enqueue(route: &Route, headers: &HeaderMap) -> (bool, bool) {
+    let prefers_async = route.is_async() && preference(headers, RESPOND_ASYNC).is_some();
+    (prefers_async || route.async_mode == AsyncMode::Always, prefers_async)
+}
+
+/// Builds the 202 response that tells the client where and when to poll.
+pub(crate) fn accepted_response(
+    route: &Route,
+    operations_path: &str,
+    id: RecordId,
+    prefers_async: bool,
+) -> Response<ResponseBody> {
+    let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);
+    let mut response = Response::new(ResponseBody::whole(body.into()));
+    *response.status_mut() = StatusCode::ACCEPTED;
+    let headers = response.headers_mut();
+    headers.clone_from(&route.response_options.headers);
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    headers.insert(LOCATION, header_value(format_args!("{operations_path}/{id}")));
+    headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
+    headers.insert(OPERATION_ID, header_value(id));
+    if prefers_async {
+        headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
+    }
+    response
+}
+
+impl RequestContext {
+    /// Returns the execution mode and whether `Prefer: respond-async` was applied. gRPC has no
+    /// equivalent of 202, so its calls are never queued.
+    pub(crate) fn execution_mode(&self, request: &KeyedRequest) -> (ExecutionMode, bool) {
+        let (enqueue, prefers_async) = should_enqueue(self.route(), &request.head.headers);
+        if !enqueue || self.is_grpc {
+            return (ExecutionMode::Immediate, false);
+        }
+        let mut head = request.head.clone();
+        (self.shared.before_enqueue)(&mut head);
+        (ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes)), prefers_async)
+    }
+
+    pub(crate) fn accepted_response(
+        &self,
+        newly_queued: bool,
+        sent: &SentKey,
+        id: RecordId,
+        prefers_async: bool,
+    ) -> (OutcomeLabel, Response<ResponseBody>) {
+        let mut response = accepted_response(self.route(), &self.shared.operations_path, id, prefers_async);
+        add_identity_headers(response.headers_mut(), sent, id);
+        (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
+    }
+}
+
+/// Increment this when the encoding changes, so that requests queued before an upgrade can still be decoded.
+const FORMAT_VERSION: u8 = 1;
+
+/// Encodes a request for the queue. `Prefer` is dropped because its preferences are either already
+/// applied or no longer applicable.
+pub(crate) fn encode_request(head: &request::Parts, body: &Bytes) -> QueuedRequest {
+    let lines = || head.headers.iter().filter(|(name, _)| **name != PREFER);
+    let size = lines().map(|(name, value)| name.as_str().len() + value.len() + 8).sum::<usize>();
+    let mut bytes = Vec::with_capacity(size + body.len() + 256);
+    bytes.put_u8(FORMAT_VERSION);
+    bytes.put_u8(if head.version == Version::HTTP_2 { 2 } else { 1 });
+    put_prefixed(&mut bytes, head.method.as_str().as_bytes());
+    put_prefixed(&mut bytes, head.uri.to_string().as_bytes());
+    bytes.put_u32(u32::try_from(lines().count()).unwrap_or(u32::MAX));
+    for (name, value) in lines() {
+        put_prefixed(&mut bytes, name.as_str().as_bytes());
+        put_prefixed(&mut bytes, value.as_bytes());
+    }
+    bytes.extend_from_slice(body);
+    QueuedRequest(bytes.into())
+}
+
+fn put_prefixed(bytes: &mut Vec<u8>, part: &[u8]) {
+    bytes.put_u32(u32::try_from(part.len()).unwrap_or(u32::MAX));
+    bytes.extend_from_slice(part);
+}
+
+/// Returns `None` if the data is malformed or has an unsupported version.
+pub(crate) fn decode_request(encoded: &QueuedRequest) -> Option<(request::Parts, Bytes)> {
+    let mut bytes = encoded.0.clone();
+    let (format, version) = (bytes.try_get_u8().ok()?, bytes.try_get_u8().ok()?);
+    if format != FORMAT_VERSION {
+        return None;
+    }
+    let (mut head, ()) = http::Request::new(()).into_parts();
+    head.version = if version == 2 { Version::HTTP_2 } else { Version::HTTP_11 };
+    head.method = Method::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
+    head.uri = Uri::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?;
+    for _ in 0..bytes.try_get_u32().ok()? {
+        let name = HeaderName::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
+        head.headers.append(name, HeaderValue::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?);
+    }
+    Some((head, bytes))
+}
+
+fn take_prefixed(bytes: &mut Bytes) -> Option<Bytes> {
+    let length = usize::try_from(bytes.try_get_u32().ok()?).ok()?;
+    (length <= bytes.len()).then(|| bytes.split_to(length))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn head(lines: &[(&str, &str)]) -> request::Parts {
+        let request = lines
+            .iter()
+            .fold(http::Request::post("/orders?a=1"), |request, (name, value)| request.header(*name, *value));
+        request.body(()).expect("valid request").into_parts().0
+    }
+
+    #[test]
+    fn request_round_trips_without_prefer_header() {
+        let before =
+            head(&[("cookie", "a=1"), ("x-a", "1"), ("prefer", "respond-async"), ("x-a", "2"), ("x-empty", "")]);
+        let encoded = encode_request(&before, &Bytes::from_static(b"\0\xff"));
+        let (after, body) = decode_request(&encoded).expect("valid request");
+        assert_eq!((&after.method, &after.uri, &body[..]), (&before.method, &before.uri, &b"\0\xff"[..]));
+        let lines: Vec<_> = after.headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes())).collect();
+        assert_eq!(lines, [("cookie", &b"a=1"[..]), ("x-a", b"1"), ("x-a", b"2"), ("x-empty", b"")]);
+    }
+
+    #[test]
+    fn decode_rejects_truncated_or_newer_data() {
+        let encoded = encode_request(&head(&[("x-a", "1")]), &Bytes::new());
+        for length in 0..encoded.0.len() {
+            assert!(decode_request(&QueuedRequest(encoded.0.slice(..length))).is_none(), "{length} bytes");
+        }
+        let mut newer_format = encoded.0.to_vec();
+        newer_format[0] = 2;
+        assert!(decode_request(&QueuedRequest(newer_format.into())).is_none());
+    }
+
+    #[test]
+    fn parses_prefer_header() {
+        for (lines, prefers_async, wait) in [
+            (&[][..], false, None),
+            (&[("prefer", "respond-async")], true, None),
+            (&[("prefer", "Respond-Async, wait=10")], true, Some("10")),
+            (&[("prefer", "wait = \"10\"; x=1"), ("prefer", "handling=lenient , respond-async;a=b")], true, Some("10")),
+            (&[("prefer", "respond-asynchronously")], false, None),
+        ] {
+            let headers = head(lines).headers;
+            assert_eq!(
+                (preference(&headers, RESPOND_ASYNC).is_some(), preference(&headers, "wait")),
+                (prefers_async, wait)
+            );
+        }
+    }
+}

@@ -1,0 +1,306 @@
+//! Handles a keyed request: buffers and fingerprints it, runs it through the engine, and builds the response.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http::{Request, Response};
+use http_body::Body;
+use oncekey_core::fingerprint::decode_buffer_size;
+use oncekey_core::policy::{OnStoreError, ResponseClass};
+use oncekey_core::problem::{Code, Problem};
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{Fingerprint, Identity, RecordId, RecordedResponse};
+use oncekey_engine::{Call, CallOutcome, ExecutionMode, FailOpenHandler, FailOpenResult, Handler, Stopwatch};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use tower::Service;
+
+use crate::body::{BodyError, RequestBody, ResponseBody};
+use crate::execute::Executor;
+use crate::fail_open;
+use crate::fingerprint;
+use crate::grpc;
+use crate::key::SentKey;
+use crate::layer::Shared;
+use crate::metrics::{OutcomeLabel, RouteMetrics};
+use crate::problem::problem_response;
+use crate::request::{KeyedRequest, forwarded_key_headers};
+use crate::request_body::{self, BodyLimits};
+use crate::responses;
+use crate::route::Route;
+use crate::spans::{ReplaySpan, RequestSpan};
+use crate::trailers;
+
+pub(crate) struct RequestContext {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) route_index: usize,
+    pub(crate) is_grpc: bool,
+    pub(crate) span: RequestSpan,
+}
+
+/// Counts a request exactly once, even if the client disconnects and the future is dropped.
+struct MetricsGuard<'a> {
+    metrics: &'a RouteMetrics,
+    span: &'a RequestSpan,
+    outcome: OutcomeLabel,
+}
+
+impl Drop for MetricsGuard<'_> {
+    fn drop(&mut self) {
+        self.metrics.record_request(self.outcome, self.span);
+    }
+}
+
+impl RequestContext {
+    pub(crate) fn route(&self) -> &Route {
+        self.shared.routes.get(self.route_index)
+    }
+
+    pub(crate) fn metrics(&self) -> &RouteMetrics {
+        &self.shared.metrics[self.route_index]
+    }
+
+    pub(crate) async fn handle<S, B, R>(
+        self,
+        inner: S,
+        request: Request<B>,
+        identity: Identity,
+        sent: SentKey,
+    ) -> Response<ResponseBody>
+    where
+        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+        B: Body<Data = Bytes> + Send + 'static,
+        R: Body<Data = Bytes> + Send + 'static,
+        R::Error: Into<BodyError>,
+    {
+        let mut metrics_guard =
+            MetricsGuard { metrics: self.metrics(), span: &self.span, outcome: OutcomeLabel::Rejected };
+        if let Some(event) = self.span.event() {
+            event.set_identity(&identity);
+        }
+        let (head, body) = request.into_parts();
+        let route = self.route();
+        let read_timeout = route.policy.timing.answer_timeout;
+        let max = route.rules.max_request;
+        let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
+        let (body, decode_permit) =
+            match request_body::read(body, limits, self.shared.budget.requests(), read_timeout).await {
+                Ok(buffered) => buffered,
+                Err(problem) => return self.problem(&problem, Some(&sent)),
+            };
+        if self.is_grpc
+            && let Some(problem) = grpc::check_single_message(&body.bytes)
+        {
+            return self.problem(&problem, Some(&sent));
+        }
+        let started = Instant::now();
+        let (wait_timer, execution_timer) = self.metrics().stopwatches();
+        if let Some(event) = self.span.event() {
+            event.set_stopwatches(&wait_timer, &execution_timer);
+        }
+        let forwarded = forwarded_key_headers(&route.rules.forward_key_as, &identity);
+        let request = Arc::new(KeyedRequest { head, body, max_decoded: max, forwarded });
+        let decoding = (limits.decoding, decode_permit);
+        let fingerprint = fingerprint::compute(&request, &route.rules.recipe, decoding, &self.shared.budget).await;
+        let Ok(fingerprint) = fingerprint else {
+            return self.problem(&Problem::decoded_too_large(max), Some(&sent));
+        };
+        metrics_guard.outcome = OutcomeLabel::InProgress;
+        let announce_trailers = trailers::needs_announcement(&request.head);
+        let record_identity = identity.clone();
+        let id = record_identity.id();
+        self.span.record_operation(id);
+        let (mode, prefers_async) = self.execution_mode(&request);
+        let call = self.build_call(inner, request, identity, fingerprint, &execution_timer);
+        let result = self.shared.engine.run(Call { wait_timer: Arc::clone(&wait_timer), mode, ..call }).await;
+        let (outcome, mut response) = match result {
+            CallOutcome::Accepted { newly_queued } => self.accepted_response(newly_queued, &sent, id, prefers_async),
+            result => self.build_response(result, &sent, id),
+        };
+        metrics_guard.outcome = outcome;
+        if let Some(event) = self.span.event() {
+            event.set_status(response.status());
+        }
+        if outcome == OutcomeLabel::Mismatch {
+            self.shared.observers.mismatches.record(record_identity.scope());
+        }
+        if announce_trailers {
+            trailers::announce(&mut response);
+        }
+        self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
+        response
+    }
+
+    pub(crate) fn build_call<S, R>(
+        &self,
+        inner: S,
+        request: Arc<KeyedRequest>,
+        identity: Identity,
+        fingerprint: Fingerprint,
+        execution_timer: &Arc<Stopwatch>,
+    ) -> Call<Response<ResponseBody>>
+    where
+        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+        R: Body<Data = Bytes> + Send + 'static,
+        R::Error: Into<BodyError>,
+    {
+        let Route { rules, policy, probe, transactions, .. } = self.route();
+        let inner = Arc::new(Executor {
+            service: Mutex::new(inner),
+            key_header: rules.key_header.clone(),
+            responses: self.shared.budget.responses().clone(),
+        });
+        let origin = request.origin(&policy.route);
+        let original = Arc::clone(&request);
+        let fail_open = (policy.on_store_error == OnStoreError::Open).then(|| {
+            let (inner, request, timing) = (Arc::clone(&inner), Arc::clone(&request), policy.timing);
+            let execution_timer = Arc::clone(execution_timer);
+            let forward: FailOpenHandler<_> = Arc::new(move || {
+                let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
+                Box::pin(Arc::clone(&execution_timer).time(move || inner.forward(request, timing)))
+            });
+            forward
+        });
+        let execution_timer = Arc::clone(execution_timer);
+        let event = self.span.event().cloned();
+        let handler: Handler<_> = Arc::new(move |attempt| {
+            if let Some(event) = &event {
+                event.set_attempt(&attempt);
+            }
+            let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
+            Box::pin(Arc::clone(&execution_timer).time(move || inner.execute(request, attempt)))
+        });
+        Call {
+            identity,
+            fingerprint,
+            refingerprint: Arc::new(move |recipe| {
+                original.fingerprint(recipe).expect("the body was already decoded within the same limit")
+            }),
+            origin,
+            policy: Arc::clone(policy),
+            handler,
+            transactions: transactions.clone(),
+            fail_open,
+            probe: probe.clone(),
+            mode: ExecutionMode::Immediate,
+            wait_timer: Arc::default(),
+        }
+    }
+
+    /// Converts the engine's outcome to a response. The operation ID is included even after a store
+    /// error, because it is derived from the key and a record may exist.
+    fn build_response(
+        &self,
+        result: CallOutcome<Response<ResponseBody>>,
+        sent: &SentKey,
+        id: RecordId,
+    ) -> (OutcomeLabel, Response<ResponseBody>) {
+        let (outcome, problem) = match result {
+            CallOutcome::Executed { mut first, class } => {
+                responses::add_identity_headers(first.headers_mut(), sent, id);
+                return (outcome_label(class), first);
+            }
+            CallOutcome::Started { mut first } => {
+                responses::add_identity_headers(first.headers_mut(), sent, id);
+                return (OutcomeLabel::Accepted, first);
+            }
+            CallOutcome::Replayed { response: recorded, waited, retryable } => {
+                let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
+                let replay = ReplaySpan::new(id, &self.route().policy.route, recorded.trace);
+                let (outcome, mut response) = match self.replay(&recorded, retryable, sent, id) {
+                    Ok(response) => (outcome, response),
+                    Err(problem) => {
+                        let outcome = match problem.code {
+                            Code::Overloaded => OutcomeLabel::Rejected,
+                            Code::InProgress => OutcomeLabel::InProgress,
+                            _ => outcome,
+                        };
+                        (outcome, self.problem(&problem.with_operation_id(id), Some(sent)))
+                    }
+                };
+                replay.attach(&mut response);
+                return (outcome, response);
+            }
+            CallOutcome::FailOpen(result) => return (OutcomeLabel::Unguarded, self.fail_open_response(result, sent)),
+            CallOutcome::InProgress | CallOutcome::Accepted { .. } => {
+                (OutcomeLabel::InProgress, Problem::new(Code::InProgress))
+            }
+            CallOutcome::Mismatch => (OutcomeLabel::Mismatch, Problem::new(Code::KeyReused)),
+            CallOutcome::Unknown { recoverable: true } => (OutcomeLabel::Unknown, Problem::recoverable_unknown()),
+            CallOutcome::Unknown { recoverable: false } => (OutcomeLabel::Unknown, Problem::new(Code::OutcomeUnknown)),
+            CallOutcome::NotExecuted => (OutcomeLabel::Failed, Problem::new(Code::UpstreamUnreachable)),
+            CallOutcome::Overloaded => (OutcomeLabel::Rejected, Problem::new(Code::Overloaded)),
+            CallOutcome::QuotaExceeded => {
+                return (OutcomeLabel::Rejected, self.problem(&Problem::new(Code::QuotaExceeded), Some(sent)));
+            }
+            CallOutcome::StoreUnavailable => (OutcomeLabel::StoreError, Problem::new(Code::StoreUnavailable)),
+            CallOutcome::Unreadable => (OutcomeLabel::StoreError, Problem::new(Code::RecordUnreadable)),
+        };
+        (outcome, self.problem(&problem.with_operation_id(id), Some(sent)))
+    }
+
+    fn replay(
+        &self,
+        recorded: &RecordedResponse,
+        retryable: bool,
+        sent: &SentKey,
+        id: RecordId,
+    ) -> Result<Response<ResponseBody>, Problem> {
+        // The retryable response was streamed and has no stored body, so tell the waiter to retry.
+        if recorded.body == RecordedBody::NotStored && retryable {
+            return Err(Problem::new(Code::InProgress));
+        }
+        responses::replay(recorded, self.shared.budget.responses(), Some(sent), id)
+    }
+
+    fn fail_open_response(
+        &self,
+        result: FailOpenResult<Response<ResponseBody>>,
+        sent: &SentKey,
+    ) -> Response<ResponseBody> {
+        let mut response = match result {
+            FailOpenResult::Responded(response) => response,
+            FailOpenResult::NotExecuted(_) => self.problem(&fail_open::problem(false), None),
+            FailOpenResult::Ambiguous(_) => self.problem(&fail_open::problem(true), None),
+        };
+        fail_open::add_marker(response.headers_mut(), sent);
+        response
+    }
+
+    /// Rejects a request before a record is identified.
+    pub(crate) fn reject(&self, problem: &Problem, sent: Option<&SentKey>) -> Response<ResponseBody> {
+        let response = self.problem(problem, sent);
+        self.metrics().record_request(OutcomeLabel::Rejected, &self.span);
+        response
+    }
+
+    fn problem(&self, problem: &Problem, sent: Option<&SentKey>) -> Response<ResponseBody> {
+        self.metrics().record_problem(problem.code);
+        let Route { response_options, policy, .. } = self.route();
+        let retry_after = policy.timing.retry_after;
+        let mut response = if self.is_grpc {
+            grpc::problem_response(problem, response_options, retry_after)
+        } else {
+            problem_response(problem, response_options, Some(retry_after))
+        };
+        if let Some(sent) = sent {
+            response.headers_mut().insert(sent.header.clone(), sent.value.clone());
+        }
+        if let Some(event) = self.span.event() {
+            event.set_problem(problem.code, response.status());
+        }
+        response
+    }
+}
+
+const fn outcome_label(class: ResponseClass) -> OutcomeLabel {
+    match class {
+        ResponseClass::Completed | ResponseClass::Declined => OutcomeLabel::Executed,
+        ResponseClass::Failed => OutcomeLabel::Failed,
+        ResponseClass::Unknown => OutcomeLabel::Unknown,
+    }
+}

@@ -1,0 +1,65 @@
+//! Extracts the idempotency key and scope from a request.
+
+use http::header::UPGRADE;
+use http::{HeaderMap, HeaderName, HeaderValue, request};
+use oncekey_core::problem::{Code, Problem};
+use oncekey_core::{Identity, Key, Namespace};
+
+use crate::route::RequestRules;
+use crate::scope;
+
+/// The key header exactly as the client sent it.
+#[derive(Clone)]
+pub(crate) struct SentKey {
+    pub(crate) header: HeaderName,
+    pub(crate) value: HeaderValue,
+}
+
+pub(crate) enum KeyExtraction {
+    /// The key is optional and absent.
+    NoKey,
+    /// The request is invalid. Includes the key if the key itself is valid.
+    Rejected(Problem, Option<SentKey>),
+    /// The request has a valid key and scope.
+    Keyed { identity: Identity, sent: SentKey },
+}
+
+pub(crate) fn extract_key(head: &request::Parts, rules: &RequestRules, namespace: &Namespace) -> KeyExtraction {
+    let mut values = head.headers.get_all(&rules.key_header).iter();
+    let value = match (values.next(), values.next()) {
+        (None, _) if rules.key_required => {
+            return KeyExtraction::Rejected(Problem::key_missing(&rules.key_header), None);
+        }
+        (None, _) => return KeyExtraction::NoKey,
+        (Some(_), Some(_)) => {
+            let detail = format!("The request has multiple `{}` headers; send only one.", rules.key_header);
+            return KeyExtraction::Rejected(Problem::with_detail(Code::KeyInvalid, detail), None);
+        }
+        (Some(value), None) => value,
+    };
+    let key = match Key::parse(value.as_bytes(), rules.key_format) {
+        Ok(key) => key,
+        Err(error) => return KeyExtraction::Rejected(Problem::key_invalid(error), None),
+    };
+    let sent = SentKey { header: rules.key_header.clone(), value: value.clone() };
+    if requests_upgrade(&head.headers) {
+        let detail = "A request with an idempotency key cannot switch protocols; send it without an upgrade.";
+        return KeyExtraction::Rejected(Problem::with_detail(Code::RequestInvalid, detail), Some(sent));
+    }
+    match scope::extract(head, &rules.scope) {
+        Ok(scope) => KeyExtraction::Keyed { identity: Identity::new(namespace.clone(), scope, key), sent },
+        Err(problem) => KeyExtraction::Rejected(problem, Some(sent)),
+    }
+}
+
+/// Returns whether the request asks to switch to a protocol other than HTTP (protocol rule H4).
+/// Offers of another HTTP version can be ignored; Java's client sends `Upgrade: h2c` with every
+/// request.
+fn requests_upgrade(headers: &HeaderMap) -> bool {
+    let mut protocols = headers.get_all(UPGRADE).iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
+    protocols.any(|protocol| {
+        let protocol = protocol.trim_ascii();
+        let name = protocol.split(|byte| *byte == b'/').next().unwrap_or_default();
+        !protocol.is_empty() && !name.eq_ignore_ascii_case(b"h2c") && !name.eq_ignore_ascii_case(b"http")
+    })
+}

@@ -1,0 +1,204 @@
+//! Per-route metrics. Each request is counted under exactly one route and outcome.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::{Counter, Histogram, counter, histogram};
+use oncekey_core::problem::Code;
+use oncekey_engine::{ShadowOutcome, Stopwatch};
+
+use crate::spans::RequestSpan;
+use crate::tap::EventBuilder;
+
+/// The `outcome` label of `oncekey_requests_total`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OutcomeLabel {
+    /// The request executed and its response was recorded.
+    Executed,
+    /// The recorded response was replayed.
+    Replayed,
+    /// The request waited for a running duplicate and received its response.
+    Waited,
+    /// The key was already used for a different request.
+    Mismatch,
+    /// The request was queued, or the handler responded before finishing.
+    Accepted,
+    /// The client was told to retry later, or disconnected before the response was ready.
+    InProgress,
+    /// The operation may or may not have taken effect.
+    Unknown,
+    /// The operation had no effect or could not start. A retry executes again.
+    Failed,
+    /// The request was rejected or abandoned during upload. Nothing executed.
+    Rejected,
+    /// The request matched a route but had no key.
+    NoKey,
+    /// The request matched no route, or failed open because the store was unavailable.
+    Unguarded,
+    /// The store failed.
+    StoreError,
+}
+
+impl OutcomeLabel {
+    const ALL: [Self; 12] = [
+        Self::Executed,
+        Self::Replayed,
+        Self::Waited,
+        Self::Mismatch,
+        Self::Accepted,
+        Self::InProgress,
+        Self::Unknown,
+        Self::Failed,
+        Self::Rejected,
+        Self::NoKey,
+        Self::Unguarded,
+        Self::StoreError,
+    ];
+
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Self::Executed => "executed",
+            Self::Replayed => "replayed",
+            Self::Waited => "waited",
+            Self::Mismatch => "mismatch",
+            Self::Accepted => "accepted",
+            Self::InProgress => "in_progress",
+            Self::Unknown => "unknown",
+            Self::Failed => "failed",
+            Self::Rejected => "rejected",
+            Self::NoKey => "no_key",
+            Self::Unguarded => "unguarded",
+            Self::StoreError => "store_error",
+        }
+    }
+}
+
+/// Outcomes that shadow mode does not distinguish. They are exported as zero so that the same
+/// alerts and dashboards work in both modes.
+const PLACEHOLDER_LABELS: [&str; 1] = ["shadow_in_progress"];
+
+/// Shadow routes use these labels and `no_key`.
+const SHADOW_LABELS: [&str; 9] = [
+    "shadow_executed",
+    "shadow_replayed",
+    "shadow_waited",
+    "shadow_mismatch",
+    "shadow_unknown",
+    "shadow_failed",
+    "shadow_rejected",
+    "shadow_store_error",
+    "shadow_missed",
+];
+
+/// Returns all outcome labels used in metrics, spans and taps.
+pub fn outcomes() -> impl Iterator<Item = &'static str> {
+    OutcomeLabel::ALL.map(OutcomeLabel::label).into_iter().chain(SHADOW_LABELS).chain(PLACEHOLDER_LABELS)
+}
+
+const fn shadow_label(outcome: ShadowOutcome) -> &'static str {
+    match outcome {
+        ShadowOutcome::Execute => "shadow_executed",
+        ShadowOutcome::Fail => "shadow_failed",
+        ShadowOutcome::Replay => "shadow_replayed",
+        ShadowOutcome::Wait => "shadow_waited",
+        ShadowOutcome::Mismatch => "shadow_mismatch",
+        ShadowOutcome::Unknown => "shadow_unknown",
+        ShadowOutcome::Reject(_) => "shadow_rejected",
+        ShadowOutcome::Pass => OutcomeLabel::NoKey.label(),
+        ShadowOutcome::StoreError => "shadow_store_error",
+        ShadowOutcome::Missed => "shadow_missed",
+    }
+}
+
+/// The metrics of one route. All counters are registered at zero on creation.
+pub(crate) struct RouteMetrics {
+    route: String,
+    requests: Vec<(OutcomeLabel, Counter)>,
+    shadow: Vec<(&'static str, Counter)>,
+    problems: Vec<(Code, Counter)>,
+    wait: Histogram,
+    execution: Histogram,
+    overhead: Histogram,
+}
+
+impl RouteMetrics {
+    pub(crate) fn new(route: &str) -> Self {
+        for outcome in PLACEHOLDER_LABELS {
+            request_counter(route, outcome).increment(0);
+        }
+        let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
+        Self {
+            route: route.to_owned(),
+            requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
+            shadow: [&SHADOW_LABELS[..], &[OutcomeLabel::NoKey.label()]]
+                .concat()
+                .into_iter()
+                .map(|outcome| (outcome, request_counter(route, outcome)))
+                .collect(),
+            problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
+            wait: seconds("oncekey_wait_seconds"),
+            execution: seconds("oncekey_execution_seconds"),
+            overhead: seconds("oncekey_overhead_seconds"),
+        }
+    }
+
+    pub(crate) fn unprotected() -> Self {
+        Self {
+            route: "-".to_owned(),
+            requests: vec![(OutcomeLabel::Unguarded, request_counter("-", OutcomeLabel::Unguarded.label()))],
+            shadow: Vec::new(),
+            problems: Vec::new(),
+            wait: Histogram::noop(),
+            execution: Histogram::noop(),
+            overhead: Histogram::noop(),
+        }
+    }
+
+    /// Counts a request and records the outcome on its span.
+    pub(crate) fn record_request(&self, outcome: OutcomeLabel, span: &RequestSpan) {
+        increment(&self.requests, outcome);
+        span.finish(&self.route, outcome.label());
+    }
+
+    /// Counts a shadow outcome, which may only be known after the response was sent.
+    pub(crate) fn record_shadow(&self, outcome: ShadowOutcome, event: Option<&Arc<EventBuilder>>) {
+        increment(&self.shadow, shadow_label(outcome));
+        if let Some(event) = event {
+            event.publish(&self.route, shadow_label(outcome));
+        }
+    }
+
+    pub(crate) fn mark_shadow(&self, span: &RequestSpan) {
+        span.mark_shadow(&self.route);
+    }
+
+    pub(crate) fn record_problem(&self, code: Code) {
+        increment(&self.problems, code);
+    }
+
+    /// Returns stopwatches for a request's wait time and execution time.
+    pub(crate) fn stopwatches(&self) -> (Arc<Stopwatch>, Arc<Stopwatch>) {
+        let stopwatch = |histogram: &Histogram| Arc::new(Stopwatch::new(histogram.clone()));
+        (stopwatch(&self.wait), stopwatch(&self.execution))
+    }
+
+    /// Records the time that a keyed request spent neither executing nor waiting for an execution.
+    pub(crate) fn record_overhead(&self, total: Duration, executing: Duration, waiting: Duration) {
+        self.overhead.record(total.saturating_sub(executing).saturating_sub(waiting));
+    }
+}
+
+/// With so few counters, a linear search is faster than hashing.
+fn increment<T: Copy + PartialEq>(counters: &[(T, Counter)], label: T) {
+    if let Some((_, counter)) = counters.iter().find(|(candidate, _)| *candidate == label) {
+        counter.increment(1);
+    }
+}
+
+fn request_counter(route: &str, outcome: &'static str) -> Counter {
+    counter!("oncekey_requests_total", "route" => route.to_owned(), "outcome" => outcome)
+}
+
+fn problem_counter(route: &str, code: Code) -> Counter {
+    counter!("oncekey_problems_total", "route" => route.to_owned(), "code" => code.as_str())
+}

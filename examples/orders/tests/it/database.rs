@@ -1,0 +1,94 @@
+//! Creates a database per test and starts the example on it.
+
+use std::net::SocketAddr;
+use std::process::Command;
+use std::sync::LazyLock;
+
+use oncekey::sqlite::rusqlite;
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Postgres, Process, TempDir};
+use tokio_postgres::NoTls;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Backend {
+    Sqlite,
+    Postgres15,
+    Postgres18,
+}
+
+/// Generates a test for each case and backend.
+macro_rules! test_all_backends {
+    ($($case:ident)+) => {
+        $(mod $case {
+            use crate::database::{Backend, test_all_backends};
+
+            test_all_backends!(@ $case, sqlite, Backend::Sqlite);
+            test_all_backends!(@ $case, postgres_15, Backend::Postgres15);
+            test_all_backends!(@ $case, postgres_18, Backend::Postgres18);
+        })+
+    };
+    (@ $case:ident, $name:ident, $backend:expr) => {
+        #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+        async fn $name() {
+            super::$case($backend).await;
+        }
+    };
+}
+pub(crate) use test_all_backends;
+
+pub(crate) struct TestDatabase {
+    dir: TempDir,
+    /// `None` for SQLite.
+    url: Option<String>,
+}
+
+impl TestDatabase {
+    pub(crate) async fn new(backend: Backend) -> Self {
+        let server = match backend {
+            Backend::Sqlite => return Self { dir: TempDir::new().unwrap(), url: None },
+            Backend::Postgres15 => &POSTGRES_15,
+            Backend::Postgres18 => &POSTGRES_18,
+        };
+        Self::on(tokio::task::block_in_place(|| LazyLock::force(server))).await
+    }
+
+    pub(crate) async fn on(server: &Postgres) -> Self {
+        let url = server.url(&server.database().await.unwrap());
+        Self { dir: TempDir::new().unwrap(), url: Some(url) }
+    }
+
+    pub(crate) async fn start(&self) -> (Process, SocketAddr) {
+        self.start_with(&[]).await
+    }
+
+    /// Starts the example with extra environment variables for fault injection.
+    pub(crate) async fn start_with(&self, variables: &[(&str, &str)]) -> (Process, SocketAddr) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_example-orders"));
+        command.current_dir(self.dir.path()).env("PORT", "0").env_remove("IDEMPOTENCY_TTL_HOURS");
+        command.env("DATABASE_URL", self.url.as_deref().unwrap_or_default()).envs(variables.iter().copied());
+        let process = Process::start(&mut command).unwrap();
+        let line = process.stderr().wait_for("listening on http://").await.unwrap();
+        let address = line.rsplit('/').next().unwrap().parse().unwrap();
+        (process, address)
+    }
+
+    /// Counts orders and completed 201 records in one snapshot.
+    pub(crate) async fn committed_counts(&self) -> (i64, i64) {
+        let counts = |records| {
+            format!(
+                "SELECT (SELECT count(*) FROM orders), (SELECT count(*) FROM {records} = 'completed' AND response_status = 201)"
+            )
+        };
+        let Some(url) = &self.url else {
+            let connection = rusqlite::Connection::open(self.dir.path().join("orders.db")).unwrap();
+            let read = |row: &rusqlite::Row<'_>| Ok((row.get(0)?, row.get(1)?));
+            return connection.query_row(&counts("records WHERE state"), [], read).unwrap();
+        };
+        let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
+        let sql = counts("idempotency_keys WHERE status");
+        tokio::select! {
+            row = client.query_one(&sql, &[]) => { let row = row.unwrap(); (row.get(0), row.get(1)) }
+            result = connection => panic!("the connection ended: {result:?}"),
+        }
+    }
+}

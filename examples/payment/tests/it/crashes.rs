@@ -1,0 +1,130 @@
+//! Kills the example at random times under load. The numbers of charges, payments and completed
+//! records must agree.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::{Client, Postgres, TEST_TIMEOUT, by_tier};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::{Fixture, pay, payment};
+
+/// Half of the clients start by retrying keys that got no response.
+const CLIENTS: usize = 8;
+
+/// On a busy machine a live process may lose its lease, which must also be safe.
+const LEASE: Duration = Duration::from_millis(300);
+
+/// This card delays the provider's response, so many kills fall between a charge and its response.
+const CARD: &str = "brisk";
+
+/// Each key that was sent, with the response body if the client received one.
+type ClientLog = BTreeMap<String, Option<String>>;
+
+fn record(sent: &mut ClientLog, key: String, body: Option<String>) {
+    let known = sent.entry(key).or_default();
+    assert!(known.is_none() || body.is_none() || *known == body, "two responses for one key: {known:?}, {body:?}");
+    *known = body.or(known.take());
+}
+
+/// Sends `retries` and then new keys until the process dies, adding a `paid` permit per payment.
+async fn run_client(
+    address: SocketAddr,
+    retries: Vec<String>,
+    next_key: Arc<AtomicU32>,
+    paid: Arc<Semaphore>,
+) -> Vec<(String, Option<String>)> {
+    let client = Client::new(address);
+    let (mut sent, mut retries) = (Vec::new(), retries.into_iter());
+    loop {
+        let key = retries.next().unwrap_or_else(|| format!("pay-{}", next_key.fetch_add(1, Ordering::Relaxed)));
+        let body = loop {
+            match client.call(&payment(&key, CARD)).await {
+                Ok(response) if response.status == 201 => break response.body,
+                // Still in progress or temporarily unknown.
+                Ok(response) => assert!(matches!(response.status.as_u16(), 202 | 502 | 503 | 504), "{response:?}"),
+                Err(_) => {
+                    sent.push((key, None));
+                    return sent;
+                }
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        };
+        sent.push((key, Some(String::from_utf8_lossy(&body).into_owned())));
+        paid.add_permits(1);
+    }
+}
+
+/// Runs the example under load and kills it after a random number of payments and a random delay.
+async fn round(fixture: &Fixture, sent: &mut ClientLog, next_key: &Arc<AtomicU32>) {
+    let (mut process, address) = fixture.start(LEASE).await;
+    let mut random = [0; 2];
+    getrandom::fill(&mut random).unwrap();
+    let paid = Arc::new(Semaphore::new(0));
+    let pending_keys: Vec<_> = sent.iter().filter(|(_, body)| body.is_none()).map(|(key, _)| key.clone()).collect();
+    let mut clients = JoinSet::new();
+    for n in 0..CLIENTS {
+        let retries = pending_keys.iter().skip(n / 2).step_by(CLIENTS / 2).filter(|_| n % 2 == 0).cloned().collect();
+        clients.spawn(run_client(address, retries, next_key.clone(), paid.clone()));
+    }
+    let permits = timeout(TEST_TIMEOUT, paid.acquire_many(u32::from(random[0]) % 8)).await.unwrap().unwrap();
+    // Sleep so that the kill is not aligned with any event.
+    tokio::time::sleep(Duration::from_micros(250 * u64::from(random[1]))).await;
+    process.kill9().await.unwrap();
+    drop(permits);
+    for (key, body) in clients.join_all().await.into_iter().flatten() {
+        record(sent, key, body);
+    }
+}
+
+/// Performs `kills` kills and returns the first inconsistency.
+async fn run_kills(fixture: &Fixture, kills: u32) -> Result<(), String> {
+    let (mut sent, next_key) = (ClientLog::new(), Arc::new(AtomicU32::new(0)));
+    for n in 0..kills {
+        round(fixture, &mut sent, &next_key).await;
+        if let Some(payment) = fixture.charged_twice().await {
+            return Err(format!("after kill {n}: payment {payment} was charged twice"));
+        }
+    }
+    let (_process, address) = fixture.start(LEASE).await;
+    for key in sent.keys().cloned().collect::<Vec<_>>() {
+        let response = pay(address, &key, CARD).await;
+        record(&mut sent, key, Some(String::from_utf8_lossy(&response.body).into_owned()));
+    }
+    let (counts, keys) = (fixture.counts().await, sent.len());
+    if counts == [keys; 4] && fixture.charged_twice().await.is_none() {
+        Ok(())
+    } else {
+        Err(format!("{keys} keys, but [charges, payments, settled, records] = {counts:?}"))
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the environment controls the test length")]
+fn kills() -> u32 {
+    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(by_tier(12, 60), |kills| kills.parse().unwrap())
+}
+
+async fn assert_consistent(server: &Postgres, kills: u32) {
+    let fixture = Fixture::new(server, false).await;
+    assert_eq!(run_kills(&fixture, kills).await, Ok(()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn charges_payments_and_records_agree_after_kills() {
+    assert_consistent(&POSTGRES_18, kills()).await;
+    assert_consistent(&POSTGRES_15, kills() / 4).await;
+}
+
+/// A provider that ignores keys is equivalent to sending a new key on every attempt.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn control_unstable_key_causes_double_charge() {
+    let fixture = Fixture::new(&POSTGRES_18, true).await;
+    let result = run_kills(&fixture, 60).await;
+    assert!(result.is_err(), "none of 60 kills fell between a charge and its saved step");
+}
