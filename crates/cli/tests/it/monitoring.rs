@@ -135,37 +135,49 @@ async fn rules_and_dashboard_reference_existing_metrics() {
     assert_eq!(unknown("oncekey:repeat:ratio5m"), ["oncekey:repeat:ratio5m"], "typos are detected");
 }
 
-/// `EXCEPTIONS` lists names that look like metrics but are not in the default output.
+/// Lists the Markdown files in `directory` and its subdirectories.
+fn markdown_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(directory).expect("list directory") {
+        let path = entry.expect("read directory entry").path();
+        if path.is_dir() {
+            files.extend(markdown_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+/// Distinguishes metrics and recording rules from other names that start with `oncekey`.
+fn is_metric_name(name: &str) -> bool {
+    const TABLES: [&str; 2] = ["oncekey_schema", "oncekey_shadow_counts"];
+    let crate_directory = name.trim_start_matches("oncekey_").replace('_', "-");
+    let is_rust_path = name.contains("::") || repo_path("crates").join(crate_directory).is_dir();
+    let is_prefix = name.ends_with('_');
+    // Unlike recording rules, Redis keys and URL credentials have no underscore or second colon.
+    let is_single_word = !name.contains('_') && name.matches(':').count() == 1;
+    !(is_rust_path || is_prefix || is_single_word || name.starts_with("oncekey:problem:") || TABLES.contains(&name))
+}
+
 #[tokio::test]
 async fn docs_reference_existing_metrics() {
-    const EXCEPTIONS: [&str; 6] = [
-        "oncekey_promise_declared", // exported only if a setting is declared
-        "oncekey_schema",
-        "oncekey_core::transition",
-        "oncekey_store::change",
-        "oncekey:problem",
-        "oncekey::spans",
-    ];
+    // Exported only if a store setting is declared.
+    const CONDITIONAL_METRIC: &str = "oncekey_promise_declared";
     let (exposition, _) = Exposition::scrape_gateway().await;
     let rules = read_file("deploy/prometheus/rules.yml") + &read_file("deploy/prometheus/parameters.yml");
     let recorded: BTreeSet<_> = values_after(&rules, "- record: ").into_iter().collect();
-    let mut pages = vec![repo_path("README.md"), repo_path("docs/operations.md"), repo_path("docs/configuration.md")];
-    for folder in ["docs/runbooks", "docs/decisions"] {
-        pages.extend(
-            std::fs::read_dir(repo_path(folder))
-                .expect("list pages")
-                .map(|page| page.expect("read directory entry").path()),
-        );
-    }
+    let exists = |name: &str| exposition.has(name) || recorded.contains(name) || name == CONDITIONAL_METRIC;
+    let mut pages = markdown_files(&repo_path("docs"));
+    pages.push(repo_path("README.md"));
+    let mut unknown = Vec::new();
     for page in pages {
         let text = std::fs::read_to_string(&page).expect("read page");
-        let unknown: Vec<_> = names_in(&text)
-            .into_iter()
-            .filter(|name| !exposition.has(name) && !recorded.contains(name) && !EXCEPTIONS.contains(name))
-            .filter(|name| !name.ends_with('_')) // a prefix of several metrics
-            .collect();
-        assert!(unknown.is_empty(), "{}: {unknown:?}", page.display());
+        let names = names_in(&text).into_iter().filter(|name| is_metric_name(name) && !exists(name));
+        unknown.extend(names.map(|name| format!("{}: {name}", page.display())));
     }
+    assert!(unknown.is_empty(), "unknown metrics: {unknown:#?}");
+    assert!(is_metric_name("oncekey_request_total") && is_metric_name("oncekey:repeat:ratio5m"), "typos are checked");
 }
 
 fn dashboard() -> serde_json::Value {
