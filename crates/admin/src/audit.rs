@@ -43,17 +43,21 @@ pub struct AuditView {
     /// Expired records that a sweep deleted.
     pub deleted: Option<u64>,
     /// Expired claims that a sweep marked `unknown`.
-    pub lapsed: Option<u64>,
+    #[serde(rename = "lapsed")]
+    pub marked_unknown: Option<u64>,
     /// The API role, or the user who ran the command.
-    pub who: String,
+    #[serde(rename = "who")]
+    pub operator: String,
     /// `api` or `cli`.
     pub via: String,
     /// The peer address of an API call.
-    pub from: Option<String>,
+    #[serde(rename = "from")]
+    pub address: Option<String>,
     /// The reason given by the operator.
     pub reason: Option<String>,
     /// An ID shared by all entries from the same call or command.
-    pub call: String,
+    #[serde(rename = "call")]
+    pub call_id: String,
 }
 
 impl fmt::Debug for AuditView {
@@ -80,16 +84,16 @@ impl AuditView {
             after: None,
             response_status: None,
             deleted: None,
-            lapsed: None,
-            who: operator.name,
+            marked_unknown: None,
+            operator: operator.name,
             via: operator.via,
-            from: operator.address,
+            address: operator.address,
             reason: operator.reason,
-            call: operator.call_id,
+            call_id: operator.call_id,
         };
         match entry.change {
-            AuditChange::Sweep { deleted, marked_unknown: lapsed } => {
-                Self { deleted: Some(deleted), lapsed: Some(lapsed), ..base }
+            AuditChange::Sweep { deleted, marked_unknown } => {
+                Self { deleted: Some(deleted), marked_unknown: Some(marked_unknown), ..base }
             }
             AuditChange::Record { subject, before, after, response_status } => Self {
                 action: if after.is_some() { "resolve" } else { "purge" },
@@ -112,7 +116,8 @@ impl AuditView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AuditListView {
     /// The entries, newest first.
-    pub audit: Vec<AuditView>,
+    #[serde(rename = "audit")]
+    pub entries: Vec<AuditView>,
     /// The cursor for the next page. Null on the last page.
     pub next: Option<String>,
 }
@@ -121,8 +126,11 @@ pub struct AuditListView {
 pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
     let (filter, cursor, limit) = parse(query_pairs(query)?)?;
     let page = admin.call_store(admin.store().audit_log(&filter, cursor, limit)).await?;
-    let audit = page.entries.into_iter().map(AuditView::new).collect();
-    Ok(json(&AuditListView { audit, next: page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor)) }))
+    let entries = page.entries.into_iter().map(AuditView::new).collect();
+    Ok(json(&AuditListView {
+        entries,
+        next: page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor)),
+    }))
 }
 
 /// Distinguishes audit cursors from record cursors.

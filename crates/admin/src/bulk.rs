@@ -159,14 +159,14 @@ async fn run(admin: &AdminState, bulk: BulkRequest) -> Result<Response, ApiError
     let deadline = Instant::now() + TIME_LIMIT;
     let search = find_matches(admin.store(), &bulk.filter, &bulk.action, admin.trusts_clock(), MAX_RECORDS);
     let matches = admin.call_store_with_timeout(TIME_LIMIT, search).await?;
-    let mut progress = Progress { matched: matches.ids.len(), changed: Vec::new(), more: matches.more };
+    let mut progress = Progress { matched: matches.ids.len(), changed: Vec::new(), has_more: matches.has_more };
     if bulk.dry_run {
         return Ok(json(&progress.view(&bulk.action, &matches.ids, 0)));
     }
     let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone()).map_err(|_| rng_error())?;
     for batch in batches(&matches.ids) {
         if Instant::now() >= deadline {
-            progress.more = true;
+            progress.has_more = true;
             break;
         }
         let results = admin.call_store(admin.store().apply(batch, &command)).await;
@@ -195,7 +195,7 @@ pub(crate) fn rng_error() -> ApiError {
 struct Progress {
     matched: usize,
     changed: Vec<RecordId>,
-    more: bool,
+    has_more: bool,
 }
 
 impl Progress {
@@ -204,8 +204,8 @@ impl Progress {
             matched: self.matched,
             changed,
             ids: ids.iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
-            more: self.more,
-            retry: action.retry_message(),
+            has_more: self.has_more,
+            retry_message: action.retry_message(),
         }
     }
 

@@ -131,7 +131,7 @@ pub struct Matches {
     /// The operation IDs, newest claim first.
     pub ids: Vec<RecordId>,
     /// Whether the search stopped at the limit.
-    pub more: bool,
+    pub has_more: bool,
 }
 
 /// Finds up to `limit` records that `action` applies to. See [`oncekey_core::effective_state`] for
@@ -154,7 +154,7 @@ pub async fn find_matches(
                 continue;
             }
             if matches.ids.len() == limit {
-                matches.more = true;
+                matches.has_more = true;
                 return Ok(matches);
             }
             matches.ids.push(listed.record.identity.id());
@@ -171,14 +171,14 @@ pub fn batches(ids: &[RecordId]) -> impl Iterator<Item = &[RecordId]> {
     ids.chunks(MAX_ADMIN_BATCH)
 }
 
-/// Describes an operator for the audit log and generates a call ID. `who` is a role or user, and
+/// Describes an operator for the audit log and generates a call ID. `name` is a role or user, and
 /// `via` is `api` or `cli`. Fails if the system random number generator does.
 pub fn operator(
-    who: impl Into<String>,
+    name: impl Into<String>,
     via: &str,
-    from: Option<String>,
+    address: Option<String>,
     reason: Option<String>,
 ) -> Result<Operator, getrandom::Error> {
-    let call = format!("{:016x}", getrandom::u64()?);
-    Ok(Operator { name: who.into(), via: via.to_owned(), address: from, reason, call_id: call })
+    let call_id = format!("{:016x}", getrandom::u64()?);
+    Ok(Operator { name: name.into(), via: via.to_owned(), address, reason, call_id })
 }

@@ -26,7 +26,8 @@ pub struct SweepView {
     /// Expired records deleted.
     pub deleted: u64,
     /// Expired claims marked `unknown`.
-    pub lapsed: u64,
+    #[serde(rename = "lapsed")]
+    pub marked_unknown: u64,
 }
 
 impl SweepView {
@@ -37,13 +38,13 @@ impl SweepView {
     pub async fn step(&mut self, store: &dyn Store, now: Timestamp) -> Result<bool, StoreError> {
         let stats = store.sweep(now, SWEEP_BATCH).await?;
         self.deleted += stats.deleted;
-        self.lapsed += stats.marked_unknown;
+        self.marked_unknown += stats.marked_unknown;
         Ok(stats.has_more)
     }
 
     /// Returns the totals for the audit log.
     pub fn stats(&self) -> SweepStats {
-        SweepStats { deleted: self.deleted, marked_unknown: self.lapsed, has_more: false }
+        SweepStats { deleted: self.deleted, marked_unknown: self.marked_unknown, has_more: false }
     }
 }
 

@@ -67,7 +67,8 @@ struct ActionView {
     /// Null if the record was purged.
     state: Option<&'static str>,
     /// Describes how the next retry will be handled.
-    retry: String,
+    #[serde(rename = "retry")]
+    retry_message: String,
 }
 
 /// `POST /api/records/{id}/resolve`.
@@ -106,7 +107,7 @@ async fn apply(
         Some(ActionResult::Done) => {
             tracing::info!(operation_id = %id, change = action.verb(), call = operator.call_id, "an operator changed a record");
             let state = action.target_state().map(oncekey_core::State::name);
-            Ok(json(&ActionView { id: id.to_string(), state, retry: action.retry_message() }))
+            Ok(json(&ActionView { id: id.to_string(), state, retry_message: action.retry_message() }))
         }
         Some(ActionResult::NotUnknown(state)) => Err(ApiError::new(
             StatusCode::CONFLICT,
@@ -126,8 +127,8 @@ async fn apply(
 
 /// Describes the caller for the audit log.
 pub(crate) fn operator(caller: &Caller, reason: Option<String>) -> Result<Operator, ApiError> {
-    let from = caller.address.map(|from| from.to_string());
-    changes::operator(caller.role.name(), "api", from, reason).map_err(|_| rng_error())
+    let address = caller.address.map(|address| address.to_string());
+    changes::operator(caller.role.name(), "api", address, reason).map_err(|_| rng_error())
 }
 
 #[derive(Default, Deserialize)]

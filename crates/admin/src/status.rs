@@ -18,7 +18,9 @@ struct StatusView {
     node: TimedState<Readiness>,
     upstream: TimedState<DependencyStatus>,
     store: TimedState<DependencyStatus>,
-    class: Option<TimedState<&'static str>>,
+    /// The lowest effective guarantee level.
+    #[serde(rename = "class")]
+    guarantee: Option<TimedState<&'static str>>,
     /// The routes in shadow mode.
     shadow: Vec<String>,
     /// The process start time, in Unix seconds.
@@ -39,7 +41,7 @@ pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(calle
         node: snapshot.node,
         upstream: snapshot.upstream,
         store: snapshot.store,
-        class: snapshot.guarantee,
+        guarantee: snapshot.guarantee,
         shadow: options.guarantees.borrow().shadow().to_vec(),
         started: snapshot.started,
         version: options.version.clone(),

@@ -68,14 +68,16 @@ pub struct AttemptSummary {
     /// The attempt number, starting at 1. Null if this request executed nothing.
     pub attempt: Option<u32>,
     /// The record's state after the previous attempt, if any.
-    pub follows: Option<String>,
+    #[serde(rename = "follows")]
+    pub previous_state: Option<String>,
 }
 
 /// How long a request took, in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Durations {
     /// Total time from receiving the request headers to responding.
-    pub took_ms: f64,
+    #[serde(rename = "took_ms")]
+    pub total_ms: f64,
     /// Time spent waiting for another request's execution.
     pub waited_ms: f64,
     /// Time spent executing.
@@ -86,7 +88,7 @@ impl Durations {
     /// Converts durations to milliseconds, rounded to the nearest microsecond.
     pub fn new(total: Duration, waited: Duration, executed: Duration) -> Self {
         let millis = |time: Duration| (time.as_secs_f64() * 1e6).round() / 1e3;
-        Self { took_ms: millis(total), waited_ms: millis(waited), executed_ms: millis(executed) }
+        Self { total_ms: millis(total), waited_ms: millis(waited), executed_ms: millis(executed) }
     }
 }
 

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::{HeaderMap, HeaderValue};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{
-    EffectiveState, Fingerprint, GuaranteeLevel, Identity, Record, RecordedResponse, State, Timestamp, effective_state,
+    EffectiveState, GuaranteeLevel, Identity, Record, RecordedResponse, State, Timestamp, effective_state,
 };
 use oncekey_store::{ListedRecord, RecordSnapshot, Stats};
 use serde::{Deserialize, Serialize};
@@ -140,7 +140,7 @@ fn origin(record: &Record) -> OriginView {
         route: record.origin.route.to_string(),
         method: record.origin.method.to_string(),
         path: record.origin.path.to_string(),
-        fingerprint: hex(&record.fingerprint),
+        fingerprint: record.fingerprint.to_string(),
     }
 }
 
@@ -156,11 +156,6 @@ fn times(record: &Record, state: State) -> TimesView {
         completed_at: ended.map(|ended| ended.to_string()),
         expires_at: times.expires.or(implicit_expiry).map(|expires| expires.to_string()),
     }
-}
-
-fn hex(fingerprint: &Fingerprint) -> String {
-    let digits = fingerprint.digest().iter().flat_map(|byte| [byte >> 4, byte & 0x0f]);
-    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }
 
 /// A record with its history and, if requested, its response.
@@ -186,9 +181,11 @@ pub struct BulkResultView {
     /// The IDs of the first 100 changed records, or matched records in a dry run.
     pub ids: Vec<String>,
     /// Whether the call must be repeated to process more records.
-    pub more: bool,
+    #[serde(rename = "more")]
+    pub has_more: bool,
     /// Describes how the next retry of an affected operation will be handled.
-    pub retry: String,
+    #[serde(rename = "retry")]
+    pub retry_message: String,
 }
 
 /// A recorded response, in the format that [`crate::resolution`] accepts.
@@ -266,7 +263,8 @@ pub struct ScopeMismatches {
     /// The estimated number of mismatches since the node started.
     pub count: u64,
     /// The maximum amount by which `count` is overestimated.
-    pub over: u64,
+    #[serde(rename = "over")]
+    pub max_overcount: u64,
 }
 
 /// The effective guarantee levels of a node's routes.
@@ -325,9 +323,11 @@ pub struct StatsView {
     /// The size of the store in bytes.
     pub bytes: u64,
     /// The lowest effective guarantee level.
-    pub class: &'static str,
+    #[serde(rename = "class")]
+    pub guarantee: &'static str,
     /// The guarantee level of each known route.
-    pub classes: BTreeMap<String, &'static str>,
+    #[serde(rename = "classes")]
+    pub route_guarantees: BTreeMap<String, &'static str>,
     /// Declared, unverified store settings that the levels depend on. Omitted if empty.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub declared: BTreeMap<&'static str, &'static str>,
@@ -346,8 +346,8 @@ impl StatsView {
         Self {
             records: stats.records,
             bytes: stats.bytes,
-            class: guarantees.lowest.name(),
-            classes: guarantees.routes.iter().map(|(route, level)| (route.clone(), level.name())).collect(),
+            guarantee: guarantees.lowest.name(),
+            route_guarantees: guarantees.routes.iter().map(|(route, level)| (route.clone(), level.name())).collect(),
             declared: guarantees.declared.clone(),
             shadow: guarantees.shadow.clone(),
             store,

@@ -222,7 +222,7 @@ fn admin_node(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
     let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
         scope: entry.scope.value().to_owned(),
         count: entry.mismatches,
-        over: entry.max_overcount,
+        max_overcount: entry.max_overcount,
     };
     NodeHooks {
         invalidate: Box::new(move |id| for_cache.invalidate(id)),

@@ -63,7 +63,7 @@ fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -
         },
         trusts_clock: Box::new(move || trusts_clock.load(Ordering::Relaxed)),
         mismatches: Box::new(|limit| {
-            let entry = ScopeMismatches { scope: "acc-1".to_owned(), count: 3, over: 1 };
+            let entry = ScopeMismatches { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
             std::iter::repeat_n(entry, limit.min(1)).collect()
         }),
         tap: crate::tap::fake_source(),
@@ -80,13 +80,13 @@ pub(crate) fn options(
         ("/orders".to_owned(), GuaranteeLevel::AtMostOnce),
         ("/refunds".to_owned(), GuaranteeLevel::BestEffort),
     ]);
-    let (_, classes) = watch::channel(Guarantees::new(GuaranteeLevel::AtMostOnce, routes));
+    let (_, guarantees) = watch::channel(Guarantees::new(GuaranteeLevel::AtMostOnce, routes));
     let options = AdminOptions {
         store,
         store_timeout: Duration::from_secs(5),
         metrics: PrometheusBuilder::new().build_recorder().handle(),
         readiness: ready,
-        guarantees: classes,
+        guarantees,
         access: watch::channel(access).1,
         recent: RecentMetrics::new(Arc::new(SystemClock)),
         node,

@@ -61,7 +61,7 @@ fn to_line(message: TapMessage, node: OwnerId) -> TapLine {
         identity: identity.as_ref().map(IdentityView::new),
         execution: AttemptSummary {
             attempt: attempt.map(|attempt| attempt.attempt),
-            follows: attempt.and_then(|attempt| attempt.previous_state).map(State::name).map(str::to_owned),
+            previous_state: attempt.and_then(|attempt| attempt.previous_state).map(State::name).map(str::to_owned),
         },
         durations: Durations::new(times.total, times.waited, times.executed),
     }))

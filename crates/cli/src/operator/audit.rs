@@ -29,7 +29,7 @@ pub(crate) async fn audit(
         cursor = Some(next);
     }
     if console.json {
-        return console.print_json(&AuditListView { audit: entries, next: None }).map(drop);
+        return console.print_json(&AuditListView { entries, next: None }).map(drop);
     }
     if entries.is_empty() {
         console.note("No audit entries match.");
@@ -43,7 +43,7 @@ fn render_table(entries: &[AuditView]) -> String {
     let header = ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "WHO", "FROM", "REASON"].map(str::to_owned);
     let or_dash = |text: Option<&str>| text.map_or_else(|| "-".to_owned(), escape);
     let rows = entries.iter().map(|entry| {
-        let swept = entry.deleted.zip(entry.lapsed);
+        let swept = entry.deleted.zip(entry.marked_unknown);
         [
             entry.at.clone(),
             entry.action.to_owned(),
@@ -53,10 +53,10 @@ fn render_table(entries: &[AuditView]) -> String {
                 Some((deleted, expired)) => format!("{deleted} deleted, {expired} marked unknown"),
                 None => or_dash(entry.after),
             },
-            escape(&entry.call),
+            escape(&entry.call_id),
             escape(&entry.via),
-            escape(&entry.who),
-            or_dash(entry.from.as_deref()),
+            escape(&entry.operator),
+            or_dash(entry.address.as_deref()),
             or_dash(entry.reason.as_deref()),
         ]
     });

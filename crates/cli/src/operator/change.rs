@@ -191,7 +191,13 @@ fn print(
 ) -> Result<(), CliError> {
     if console.json {
         let ids = ids.iter().take(MAX_LISTED_IDS).map(RecordId::to_string).collect();
-        console.print_json(&BulkResultView { matched, changed, ids, more: false, retry: action.retry_message() })?;
+        console.print_json(&BulkResultView {
+            matched,
+            changed,
+            ids,
+            has_more: false,
+            retry_message: action.retry_message(),
+        })?;
     } else {
         let lines: String = ids.iter().flat_map(|id| [id.to_string(), "\n".to_owned()]).collect();
         console.print(&lines)?;

@@ -23,7 +23,7 @@ pub(crate) async fn sweep(store: &dyn Store, operator: &Operator, console: &mut 
     if console.json {
         console.print_json(&totals)?;
     } else {
-        let rows = [("deleted", totals.deleted), ("lapsed", totals.lapsed)];
+        let rows = [("deleted", totals.deleted), ("lapsed", totals.marked_unknown)];
         console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))?;
     }
     Ok(())
@@ -53,12 +53,13 @@ fn render_table(view: &StatsView) -> String {
     let states = view.records.iter().map(|(state, number)| [(*state).to_owned(), number.to_string()]);
     let rest = [
         ("bytes", view.bytes.to_string()),
-        ("class", view.class.to_owned()),
+        ("class", view.guarantee.to_owned()),
         ("store", escape(&view.store)),
         ("version", view.version.clone()),
     ];
     let rest = rest.map(|(name, value)| [name.to_owned(), value]);
-    let levels = view.classes.iter().map(|(route, class)| [format!("class of {}", escape(route)), (*class).to_owned()]);
+    let levels =
+        view.route_guarantees.iter().map(|(route, class)| [format!("class of {}", escape(route)), (*class).to_owned()]);
     let declared = view.declared.iter().map(|(setting, value)| [format!("declared {setting}"), (*value).to_owned()]);
     let shadow = view.shadow.iter().map(|route| ["shadow route".to_owned(), escape(route)]);
     table(&states.chain(rest).chain(levels).chain(declared).chain(shadow).collect::<Vec<_>>())

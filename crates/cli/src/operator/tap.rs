@@ -136,14 +136,14 @@ fn print_line(line: &[u8], console: &mut Console<'_>) -> Result<bool, CliError> 
 fn format_event(event: &TapEvent) -> String {
     let TapEvent { time, request: summary, identity, execution, durations: times, node: _ } = event;
     let status = summary.status.map_or_else(|| "-".to_owned(), |status| status.to_string());
-    let mut notes = vec![format!("{:.1} ms", times.took_ms)];
+    let mut notes = vec![format!("{:.1} ms", times.total_ms)];
     if times.waited_ms > 0.0 {
         notes.push(format!("waited {:.1} ms", times.waited_ms));
     }
     if times.executed_ms > 0.0 {
         notes.push(format!("executed {:.1} ms", times.executed_ms));
     }
-    if let (Some(attempt), Some(previous)) = (execution.attempt, &execution.follows) {
+    if let (Some(attempt), Some(previous)) = (execution.attempt, &execution.previous_state) {
         notes.push(format!("attempt {attempt} after {previous}"));
     }
     notes.extend(summary.problem.clone());
