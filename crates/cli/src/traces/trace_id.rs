@@ -110,13 +110,13 @@ mod tests {
             let lines = output.text();
             let [in_scope, with_parent, outside] = lines.lines().collect::<Vec<_>>()[..] else { panic!("{lines}") };
             for line in [in_scope, with_parent] {
-                let (_, end) = line.split_once("trace_id").unwrap_or_else(|| panic!("{line}"));
+                let (_, end) = line.rsplit_once("trace_id").unwrap_or_else(|| panic!("{line}"));
                 let (before, after) = if json { ("\":\"", "\"}") } else { ("=", "") };
                 let id =
                     end.strip_prefix(before).and_then(|id| id.strip_suffix(after)).unwrap_or_else(|| panic!("{line}"));
                 assert_eq!(id.len(), 32, "{line}");
             }
-            assert!(!outside.contains("trace_id"), "{outside}");
+            assert!(!outside.replace(module_path!(), "").contains("trace_id"), "{outside}");
         }
     }
 }

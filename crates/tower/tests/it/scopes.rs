@@ -200,7 +200,7 @@ async fn custom_extractor_reads_extension() {
     assert_eq!(record.identity.scope().source(), "session");
     let response = harness.send(request_with(&[])).await;
     assert_eq!(problem(&response), Some("scope-missing"));
-    assert!(String::from_utf8_lossy(response.body()).contains("looked for session,"));
+    assert!(String::from_utf8_lossy(response.body()).contains("no value was found in session ("));
 }
 
 #[tokio::test(start_paused = true)]
