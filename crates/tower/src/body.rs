@@ -1,4 +1,9 @@
-//! Request and response body types.
+//! Request and response bodies, and the memory they use.
+
+pub(crate) mod budget;
+pub(crate) mod buffer;
+pub(crate) mod stream;
+pub(crate) mod trailers;
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -11,10 +11,11 @@ use oncekey_engine::{Engine, Settings};
 use oncekey_store::{Store, StoreError, SystemClock, TransactionalStore, change};
 use tower::{Layer as _, Service};
 
+use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::MemoryBudget;
 use crate::layer::IdempotencyLayer;
-use crate::route::{Route, RouteError, Routes};
+use crate::route::Route;
+use crate::route::table::{RouteError, Routes};
 
 /// Options for [`Oncekey::start`]. The defaults protect every POST, PUT, PATCH and DELETE that has a key.
 #[derive(Debug)]

@@ -8,55 +8,28 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response, request};
 use http_body::Body;
 use oncekey_core::Namespace;
-use oncekey_engine::Engine;
+use oncekey_engine::{Engine, ResumeFn};
 use tower::{Layer, Service};
 
+use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::MemoryBudget;
-use crate::context::RequestContext;
-use crate::fail_open;
-use crate::grpc;
-use crate::key::{KeyExtraction, extract_key};
-use crate::metrics::{OutcomeLabel, RouteMetrics};
-use crate::mismatches::MismatchTracker;
-use crate::operations::{self, OperationQuery};
-use crate::route::{Mode, Routes};
-use crate::shadow::{self, ShadowContext};
-use crate::spans::RequestSpan;
-use crate::tap::Taps;
+use crate::request::key::{KeyExtraction, extract_key};
+use crate::response::grpc;
+use crate::route::Mode;
+use crate::route::table::Routes;
+use crate::service::keyed::{RequestContext, resume};
+use crate::service::operations::{self, OperationQuery};
+use crate::service::shadow::{self, ShadowContext};
+use crate::service::{Shared, pass_through};
+use crate::telemetry::Observers;
+use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics};
+use crate::telemetry::spans::RequestSpan;
 
 /// Adds idempotency to a service. Clones share the engine, routes and memory budget.
 #[derive(Clone)]
 pub struct IdempotencyLayer {
     shared: Arc<Shared>,
 }
-
-/// Receivers of request outcomes, in addition to metrics.
-#[derive(Clone, Debug, Default)]
-pub struct Observers {
-    /// Mismatch counts by scope.
-    pub mismatches: MismatchTracker,
-    /// Subscribers to live request events.
-    pub taps: Taps,
-}
-
-#[derive(Clone)]
-pub(crate) struct Shared {
-    pub(crate) engine: Engine<Response<ResponseBody>>,
-    pub(crate) namespace: Namespace,
-    pub(crate) routes: Arc<Routes>,
-    /// Indexed like `routes`.
-    pub(crate) metrics: Arc<[RouteMetrics]>,
-    unprotected_metrics: Arc<RouteMetrics>,
-    pub(crate) observers: Observers,
-    pub(crate) budget: MemoryBudget,
-    /// The path prefix of the operation status endpoints.
-    pub(crate) operations_path: Arc<str>,
-    pub(crate) before_enqueue: Arc<EnqueueHook>,
-}
-
-/// See [`IdempotencyLayer::before_enqueue`].
-pub(crate) type EnqueueHook = dyn Fn(&mut request::Parts) + Send + Sync;
 
 impl IdempotencyLayer {
     /// Creates a layer for a running engine. This registers metrics, so install the metrics recorder first.
@@ -211,23 +184,18 @@ where
     }
 }
 
-/// Forwards a request unchanged and unbuffered.
-pub(crate) fn pass_through<S, B, R>(
-    mut inner: S,
-    request: Request<B>,
-) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
+impl<S, R> Idempotency<S>
 where
-    S: Service<Request<RequestBody>, Response = Response<R>>,
-    S::Future: Send + 'static,
-    B: Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BodyError>,
+    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
+    S::Future: Send,
+    S::Error: Into<BodyError>,
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    let response = inner.call(request.map(RequestBody::passthrough));
-    Box::pin(async move {
-        let mut response = response.await?;
-        fail_open::remove_marker(response.headers_mut());
-        Ok(response.map(ResponseBody::streaming))
-    })
+    /// Returns the callback for [`Engine::spawn_workers`](oncekey_engine::Engine::spawn_workers).
+    /// It runs queued operations on the inner service with this layer's routes.
+    pub fn resume(&self) -> ResumeFn<Response<ResponseBody>> {
+        let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
+        Arc::new(move |reserved| resume(&shared, inner.clone(), reserved))
+    }
 }

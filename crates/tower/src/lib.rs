@@ -58,47 +58,29 @@
 //! - The trailers of keyed requests are dropped. Response trailers are recorded.
 //! - A keyed gRPC call must send exactly one message. Its status is classified like the closest HTTP status.
 
-mod async_mode;
+// Each module imports only the modules before it in this order:
+// body, route, telemetry, response, request, service, layer, builder.
 mod body;
-mod budget;
-mod buffer;
 mod builder;
-mod context;
-mod deferred;
-mod execute;
-mod fail_open;
-mod fingerprint;
-mod grpc;
-mod inspect;
-mod key;
 mod layer;
-mod metrics;
-mod mismatches;
-mod operations;
-mod problem;
 mod request;
-mod request_body;
-mod responses;
-mod resume;
+mod response;
 mod route;
-mod scope;
-mod shadow;
-mod spans;
-mod stream;
-pub mod tap;
-mod trailers;
+mod service;
+mod telemetry;
 
-pub use async_mode::AsyncMode;
+pub use body::budget::MemoryBudget;
 pub use body::{BodyError, RequestBody, ResponseBody};
-pub use budget::MemoryBudget;
 pub use builder::{Oncekey, Options, StartError};
-pub use deferred::{CompletionHandle, DeferredResponse};
-pub use inspect::Inspection;
-pub use layer::{Idempotency, IdempotencyLayer, Observers};
-pub use metrics::outcomes;
-pub use mismatches::{MismatchTracker, ScopeMismatches};
-pub use problem::{ResponseOptions, problem_response};
-pub use route::{Mode, RequestRules, Route, RouteError, Routes};
-pub use scope::{InvalidScope, ScopeExtractor};
-pub use shadow::NotExecutedFlag;
-pub use spans::ReplaySpan;
+pub use layer::{Idempotency, IdempotencyLayer};
+pub use request::deferred::{CompletionHandle, DeferredResponse};
+pub use request::key::Inspection;
+pub use response::problem_response;
+pub use route::scope::{InvalidScope, ScopeExtractor};
+pub use route::table::{RouteError, Routes};
+pub use route::{AsyncMode, Mode, RequestRules, ResponseOptions, Route};
+pub use service::shadow::NotExecutedFlag;
+pub use telemetry::metrics::outcomes;
+pub use telemetry::mismatches::{MismatchTracker, ScopeMismatches};
+pub use telemetry::spans::ReplaySpan;
+pub use telemetry::{Observers, tap};

@@ -1,5 +1,9 @@
 //! Buffered keyed requests and their conversion to requests for the inner service.
 
+pub(crate) mod deferred;
+pub(crate) mod key;
+pub(crate) mod queue;
+
 use std::sync::Arc;
 
 use http::header::ACCEPT_ENCODING;
@@ -9,12 +13,13 @@ use oncekey_core::fingerprint::{Body, BodyTooLargeError, Fingerprint, Recipe, Re
 use oncekey_core::record::Origin;
 use oncekey_core::response::retain;
 use oncekey_engine::Attempt;
+use tokio::task::spawn_blocking;
 
 use crate::body::RequestBody;
-use crate::deferred::DeferredResponse;
-use crate::grpc;
-use crate::request_body::BufferedBody;
-use crate::responses::{OPERATION_ID, header_value};
+use crate::body::budget::{MemoryBudget, MemoryPermit};
+use crate::body::buffer::BufferedBody;
+use crate::request::deferred::DeferredResponse;
+use crate::response::{OPERATION_ID, grpc, header_value};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
 
@@ -98,5 +103,41 @@ impl KeyedRequest {
             Some(permit) => RequestBody::budgeted(bytes, Arc::clone(permit)),
             None => RequestBody::whole(bytes),
         }
+    }
+}
+
+/// Bodies up to this many bytes take a millisecond or two and are fingerprinted inline.
+const INLINE_LIMIT: u64 = 256 * 1024;
+
+/// Computes the fingerprint, on the blocking thread pool if the body is large.
+/// `decoding` holds the bytes needed to decode the body and their permit.
+///
+/// If the future is dropped, the permit is released when the blocking task ends. The body size
+/// limit keeps that delay short.
+pub(crate) async fn compute_fingerprint(
+    request: &Arc<KeyedRequest>,
+    recipe: &Recipe,
+    decoding: (u64, Option<MemoryPermit>),
+    budget: &MemoryBudget,
+) -> Result<Fingerprint, BodyTooLargeError> {
+    let (decoding, memory_permit) = decoding;
+    if decoding.max(request.body.bytes.len() as u64) <= INLINE_LIMIT {
+        return request.fingerprint(recipe);
+    }
+    let (request, recipe, cpu_permit) =
+        (Arc::clone(request), recipe.clone(), budget.acquire_fingerprint_permit().await);
+    let task = spawn_blocking(move || {
+        let fingerprint = request.fingerprint(&recipe);
+        drop((memory_permit, cpu_permit));
+        fingerprint
+    });
+    match task.await {
+        Ok(fingerprint) => fingerprint,
+        Err(error) => match error.try_into_panic() {
+            // Propagate the panic as if the work had run inline.
+            Ok(panic) => std::panic::resume_unwind(panic),
+            // The runtime is shutting down and will drop this task.
+            Err(_) => std::future::pending().await,
+        },
     }
 }

@@ -3,21 +3,19 @@
 //! Without subscribers, the cost is one atomic load per request. A slow subscriber never delays
 //! requests. The application is responsible for access control and presentation.
 
-mod event_builder;
-
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use http::{Method, StatusCode};
+use http::{Method, Request, StatusCode};
 use oncekey_core::problem::Code;
 use oncekey_core::{Identity, State, Timestamp};
+use oncekey_engine::{Attempt, Stopwatch};
 use oncekey_store::{Clock, SystemClock};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::mpsc;
-
-pub(crate) use event_builder::EventBuilder;
+use tokio::time::Instant;
 
 /// Limited because every request runs the filter of every tap.
 const MAX_TAPS: usize = 8;
@@ -172,16 +170,16 @@ impl Taps {
         self.0.any_open.store(!registry.taps.is_empty(), Ordering::Relaxed);
     }
 
-    pub(crate) fn is_any_open(&self) -> bool {
+    fn is_any_open(&self) -> bool {
         self.0.any_open.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn now(&self) -> Timestamp {
+    fn now(&self) -> Timestamp {
         self.0.clock.now()
     }
 
     /// Never waits for a subscriber.
-    pub(crate) fn publish(&self, event: &RequestEvent) {
+    fn publish(&self, event: &RequestEvent) {
         for tap in &self.0.registry.read().taps {
             if (tap.filter)(event) {
                 tap.send(event.clone());
@@ -262,6 +260,79 @@ impl Tap {
 impl Drop for Tap {
     fn drop(&mut self) {
         self.taps.close(self.id);
+    }
+}
+
+/// Collects the data for an event while a request is handled.
+pub(crate) struct EventBuilder {
+    taps: Taps,
+    started: Instant,
+    method: Method,
+    path: String,
+    partial: Mutex<PartialEvent>,
+}
+
+#[derive(Default)]
+struct PartialEvent {
+    identity: Option<Identity>,
+    response: ResponseSummary,
+    execution: Option<ExecutionSummary>,
+    /// Wait time and execution time.
+    stopwatches: Option<[Arc<Stopwatch>; 2]>,
+}
+
+impl EventBuilder {
+    /// Returns `None` if no tap is open.
+    pub(crate) fn start<B>(request: &Request<B>, taps: &Taps) -> Option<Arc<Self>> {
+        taps.is_any_open().then(|| {
+            Arc::new(Self {
+                taps: taps.clone(),
+                started: Instant::now(),
+                method: request.method().clone(),
+                path: request.uri().path().to_owned(),
+                partial: Mutex::default(),
+            })
+        })
+    }
+
+    pub(crate) fn set_identity(&self, identity: &Identity) {
+        self.partial.lock().identity = Some(identity.clone());
+    }
+
+    pub(crate) fn set_stopwatches(&self, waited: &Arc<Stopwatch>, executed: &Arc<Stopwatch>) {
+        self.partial.lock().stopwatches = Some([Arc::clone(waited), Arc::clone(executed)]);
+    }
+
+    pub(crate) fn set_attempt(&self, attempt: &Attempt) {
+        self.partial.lock().execution =
+            Some(ExecutionSummary { attempt: attempt.number, previous_state: attempt.previous_state });
+    }
+
+    pub(crate) fn set_problem(&self, code: Code, status: StatusCode) {
+        self.partial.lock().response = ResponseSummary { status: Some(status), problem: Some(code) };
+    }
+
+    pub(crate) fn set_status(&self, status: StatusCode) {
+        self.partial.lock().response.status = Some(status);
+    }
+
+    pub(crate) fn publish(&self, route: &str, outcome: &'static str) {
+        let partial = self.partial.lock();
+        let spent = |index: usize| partial.stopwatches.as_ref().map(|both| both[index].elapsed()).unwrap_or_default();
+        let timings = Timings { total: self.started.elapsed(), waited: spent(0), executed: spent(1) };
+        let event = RequestEvent {
+            at: self.taps.now(),
+            route: route.to_owned(),
+            outcome,
+            method: self.method.clone(),
+            path: self.path.clone(),
+            identity: partial.identity.clone(),
+            response: partial.response,
+            execution: partial.execution,
+            timings,
+        };
+        drop(partial);
+        self.taps.publish(&event);
     }
 }
 

@@ -11,25 +11,24 @@ use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, Identity, RecordId, RecordedResponse};
 use oncekey_engine::{Call, CallOutcome, ExecutionMode, FailOpenHandler, FailOpenResult, Handler, Stopwatch};
+use oncekey_store::ReservedOperation;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tower::Service;
 
-use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::execute::Executor;
-use crate::fail_open;
-use crate::fingerprint;
-use crate::grpc;
-use crate::key::SentKey;
-use crate::layer::Shared;
-use crate::metrics::{OutcomeLabel, RouteMetrics};
-use crate::problem::problem_response;
-use crate::request::{KeyedRequest, forwarded_key_headers};
-use crate::request_body::{self, BodyLimits};
-use crate::responses;
+use crate::body::buffer::{self, BodyLimits, BufferedBody};
+use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
+use crate::request::queue::{decode_request, encode_request, should_enqueue};
+use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers};
+use crate::response::{
+    SentKey, accepted_response, add_fail_open_marker, add_identity_headers, fail_open_problem, grpc, problem_response,
+    replay_response,
+};
 use crate::route::Route;
-use crate::spans::{ReplaySpan, RequestSpan};
-use crate::trailers;
+use crate::service::Shared;
+use crate::service::execute::Executor;
+use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics};
+use crate::telemetry::spans::{ReplaySpan, RequestSpan};
 
 pub(crate) struct RequestContext {
     pub(crate) shared: Arc<Shared>,
@@ -85,11 +84,11 @@ impl RequestContext {
         let read_timeout = route.policy.timing.answer_timeout;
         let max = route.rules.max_request;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
-        let (body, decode_permit) =
-            match request_body::read(body, limits, self.shared.budget.requests(), read_timeout).await {
-                Ok(buffered) => buffered,
-                Err(problem) => return self.problem(&problem, Some(&sent)),
-            };
+        let (body, decode_permit) = match buffer::read(body, limits, self.shared.budget.requests(), read_timeout).await
+        {
+            Ok(buffered) => buffered,
+            Err(problem) => return self.problem(&problem, Some(&sent)),
+        };
         if self.is_grpc
             && let Some(problem) = grpc::check_single_message(&body.bytes)
         {
@@ -103,7 +102,7 @@ impl RequestContext {
         let forwarded = forwarded_key_headers(&route.rules.forward_key_as, &identity);
         let request = Arc::new(KeyedRequest { head, body, max_decoded: max, forwarded });
         let decoding = (limits.decoding, decode_permit);
-        let fingerprint = fingerprint::compute(&request, &route.rules.recipe, decoding, &self.shared.budget).await;
+        let fingerprint = compute_fingerprint(&request, &route.rules.recipe, decoding, &self.shared.budget).await;
         let Ok(fingerprint) = fingerprint else {
             return self.problem(&Problem::decoded_too_large(max), Some(&sent));
         };
@@ -133,7 +132,31 @@ impl RequestContext {
         response
     }
 
-    pub(crate) fn build_call<S, R>(
+    /// Returns the execution mode and whether `Prefer: respond-async` was applied. gRPC has no
+    /// equivalent of 202, so its calls are never queued.
+    fn execution_mode(&self, request: &KeyedRequest) -> (ExecutionMode, bool) {
+        let (enqueue, prefers_async) = should_enqueue(self.route(), &request.head.headers);
+        if !enqueue || self.is_grpc {
+            return (ExecutionMode::Immediate, false);
+        }
+        let mut head = request.head.clone();
+        (self.shared.before_enqueue)(&mut head);
+        (ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes)), prefers_async)
+    }
+
+    fn accepted_response(
+        &self,
+        newly_queued: bool,
+        sent: &SentKey,
+        id: RecordId,
+        prefers_async: bool,
+    ) -> (OutcomeLabel, Response<ResponseBody>) {
+        let mut response = accepted_response(self.route(), &self.shared.operations_path, id, prefers_async);
+        add_identity_headers(response.headers_mut(), sent, id);
+        (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
+    }
+
+    fn build_call<S, R>(
         &self,
         inner: S,
         request: Arc<KeyedRequest>,
@@ -201,11 +224,11 @@ impl RequestContext {
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let (outcome, problem) = match result {
             CallOutcome::Executed { mut first, class } => {
-                responses::add_identity_headers(first.headers_mut(), sent, id);
+                add_identity_headers(first.headers_mut(), sent, id);
                 return (outcome_label(class), first);
             }
             CallOutcome::Started { mut first } => {
-                responses::add_identity_headers(first.headers_mut(), sent, id);
+                add_identity_headers(first.headers_mut(), sent, id);
                 return (OutcomeLabel::Accepted, first);
             }
             CallOutcome::Replayed { response: recorded, waited, retryable } => {
@@ -254,7 +277,7 @@ impl RequestContext {
         if recorded.body == RecordedBody::NotStored && retryable {
             return Err(Problem::new(Code::InProgress));
         }
-        responses::replay(recorded, self.shared.budget.responses(), Some(sent), id)
+        replay_response(recorded, self.shared.budget.responses(), Some(sent), id)
     }
 
     fn fail_open_response(
@@ -264,10 +287,10 @@ impl RequestContext {
     ) -> Response<ResponseBody> {
         let mut response = match result {
             FailOpenResult::Responded(response) => response,
-            FailOpenResult::NotExecuted(_) => self.problem(&fail_open::problem(false), None),
-            FailOpenResult::Ambiguous(_) => self.problem(&fail_open::problem(true), None),
+            FailOpenResult::NotExecuted(_) => self.problem(&fail_open_problem(false), None),
+            FailOpenResult::Ambiguous(_) => self.problem(&fail_open_problem(true), None),
         };
-        fail_open::add_marker(response.headers_mut(), sent);
+        add_fail_open_marker(response.headers_mut(), sent);
         response
     }
 
@@ -303,4 +326,35 @@ const fn outcome_label(class: ResponseClass) -> OutcomeLabel {
         ResponseClass::Failed => OutcomeLabel::Failed,
         ResponseClass::Unknown => OutcomeLabel::Unknown,
     }
+}
+
+/// Rebuilds the engine call for a queued request.
+pub(crate) fn resume<S, R>(
+    shared: &Arc<Shared>,
+    inner: S,
+    reserved: &ReservedOperation,
+) -> Result<Call<Response<ResponseBody>>, String>
+where
+    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
+    S::Future: Send,
+    S::Error: Into<BodyError>,
+    R: Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<BodyError>,
+{
+    let record = &reserved.snapshot.record;
+    if *record.identity.namespace() != shared.namespace {
+        return Err(format!("the operation belongs to namespace `{}`", record.identity.namespace().as_str()));
+    }
+    let (head, body) = decode_request(&reserved.request).ok_or("the queued request has an unsupported format")?;
+    let route_index =
+        shared.routes.find(&head.method, head.uri.path()).ok_or("the queued request no longer matches a route")?;
+    let rules = &shared.routes.get(route_index).rules;
+    let forwarded = forwarded_key_headers(&rules.forward_key_as, &record.identity);
+    let body = BufferedBody { bytes: body, permit: None };
+    let request = Arc::new(KeyedRequest { head, body, max_decoded: rules.max_request, forwarded });
+    let context = RequestContext { shared: Arc::clone(shared), route_index, is_grpc: false, span: RequestSpan::none() };
+    let (waited, execution_timer) = context.metrics().stopwatches();
+    let call =
+        context.build_call(inner, request, record.identity.clone(), record.fingerprint.clone(), &execution_timer);
+    Ok(Call { wait_timer: waited, ..call })
 }

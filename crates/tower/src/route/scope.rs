@@ -1,12 +1,10 @@
 //! Scope extraction (protocol rules S1 and S2).
 
-mod cookie;
-
 use std::fmt;
 use std::sync::Arc;
 
-use http::header::AUTHORIZATION;
-use http::{HeaderName, HeaderValue, request};
+use http::header::{AUTHORIZATION, COOKIE};
+use http::{HeaderMap, HeaderName, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Scope, ScopeError, ScopeSource};
 
@@ -92,7 +90,7 @@ impl From<ScopeSource> for ScopeExtractor {
         let name = source.to_string();
         Self::new(&name, move |head| match &source {
             ScopeSource::Header(header_name) => header(head, header_name, &source),
-            ScopeSource::Cookie(name) => Ok(cookie::value(&head.headers, name)?.map(Scope::digest)),
+            ScopeSource::Cookie(name) => Ok(cookie(&head.headers, name)?.map(Scope::digest)),
             ScopeSource::Authorization => authorization(head),
             ScopeSource::Static(value) => Ok(Some(value.to_string())),
         })
@@ -100,7 +98,7 @@ impl From<ScopeSource> for ScopeExtractor {
 }
 
 /// Returns the scope from the first extractor that finds one.
-pub(crate) fn extract(head: &request::Parts, extractors: &[ScopeExtractor]) -> Result<Scope, Problem> {
+pub(crate) fn extract_scope(head: &request::Parts, extractors: &[ScopeExtractor]) -> Result<Scope, Problem> {
     for extractor in extractors {
         if let Some(scope) = extractor.scope(head)? {
             return Ok(scope);
@@ -138,4 +136,29 @@ fn single_header<'a>(
         }
         (value, None) => Ok(value),
     }
+}
+
+/// Returns the raw value of a cookie, or `None` if it is missing or empty.
+///
+/// Parsing (RFC 6265) is as lenient as in common servers, so that oncekey and the upstream cannot
+/// see different values for the same name.
+///
+/// HTTP/2 may split cookies across several headers. A repeated name is always rejected, because
+/// servers disagree on which value to use.
+fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a [u8]>, InvalidScope> {
+    let pairs = headers.get_all(COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let mut values =
+        pairs.filter_map(split_cookie).filter(|(found, _)| *found == name.as_bytes()).map(|(_, value)| value);
+    match (values.next(), values.next()) {
+        (_, Some(_)) => Err(InvalidScope::new(format!(
+            "The request has multiple `{name}` cookies, possibly for different paths; send only one."
+        ))),
+        (value, None) => Ok(value.filter(|value| !value.is_empty())),
+    }
+}
+
+/// Splits a cookie into its trimmed name and value. Returns `None` if there is no `=`.
+fn split_cookie(pair: &[u8]) -> Option<(&[u8], &[u8])> {
+    let equals = pair.iter().position(|byte| *byte == b'=')?;
+    Some((pair[..equals].trim_ascii(), pair[equals + 1..].trim_ascii()))
 }

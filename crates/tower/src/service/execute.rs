@@ -11,22 +11,20 @@ use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass, Timing};
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
 use oncekey_core::{RecordId, TraceContext};
-use oncekey_engine::{Attempt, ExecutionResult, NotExecuted};
+use oncekey_engine::{Attempt, ExecutionResult, FailOpenResult, NotExecuted};
 use oncekey_store::DeferredHandler;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::{Service, ServiceExt};
 
-use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
-use crate::buffer::BodyBuffer;
-use crate::deferred::DeferredResponse;
-use crate::grpc;
+use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
+use crate::body::buffer::BodyBuffer;
+use crate::body::stream::{BufferedPrefix, stream};
+use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
 use crate::request::KeyedRequest;
-use crate::responses;
-use crate::stream::{BufferedPrefix, stream};
-use crate::trailers;
+use crate::request::deferred::DeferredResponse;
+use crate::response::{grpc, original_response};
 
 /// How long before the execution deadline to stop buffering. See `buffer_deadline`.
 const DEADLINE_MARGIN: Duration = Duration::from_secs(1);
@@ -83,6 +81,40 @@ impl<S> Executor<S> {
         self.buffer_response(response_head, body, deadline).await
     }
 
+    /// Fails open: sends the request once without a claim and streams the response (protocol rule D1).
+    pub(crate) async fn forward<R>(
+        self: Arc<Self>,
+        request: Arc<KeyedRequest>,
+        timing: Timing,
+    ) -> FailOpenResult<Response<ResponseBody>>
+    where
+        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+        R: Body<Data = Bytes> + Send + 'static,
+        R::Error: Into<BodyError>,
+    {
+        let mut service = self.service.lock().clone();
+        if let Err(proof) = wait_ready(&mut service, &timing).await {
+            return FailOpenResult::NotExecuted(proof);
+        }
+        let response = match service.call(request.build_fail_open()).await {
+            Ok(response) => response,
+            Err(error) => {
+                let error = error.into();
+                return match NotExecuted::find(&*error) {
+                    Some(proof) => FailOpenResult::NotExecuted(proof.clone()),
+                    None => FailOpenResult::Ambiguous(error_chain(&*error)),
+                };
+            }
+        };
+        let (mut head, body) = response.into_parts();
+        strip_hop_by_hop(&mut head.headers);
+        strip_reserved(&mut head.headers, &self.key_header);
+        let body = trailers::filter_body(body, self.key_header.clone());
+        FailOpenResult::Responded(original_response(head, ResponseBody::streaming(body)))
+    }
+
     /// Defers building the response to the transaction. The body is already allocated by then, so
     /// it is charged to the budget only if it fits.
     fn defer(
@@ -135,7 +167,7 @@ impl<S> Executor<S> {
             ResponseHead::new(head, context).into_buffered(bytes, HeaderMap::new(), permit)
         };
         ExecutionResult::Continuing {
-            first: responses::original(response_head.head, ResponseBody::streaming(body)),
+            first: original_response(response_head.head, ResponseBody::streaming(body)),
             rest: Box::pin(rest),
         }
     }
@@ -233,7 +265,7 @@ struct BudgetTimeout;
 
 /// Waits up to `answer_timeout` for the service to be ready. The service has not been called yet,
 /// so a failure proves that nothing executed.
-pub(crate) async fn wait_ready<S>(service: &mut S, timing: &Timing) -> Result<(), NotExecuted>
+async fn wait_ready<S>(service: &mut S, timing: &Timing) -> Result<(), NotExecuted>
 where
     S: Service<Request<RequestBody>>,
     S::Error: Into<BodyError>,
@@ -342,7 +374,7 @@ impl ResponseHead {
             None => ResponseBody::whole(bytes),
         };
         ExecutionResult::Responded {
-            first: responses::original(self.head, body.with_trailers(trailers)),
+            first: original_response(self.head, body.with_trailers(trailers)),
             response,
             class,
         }
@@ -360,12 +392,7 @@ impl ResponseHead {
     {
         let (class, response) = (self.classify(None), self.to_recorded(RecordedBody::NotStored));
         let (body, rest) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);
-        ExecutionResult::Streaming {
-            first: responses::original(self.head, body),
-            response,
-            class,
-            rest: Box::pin(rest),
-        }
+        ExecutionResult::Streaming { first: original_response(self.head, body), response, class, rest: Box::pin(rest) }
     }
 }
 
@@ -378,7 +405,7 @@ fn classify_error<A>(error: &(dyn std::error::Error + Send + Sync + 'static)) ->
 }
 
 /// Formats an error and its sources on one line.
-pub(crate) fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
+fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
     let causes = std::iter::successors(error.source(), |cause| cause.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

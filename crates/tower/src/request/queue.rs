@@ -1,37 +1,13 @@
-//! Asynchronous requests: the `Prefer` header, the 202 response and the queue encoding (protocol
-//! rules L1 and L2).
+//! The `Prefer` header and the encoding of queued requests (protocol rules L1 and L2).
 
 use bytes::{Buf, BufMut, Bytes};
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION, RETRY_AFTER};
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, StatusCode, Uri, Version, request};
-use oncekey_core::RecordId;
-use oncekey_engine::ExecutionMode;
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, Version, request};
 use oncekey_store::QueuedRequest;
 
-use crate::body::ResponseBody;
-use crate::context::RequestContext;
-use crate::key::SentKey;
-use crate::metrics::OutcomeLabel;
-use crate::problem::retry_after_value;
-use crate::request::KeyedRequest;
-use crate::responses::{OPERATION_ID, add_identity_headers, header_value};
-use crate::route::Route;
+use crate::response::RESPOND_ASYNC;
+use crate::route::{AsyncMode, Route};
 
 const PREFER: HeaderName = HeaderName::from_static("prefer");
-pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
-const RESPOND_ASYNC: &str = "respond-async";
-
-/// Selects which requests of a route are queued for a worker.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum AsyncMode {
-    /// Execute every request immediately.
-    #[default]
-    Never,
-    /// Queue requests that send `Prefer: respond-async`.
-    Allowed,
-    /// Queue every keyed request.
-    Always,
-}
 
 /// Returns the first value of an RFC 7240 preference, or an empty string if it has no value.
 pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
@@ -47,55 +23,6 @@ pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a
 pub(crate) fn should_enqueue(route: &Route, headers: &HeaderMap) -> (bool, bool) {
     let prefers_async = route.is_async() && preference(headers, RESPOND_ASYNC).is_some();
     (prefers_async || route.async_mode == AsyncMode::Always, prefers_async)
-}
-
-/// Builds the 202 response that tells the client where and when to poll.
-pub(crate) fn accepted_response(
-    route: &Route,
-    operations_path: &str,
-    id: RecordId,
-    prefers_async: bool,
-) -> Response<ResponseBody> {
-    let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);
-    let mut response = Response::new(ResponseBody::whole(body.into()));
-    *response.status_mut() = StatusCode::ACCEPTED;
-    let headers = response.headers_mut();
-    headers.clone_from(&route.response_options.headers);
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(LOCATION, header_value(format_args!("{operations_path}/{id}")));
-    headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
-    headers.insert(OPERATION_ID, header_value(id));
-    if prefers_async {
-        headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
-    }
-    response
-}
-
-impl RequestContext {
-    /// Returns the execution mode and whether `Prefer: respond-async` was applied. gRPC has no
-    /// equivalent of 202, so its calls are never queued.
-    pub(crate) fn execution_mode(&self, request: &KeyedRequest) -> (ExecutionMode, bool) {
-        let (enqueue, prefers_async) = should_enqueue(self.route(), &request.head.headers);
-        if !enqueue || self.is_grpc {
-            return (ExecutionMode::Immediate, false);
-        }
-        let mut head = request.head.clone();
-        (self.shared.before_enqueue)(&mut head);
-        (ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes)), prefers_async)
-    }
-
-    pub(crate) fn accepted_response(
-        &self,
-        newly_queued: bool,
-        sent: &SentKey,
-        id: RecordId,
-        prefers_async: bool,
-    ) -> (OutcomeLabel, Response<ResponseBody>) {
-        let mut response = accepted_response(self.route(), &self.shared.operations_path, id, prefers_async);
-        add_identity_headers(response.headers_mut(), sent, id);
-        (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
-    }
 }
 
 /// Increment this when the encoding changes, so that requests queued before an upgrade can still be decoded.

@@ -1,19 +1,14 @@
 //! Extracts the idempotency key and scope from a request.
 
 use http::header::UPGRADE;
-use http::{HeaderMap, HeaderName, HeaderValue, request};
+use http::{HeaderMap, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Identity, Key, Namespace};
 
-use crate::route::RequestRules;
-use crate::scope;
-
-/// The key header exactly as the client sent it.
-#[derive(Clone)]
-pub(crate) struct SentKey {
-    pub(crate) header: HeaderName,
-    pub(crate) value: HeaderValue,
-}
+use crate::response::SentKey;
+use crate::route::scope::extract_scope;
+use crate::route::table::Routes;
+use crate::route::{RequestRules, Route};
 
 pub(crate) enum KeyExtraction {
     /// The key is optional and absent.
@@ -46,7 +41,7 @@ pub(crate) fn extract_key(head: &request::Parts, rules: &RequestRules, namespace
         let detail = "A request with an idempotency key cannot switch protocols; send it without an upgrade.";
         return KeyExtraction::Rejected(Problem::with_detail(Code::RequestInvalid, detail), Some(sent));
     }
-    match scope::extract(head, &rules.scope) {
+    match extract_scope(head, &rules.scope) {
         Ok(scope) => KeyExtraction::Keyed { identity: Identity::new(namespace.clone(), scope, key), sent },
         Err(problem) => KeyExtraction::Rejected(problem, Some(sent)),
     }
@@ -62,4 +57,30 @@ fn requests_upgrade(headers: &HeaderMap) -> bool {
         let name = protocol.split(|byte| *byte == b'/').next().unwrap_or_default();
         !protocol.is_empty() && !name.eq_ignore_ascii_case(b"h2c") && !name.eq_ignore_ascii_case(b"http")
     })
+}
+
+/// How the layer would handle a request, based on its head alone.
+#[derive(Debug)]
+pub enum Inspection<'a> {
+    /// The request matches no route and passes through.
+    Unprotected,
+    /// The request omits the route's optional key and passes through.
+    NoKey(&'a Route),
+    /// The request is rejected. Includes the key as sent, if it is valid.
+    Rejected(&'a Route, Problem, Option<HeaderValue>),
+    /// The request is keyed and refers to this record.
+    Keyed(&'a Route, Identity),
+}
+
+impl Routes {
+    /// Returns how the layer would handle a request with this head.
+    pub fn inspect(&self, head: &request::Parts, namespace: &Namespace) -> Inspection<'_> {
+        let Some(index) = self.find(&head.method, head.uri.path()) else { return Inspection::Unprotected };
+        let route = self.get(index);
+        match extract_key(head, &route.rules, namespace) {
+            KeyExtraction::NoKey => Inspection::NoKey(route),
+            KeyExtraction::Rejected(problem, sent) => Inspection::Rejected(route, problem, sent.map(|sent| sent.value)),
+            KeyExtraction::Keyed { identity, .. } => Inspection::Keyed(route, identity),
+        }
+    }
 }

@@ -4,16 +4,16 @@
 //! it ends. Neither is delayed. If the copy exceeds the memory budget, the request is counted as
 //! missed.
 
-mod bodies;
-
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use http::{HeaderMap, Request, Response, StatusCode, request};
-use http_body::Body;
+use http::{HeaderMap, Request, Response, StatusCode, request, response};
+use http_body::{Body, Frame, SizeHint};
 use oncekey_core::Identity;
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
@@ -22,19 +22,15 @@ use oncekey_engine::{NotExecuted, PendingObservation, ShadowOutcome, ShadowReque
 use parking_lot::Mutex;
 use tower::Service;
 
+use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT};
+use crate::body::buffer::{BodyBuffer, BufferedBody};
 use crate::body::{BodyError, RequestBody, ResponseBody};
-use crate::budget::MemoryPermit;
-use crate::execute;
-use crate::fail_open;
-use crate::fingerprint;
-use crate::grpc;
-use crate::key::KeyExtraction;
-use crate::layer::{self, Shared};
-use crate::request::KeyedRequest;
-use crate::request_body::BufferedBody;
+use crate::request::key::KeyExtraction;
+use crate::request::{KeyedRequest, compute_fingerprint};
+use crate::response::{grpc, remove_fail_open_marker};
 use crate::route::Route;
-use crate::tap::EventBuilder;
-use bodies::{ObservedBody, TeeBody};
+use crate::service::{Shared, execute, pass_through};
+use crate::telemetry::tap::EventBuilder;
 
 /// A request extension that lets the inner service report in shadow mode that nothing executed.
 ///
@@ -89,11 +85,11 @@ where
         KeyExtraction::Keyed { identity, .. } => identity,
         KeyExtraction::NoKey => {
             context.count(ShadowOutcome::Pass);
-            return layer::pass_through(inner, request);
+            return pass_through(inner, request);
         }
         KeyExtraction::Rejected(problem, _) => {
             context.count(ShadowOutcome::Reject(problem.code));
-            return layer::pass_through(inner, request);
+            return pass_through(inner, request);
         }
     };
     let observer = RequestObserver::new(context, identity, &request);
@@ -105,7 +101,7 @@ where
         match response.await {
             Ok(response) => {
                 let (mut head, body) = response.into_parts();
-                fail_open::remove_marker(&mut head.headers);
+                remove_fail_open_marker(&mut head.headers);
                 let body = ObservedBody::wrap(&head, body, observer);
                 Ok(Response::from_parts(head, body))
             }
@@ -130,7 +126,7 @@ fn proves_not_executed<E: 'static>(error: &E) -> bool {
 }
 
 /// Tracks a keyed request and its response as they stream through the layer.
-pub(crate) struct RequestObserver {
+struct RequestObserver {
     context: ShadowContext,
     identity: Identity,
     head: request::Parts,
@@ -198,7 +194,7 @@ impl RequestObserver {
             origin,
             policy: Arc::clone(policy),
             fingerprint: Box::pin(async move {
-                let result = fingerprint::compute(&request, &recipe, (decoding, decode_permit), &budget).await;
+                let result = compute_fingerprint(&request, &recipe, (decoding, decode_permit), &budget).await;
                 result.map_err(|_| Code::BodyTooLarge)
             }),
             refingerprint: Arc::new(move |recipe| {
@@ -249,5 +245,207 @@ impl Drop for RequestObserver {
     fn drop(&mut self) {
         // Covers a client that disconnects during the upload.
         self.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
+    }
+}
+
+/// Copies a request body as it streams, unless it exceeds the size limit or the memory budget.
+struct TeeBody<B> {
+    inner: Pin<Box<B>>,
+    observer: Arc<RequestObserver>,
+    copy: Option<BodyCopy>,
+}
+
+struct BodyCopy {
+    buffer: BodyBuffer,
+    permit: Option<MemoryPermit>,
+    max: u64,
+    /// The length that the sender declared.
+    exact: Option<u64>,
+    min: u64,
+}
+
+impl<B> TeeBody<B>
+where
+    B: Body<Data = Bytes> + Send + 'static,
+    B::Error: Into<BodyError>,
+{
+    fn wrap(body: B, observer: Arc<RequestObserver>) -> RequestBody {
+        if body.is_end_stream() {
+            observer.on_request_end(Bytes::new(), None);
+            return RequestBody::whole(Bytes::new());
+        }
+        let (hint, max) = (body.size_hint(), observer.route().rules.max_request);
+        let copy =
+            BodyCopy { buffer: BodyBuffer::new(None, max), permit: None, max, exact: hint.exact(), min: hint.lower() };
+        RequestBody::streaming(Self { inner: Box::pin(body), observer, copy: Some(copy) })
+    }
+}
+
+impl<B> TeeBody<B> {
+    fn on_data(&mut self, chunk: &[u8]) {
+        let Some(copy) = &mut self.copy else { return };
+        if let Err(outcome) = copy.push(chunk, &self.observer) {
+            self.copy = None;
+            self.observer.finish_early(outcome);
+        }
+    }
+
+    fn on_end(&mut self) {
+        let Some(mut copy) = self.copy.take() else { return };
+        if copy.permit.is_none()
+            && let Err(outcome) = copy.reserve(copy.buffer.len(), &self.observer)
+        {
+            return self.observer.finish_early(outcome);
+        }
+        if copy.buffer.len() < copy.min {
+            return self.observer.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
+        }
+        self.observer.on_request_end(copy.buffer.into_bytes(), copy.permit);
+    }
+}
+
+impl BodyCopy {
+    fn reserve(&mut self, bytes: u64, observer: &RequestObserver) -> Result<(), ShadowOutcome> {
+        self.permit = observer.context.shared.budget.shadow().try_acquire(bytes).map_err(|_| ShadowOutcome::Missed)?;
+        Ok(())
+    }
+
+    fn is_complete(&self) -> bool {
+        self.exact == Some(self.buffer.len())
+    }
+
+    fn push(&mut self, chunk: &[u8], observer: &RequestObserver) -> Result<(), ShadowOutcome> {
+        let len = self.buffer.len() + chunk.len() as u64;
+        if len.max(self.min) > self.max {
+            return Err(ShadowOutcome::Reject(Code::BodyTooLarge));
+        }
+        if self.permit.is_none() && (self.exact.is_some() || len > SMALL_BODY_LIMIT) {
+            self.reserve(self.exact.unwrap_or(self.max), observer)?;
+        }
+        self.buffer.push(chunk);
+        Ok(())
+    }
+}
+
+impl<B> Body for TeeBody<B>
+where
+    B: Body<Data = Bytes>,
+{
+    type Data = Bytes;
+    type Error = B::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        let frame = ready!(self.inner.as_mut().poll_frame(cx));
+        match &frame {
+            Some(Ok(frame)) => {
+                if let Some(data) = frame.data_ref() {
+                    self.on_data(data);
+                }
+                // A consumer that knows the length may not poll again after the last byte.
+                if self.inner.is_end_stream() || self.copy.as_ref().is_some_and(BodyCopy::is_complete) {
+                    self.on_end();
+                }
+            }
+            None => self.on_end(),
+            Some(Err(_)) => {
+                self.copy = None;
+                self.observer.finish_early(ShadowOutcome::Reject(Code::RequestInvalid));
+            }
+        }
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.inner.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.inner.size_hint()
+    }
+}
+
+/// Notifies the observer when a response body ends.
+struct ObservedBody<R> {
+    inner: Pin<Box<R>>,
+    /// The bytes remaining, according to the declared length.
+    remaining: Option<u64>,
+    pending: Option<PendingResponse>,
+}
+
+struct PendingResponse {
+    observer: Arc<RequestObserver>,
+    status: StatusCode,
+    headers: HeaderMap,
+}
+
+impl<R> ObservedBody<R>
+where
+    R: Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<BodyError>,
+{
+    fn wrap(head: &response::Parts, body: R, observer: Arc<RequestObserver>) -> ResponseBody {
+        let (status, headers) = (head.status, head.headers.clone());
+        let is_streamed = observer.should_stream(&headers, &body);
+        let pending = PendingResponse { observer, status, headers };
+        if is_streamed || body.is_end_stream() {
+            pending.finish(None);
+            return ResponseBody::streaming(body);
+        }
+        let remaining = body.size_hint().exact();
+        ResponseBody::streaming(Self { inner: Box::pin(body), remaining, pending: Some(pending) })
+    }
+}
+
+impl PendingResponse {
+    fn finish(self, trailers: Option<&HeaderMap>) {
+        self.observer.on_response_end(self.observer.classify(self.status, &self.headers, trailers));
+    }
+}
+
+impl<R> Body for ObservedBody<R>
+where
+    R: Body<Data = Bytes>,
+{
+    type Data = Bytes;
+    type Error = R::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, R::Error>>> {
+        let frame = ready!(self.inner.as_mut().poll_frame(cx));
+        if let (Some(remaining), Some(Ok(frame))) = (&mut self.remaining, &frame) {
+            *remaining = remaining.saturating_sub(frame.data_ref().map_or(0, Bytes::len) as u64);
+        }
+        let ended = match &frame {
+            Some(Ok(frame)) => frame.is_trailers() || self.remaining == Some(0) || self.inner.is_end_stream(),
+            None | Some(Err(_)) => true,
+        };
+        // Report before yielding the last frame, so that an immediate retry sees the outcome.
+        if ended && let Some(pending) = self.pending.take() {
+            match &frame {
+                Some(Err(_)) => {
+                    let declared = pending.observer.declared_outcome(&pending.headers);
+                    pending.observer.on_response_end(declared.unwrap_or(ResponseClass::Unknown));
+                }
+                Some(Ok(frame)) => pending.finish(Some(frame.trailers_ref().unwrap_or(&HeaderMap::new()))),
+                None => pending.finish(Some(&HeaderMap::new())),
+            }
+        }
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.inner.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.inner.size_hint()
+    }
+}
+
+impl<R> Drop for ObservedBody<R> {
+    fn drop(&mut self) {
+        // The client disconnected. Classify the response by its head.
+        if let Some(pending) = self.pending.take() {
+            pending.finish(None);
+        }
     }
 }

@@ -12,13 +12,16 @@ use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::async_mode::{PREFERENCE_APPLIED, accepted_response, preference};
 use crate::body::ResponseBody;
-use crate::layer::Shared;
-use crate::problem::{problem_response, retry_after_value};
-use crate::responses::{self, OPERATION_ID, header_value};
-use crate::route::{Route, Routes};
-use crate::scope;
+use crate::request::queue::preference;
+use crate::response::{
+    OPERATION_ID, PREFERENCE_APPLIED, accepted_response, header_value, problem_response, replay_response,
+    retry_after_value,
+};
+use crate::route::Route;
+use crate::route::scope::extract_scope;
+use crate::route::table::Routes;
+use crate::service::Shared;
 
 pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
 
@@ -135,7 +138,7 @@ impl Shared {
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(recorded)) => match responses::replay(recorded, self.budget.responses(), None, id) {
+            (_, Some(recorded)) => match replay_response(recorded, self.budget.responses(), None, id) {
                 Ok(response) => return response,
                 Err(problem) => problem,
             },
@@ -149,7 +152,7 @@ fn extract_scopes(head: &request::Parts, routes: &Routes) -> Result<Vec<Scope>, 
     let mut first_error = None;
     let mut scopes = Vec::new();
     for route in routes.iter().filter(|route| route.is_async()) {
-        match scope::extract(head, &route.rules.scope) {
+        match extract_scope(head, &route.rules.scope) {
             Ok(scope) => scopes.push(scope),
             Err(problem) => first_error = first_error.or(Some(problem)),
         }

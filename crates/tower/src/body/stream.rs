@@ -9,8 +9,8 @@ use http_body_util::BodyExt;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
+use crate::body::budget::MemoryPermit;
 use crate::body::{BodyError, ResponseBody};
-use crate::budget::MemoryPermit;
 
 /// Large enough to overlap reads and writes, and small enough to apply backpressure.
 const CHANNEL_CAPACITY: usize = 2;

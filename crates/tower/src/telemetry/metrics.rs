@@ -7,8 +7,8 @@ use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::problem::Code;
 use oncekey_engine::{ShadowOutcome, Stopwatch};
 
-use crate::spans::RequestSpan;
-use crate::tap::EventBuilder;
+use crate::telemetry::spans::RequestSpan;
+use crate::telemetry::tap::EventBuilder;
 
 /// The `outcome` label of `oncekey_requests_total`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,7 +13,8 @@ use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem, ProblemFormat, Retry};
 
 use crate::body::ResponseBody;
-use crate::problem::{self, ResponseOptions};
+use crate::response;
+use crate::route::ResponseOptions;
 
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
@@ -124,7 +125,7 @@ pub(crate) fn problem_response(
         style: ProblemFormat { in_progress, ..options.style.clone() },
         headers: options.headers.clone(),
     };
-    let (mut head, body) = problem::problem_response(problem, &options, Some(retry_after)).into_parts();
+    let (mut head, body) = response::problem_response(problem, &options, Some(retry_after)).into_parts();
     head.status = StatusCode::OK;
     head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     head.headers.insert(STATUS, HeaderValue::from(problem_status(problem)));

@@ -12,7 +12,7 @@ use oncekey_engine::SPAN_TARGET;
 use tracing::Span;
 
 use crate::body::ResponseBody;
-use crate::tap::{EventBuilder, Taps};
+use crate::telemetry::tap::{EventBuilder, Taps};
 
 /// A response extension that lets a trace exporter link a replay to the original execution.
 ///

@@ -1,0 +1,161 @@
+//! Builds original, replayed and generated responses.
+
+pub(crate) mod grpc;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER};
+use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
+use oncekey_core::problem::{Code, Problem};
+use oncekey_core::response::{RecordedBody, retain};
+use oncekey_core::{RecordId, RecordedResponse};
+
+use crate::body::ResponseBody;
+use crate::body::budget::{BudgetExceeded, MemoryPool};
+use crate::route::{ResponseOptions, Route};
+
+const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
+
+const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
+pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
+/// Marks the response to a request that failed open. The value gives the reason.
+const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
+
+pub(crate) const RESPOND_ASYNC: &str = "respond-async";
+
+const OVERLOADED_DETAIL: &str = "The operation completed and its response is stored, but the server is too busy to send it; retry the \
+     same request shortly.";
+
+/// The key header exactly as the client sent it.
+#[derive(Clone)]
+pub(crate) struct SentKey {
+    pub(crate) header: HeaderName,
+    pub(crate) value: HeaderValue,
+}
+
+/// Adds the key, exactly as the client sent it, and the operation ID.
+pub(crate) fn add_identity_headers(headers: &mut HeaderMap, sent: &SentKey, id: RecordId) {
+    headers.insert(sent.header.clone(), sent.value.clone());
+    headers.insert(OPERATION_ID, header_value(id));
+}
+
+pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
+    HeaderValue::try_from(text.to_string()).expect("ids and numbers are visible ASCII")
+}
+
+/// Builds the response for the request that executed. The caller adds the identity headers, because
+/// a waiter that takes over may have spelled the key differently.
+pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -> Response<ResponseBody> {
+    // For a buffered body, the server sets `Content-Length` and `trailers::announce` sets `Trailer`.
+    retain(&mut head.headers, |name| !(body.is_whole() && (*name == TRAILER || *name == CONTENT_LENGTH)));
+    head.version = Version::default(); // The upstream's version applies only to its connection.
+    Response::from_parts(head, body)
+}
+
+/// Builds a replay, or returns the problem that prevents it. `sent` is `None` for a lookup by operation ID.
+pub(crate) fn replay_response(
+    recorded: &RecordedResponse,
+    pool: &MemoryPool,
+    sent: Option<&SentKey>,
+    id: RecordId,
+) -> Result<Response<ResponseBody>, Problem> {
+    let body = match &recorded.body {
+        RecordedBody::Stored(bytes) => bytes.clone(),
+        RecordedBody::NotStored => {
+            return Err(Problem::response_not_stored(recorded.status));
+        }
+        RecordedBody::Encrypted(_) => return Err(Problem::new(Code::RecordUnreadable)),
+    };
+    // Do not wait for the budget: the body would stay in memory during the wait.
+    let body = match pool.try_acquire_shared(&body) {
+        Ok(Some(permit)) => ResponseBody::budgeted(body, permit),
+        Ok(None) => ResponseBody::whole(body),
+        Err(BudgetExceeded) => return Err(Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL)),
+    };
+    let mut response = Response::new(body.with_trailers(recorded.trailers.clone()));
+    *response.status_mut() = recorded.status;
+    *response.headers_mut() = recorded.headers.clone();
+    match sent {
+        Some(sent) => add_identity_headers(response.headers_mut(), sent, id),
+        None => _ = response.headers_mut().insert(OPERATION_ID, header_value(id)),
+    }
+    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    Ok(response)
+}
+
+/// Converts a problem to a response. Adds `Retry-After` if the problem is transient.
+pub fn problem_response(
+    problem: &Problem,
+    options: &ResponseOptions,
+    retry_after: Option<Duration>,
+) -> Response<ResponseBody> {
+    let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(&options.style))));
+    *response.status_mut() = options.style.status(problem.code);
+    let headers = response.headers_mut();
+    headers.clone_from(&options.headers);
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(&options.style)));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    headers.insert(PROBLEM, HeaderValue::from_static(problem.code.as_str()));
+    if let Some(id) = problem.operation_id {
+        headers.insert(OPERATION_ID, header_value(id));
+    }
+    if let Some(retry_after) = retry_after.filter(|_| problem.is_transient) {
+        headers.insert(RETRY_AFTER, retry_after_value(retry_after));
+    }
+    response
+}
+
+/// Rounds up to whole seconds. The minimum is 1, because 0 would invite a retry storm.
+pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
+    let rounded_up = duration.as_secs() + u64::from(duration.subsec_nanos() > 0);
+    HeaderValue::from(rounded_up.max(1))
+}
+
+/// Builds the 202 response that tells the client where and when to poll.
+pub(crate) fn accepted_response(
+    route: &Route,
+    operations_path: &str,
+    id: RecordId,
+    prefers_async: bool,
+) -> Response<ResponseBody> {
+    let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);
+    let mut response = Response::new(ResponseBody::whole(body.into()));
+    *response.status_mut() = StatusCode::ACCEPTED;
+    let headers = response.headers_mut();
+    headers.clone_from(&route.response_options.headers);
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    headers.insert(LOCATION, header_value(format_args!("{operations_path}/{id}")));
+    headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
+    headers.insert(OPERATION_ID, header_value(id));
+    if prefers_async {
+        headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
+    }
+    response
+}
+
+/// Returns the problem for a request that got no response. It has no operation ID because there is no record.
+pub(crate) fn fail_open_problem(may_have_run: bool) -> Problem {
+    if may_have_run {
+        let detail = "The request may have taken effect but was not recorded because the store is unavailable; check \
+             whether it did before retrying.";
+        Problem::with_detail(Code::OutcomeUnknown, detail)
+    } else {
+        Problem::new(Code::UpstreamUnreachable)
+    }
+}
+
+/// Removes `Oncekey-Unguarded` from an upstream response. Only oncekey may set it.
+pub(crate) fn remove_fail_open_marker(headers: &mut HeaderMap) {
+    if headers.contains_key(UNGUARDED) {
+        retain(headers, |name| name != UNGUARDED);
+    }
+}
+
+/// Adds `Oncekey-Unguarded` and echoes the key.
+pub(crate) fn add_fail_open_marker(headers: &mut HeaderMap, sent: &SentKey) {
+    headers.insert(sent.header.clone(), sent.value.clone());
+    headers.insert(UNGUARDED, HeaderValue::from_static("store-unavailable"));
+}

@@ -1,0 +1,123 @@
+//! Route validation and matching.
+
+use http::Method;
+use oncekey_core::Scope;
+use oncekey_core::policy::OnStoreError;
+
+use crate::route::{Mode, Route};
+
+/// An invalid route configuration.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RouteError {
+    /// The route lists GET, HEAD or OPTIONS.
+    #[error("cannot protect {0}: safe methods always pass through")]
+    SafeMethod(Method),
+    /// A transactional route fails open, which would leave its handler without a transaction.
+    #[error("route {0} cannot use `on_store_error = \"open\"` in transactional mode")]
+    FailOpenTransaction(String),
+    /// A transactional route is in shadow mode, which would leave its handler without a transaction.
+    #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
+    ShadowTransaction(String),
+    /// The path pattern is invalid.
+    #[error("invalid path pattern `{0}`: {1}")]
+    Pattern(String, String),
+    /// The name of a scope source cannot be stored in a record.
+    #[error("invalid scope source name `{0}`; use 1 to 255 characters and no control characters")]
+    ScopeSource(String),
+    /// Two routes have the same method and path.
+    #[error("{0} {1} is protected by two routes")]
+    Overlap(Method, String),
+    /// Two patterns for the same method overlap and neither takes precedence.
+    #[error("{0} {1} and {2} conflict: neither pattern is more specific")]
+    Ambiguous(Method, String, String),
+}
+
+/// A validated routing table.
+#[derive(Debug, Default)]
+pub struct Routes {
+    all: Vec<Route>,
+    methods: Vec<(Method, MethodRoutes)>,
+}
+
+/// The route indices for one method. Each method has its own router so that a more specific path
+/// for another method cannot hide a match.
+#[derive(Debug, Default)]
+struct MethodRoutes {
+    router: matchit::Router<usize>,
+    fallback: Option<usize>,
+}
+
+impl Routes {
+    /// Validates and indexes routes. More specific paths take precedence, and a route without a
+    /// path matches last.
+    pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
+        let mut index = Self::default();
+        for route in routes {
+            if route.transactions.is_some() && route.policy.on_store_error == OnStoreError::Open {
+                return Err(RouteError::FailOpenTransaction(route.policy.route.to_string()));
+            }
+            if route.transactions.is_some() && route.mode == Mode::Shadow {
+                return Err(RouteError::ShadowTransaction(route.policy.route.to_string()));
+            }
+            for extractor in &route.rules.scope {
+                // Source names have the same storage constraints as scope values.
+                Scope::new("source", extractor.source())
+                    .map_err(|_| RouteError::ScopeSource(extractor.source().to_owned()))?;
+            }
+            for method in &route.methods {
+                index.add(method, route.path.as_deref())?;
+            }
+            index.all.push(route);
+        }
+        Ok(index)
+    }
+
+    fn add(&mut self, method: &Method, path: Option<&str>) -> Result<(), RouteError> {
+        if [Method::GET, Method::HEAD, Method::OPTIONS].contains(method) {
+            return Err(RouteError::SafeMethod(method.clone()));
+        }
+        let index = self.all.len();
+        let routes = self.method_routes(method);
+        let Some(path) = path else {
+            let taken = routes.fallback.replace(index).is_some();
+            return if taken { Err(RouteError::Overlap(method.clone(), "*".to_owned())) } else { Ok(()) };
+        };
+        routes.router.insert(path, index).map_err(|error| match error {
+            matchit::InsertError::Conflict { with } if with == path => {
+                RouteError::Overlap(method.clone(), path.to_owned())
+            }
+            matchit::InsertError::Conflict { with } => RouteError::Ambiguous(method.clone(), with, path.to_owned()),
+            error => RouteError::Pattern(path.to_owned(), error.to_string()),
+        })
+    }
+
+    fn method_routes(&mut self, method: &Method) -> &mut MethodRoutes {
+        let found = self.methods.iter().position(|(candidate, _)| candidate == method);
+        let index = found.unwrap_or_else(|| {
+            self.methods.push((method.clone(), MethodRoutes::default()));
+            self.methods.len() - 1
+        });
+        &mut self.methods[index].1
+    }
+
+    /// Returns the index of the matching route.
+    pub(crate) fn find(&self, method: &Method, path: &str) -> Option<usize> {
+        let (_, routes) = self.methods.iter().find(|(candidate, _)| candidate == method)?;
+        routes.router.at(path).ok().map(|found| *found.value).or(routes.fallback)
+    }
+
+    /// Returns the route at an index from [`Routes::find`].
+    pub(crate) fn get(&self, index: usize) -> &Route {
+        &self.all[index]
+    }
+
+    /// Returns whether any route is in shadow mode.
+    pub fn has_shadow_route(&self) -> bool {
+        self.all.iter().any(|route| route.mode == Mode::Shadow)
+    }
+
+    /// Iterates over the routes.
+    pub fn iter(&self) -> impl Iterator<Item = &Route> {
+        self.all.iter()
+    }
+}

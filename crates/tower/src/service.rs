@@ -1,0 +1,62 @@
+//! The handlers for each kind of request, and the state they share.
+
+mod execute;
+pub(crate) mod keyed;
+pub(crate) mod operations;
+pub(crate) mod shadow;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::{Request, Response, request};
+use http_body::Body;
+use oncekey_core::Namespace;
+use oncekey_engine::Engine;
+use tower::Service;
+
+use crate::body::budget::MemoryBudget;
+use crate::body::{BodyError, RequestBody, ResponseBody};
+use crate::response::remove_fail_open_marker;
+use crate::route::table::Routes;
+use crate::telemetry::Observers;
+use crate::telemetry::metrics::RouteMetrics;
+
+#[derive(Clone)]
+pub(crate) struct Shared {
+    pub(crate) engine: Engine<Response<ResponseBody>>,
+    pub(crate) namespace: Namespace,
+    pub(crate) routes: Arc<Routes>,
+    /// Indexed like `routes`.
+    pub(crate) metrics: Arc<[RouteMetrics]>,
+    pub(crate) unprotected_metrics: Arc<RouteMetrics>,
+    pub(crate) observers: Observers,
+    pub(crate) budget: MemoryBudget,
+    /// The path prefix of the operation status endpoints.
+    pub(crate) operations_path: Arc<str>,
+    pub(crate) before_enqueue: Arc<EnqueueHook>,
+}
+
+/// Edits a request before it is queued.
+pub(crate) type EnqueueHook = dyn Fn(&mut request::Parts) + Send + Sync;
+
+/// Forwards a request unchanged and unbuffered.
+pub(crate) fn pass_through<S, B, R>(
+    mut inner: S,
+    request: Request<B>,
+) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
+where
+    S: Service<Request<RequestBody>, Response = Response<R>>,
+    S::Future: Send + 'static,
+    B: Body<Data = Bytes> + Send + 'static,
+    B::Error: Into<BodyError>,
+    R: Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<BodyError>,
+{
+    let response = inner.call(request.map(RequestBody::passthrough));
+    Box::pin(async move {
+        let mut response = response.await?;
+        remove_fail_open_marker(response.headers_mut());
+        Ok(response.map(ResponseBody::streaming))
+    })
+}
