@@ -9,13 +9,12 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use oncekey_config::{Environment, Flag, Purpose, Sources};
 
 pub(crate) use records::{
     AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
 };
 pub(crate) use tap::TapArguments;
-
-use crate::settings::{Environment, Flag, Purpose, Sources};
 
 /// Makes HTTP APIs execute each operation once.
 #[derive(Debug, Parser)]
@@ -343,7 +342,7 @@ impl Arguments {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::load;
+    use oncekey_config::load;
 
     fn parse(line: &str) -> Result<Arguments, clap::Error> {
         Arguments::parse_args(line.split(' ').map(OsString::from))

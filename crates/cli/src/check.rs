@@ -6,23 +6,16 @@
 mod store;
 
 use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_admin::Tokens;
-use oncekey_store::SystemClock;
+use oncekey_config::{ConfigError, LoadedConfig, Sources, load};
+use oncekey_proxy::tls::Tls;
 use serde::Serialize;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
-use crate::drain::Drain;
 use crate::exit::{CliError, ExitStatus};
-use crate::gateway;
-use crate::jwt::VerifierCache;
 use crate::operator::Console;
 use crate::operator::terminal::{escape, table};
-use crate::settings::{ConfigError, LoadedConfig, Sources, load};
-use crate::tls::Tls;
 
 /// How long to keep retrying a failed JWKS fetch.
 const JWKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -166,7 +159,7 @@ fn check_encryption(loaded: &mut LoadedConfig, sources: &Sources, report: &mut R
 
 fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
     let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
-    if let Err(error) = gateway::admin_access(tokens, loopback) {
+    if let Err(error) = oncekey_gateway::admin_access(tokens, loopback).map_err(CliError::from) {
         return report.fail(
             "admin token",
             error.exit_status(),
@@ -188,7 +181,7 @@ fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
 
 /// Loads the TLS files. Returns `None` if they are unusable.
 fn check_tls(loaded: &LoadedConfig, report: &mut Report) -> Option<Tls> {
-    match loaded.load_tls() {
+    match oncekey_gateway::load_tls(loaded) {
         Ok((tls, tls_warnings)) => {
             if tls.listener.is_some() || tls.upstream.is_some() {
                 report.ok("TLS files", "valid");
@@ -208,7 +201,7 @@ fn check_tls(loaded: &LoadedConfig, report: &mut Report) -> Option<Tls> {
 /// Connects to the upstream, including the TLS handshake, but sends no request.
 async fn check_upstream(loaded: &LoadedConfig, tls: &Tls, report: &mut Report) {
     let config = &loaded.config;
-    let result = gateway::build_upstream(config, tls, Arc::new(SystemClock), Drain::new()).check_connection().await;
+    let result = oncekey_gateway::check_upstream(config, tls).await;
     let url = &config.upstream.url;
     match result {
         Ok(()) => report.ok("upstream", format_args!("{url} accepts connections")),
@@ -221,12 +214,8 @@ async fn check_upstream(loaded: &LoadedConfig, tls: &Tls, report: &mut Report) {
 
 async fn check_jwks(loaded: &LoadedConfig, report: &mut Report) {
     let Some(config) = &loaded.config.jwt else { return };
-    let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-    let prepared =
-        VerifierCache::new(Arc::new(SystemClock), tasks, stop.clone()).prepare(Some(config), JWKS_TIMEOUT).await;
-    stop.cancel();
-    match prepared {
-        Ok(_) => report.ok("jwt.jwks", format_args!("{} contains usable keys", config.jwks)),
+    match oncekey_gateway::check_jwks(config, JWKS_TIMEOUT).await.map_err(CliError::from) {
+        Ok(()) => report.ok("jwt.jwks", format_args!("{} contains usable keys", config.jwks)),
         Err(error) => report.fail(
             "jwt.jwks",
             error.exit_status(),

@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
+use oncekey_config::{Environment, Purpose, Sources, load};
+use oncekey_gateway::FileError;
+
 use crate::exit::CliError;
 use crate::output;
-use crate::settings::{Environment, FileError, Purpose, Sources, load};
 
 /// Prints the effective configuration to stdout and warnings to stderr.
 ///
@@ -22,10 +24,9 @@ pub(crate) fn run(file: Option<PathBuf>, environment: Environment) -> Result<(),
     {
         eprintln!("warning: {error}; `serve` needs it");
     }
-    let tls = loaded
-        .load_tls()
+    let tls = oncekey_gateway::load_tls(&loaded)
         .map(|(_, tls_warnings)| tls_warnings.iter().for_each(|warning| eprintln!("warning: {warning}")));
-    for file_error in [tls, loaded.check_jwks_file()].into_iter().filter_map(Result::err) {
+    for file_error in [tls, oncekey_gateway::check_jwks_file(&loaded)].into_iter().filter_map(Result::err) {
         match file_error {
             FileError { errors: error, missing: true } => eprintln!("warning: {error}; `serve` needs it"),
             FileError { errors: error, .. } => return Err(CliError::usage(error)),

@@ -6,14 +6,14 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 
 use oncekey_admin::changes;
 use oncekey_admin::resolution::validate_reason;
+use oncekey_config::{Environment, LoadedConfig, Sources, load};
+use oncekey_gateway::{Listeners, store_factory};
 use oncekey_store::{Clock as _, Operator, SystemClock};
 
 use crate::arguments::{Arguments, Command, ExplainArguments, RekeyArguments, ReportArguments, TapArguments};
 use crate::exit::CliError;
-use crate::gateway::{self, Listeners};
 use crate::operator::{self, Console};
-use crate::settings::{Environment, LoadedConfig, Sources, load};
-use crate::{check, check_config, demo, explain, manual, output, store_factory};
+use crate::{check, check_config, demo, explain, manual, output};
 
 /// Runs the selected command.
 pub(crate) async fn run(arguments: Arguments, environment: Environment) -> Result<(), CliError> {
@@ -75,12 +75,12 @@ async fn serve(sources: Sources) -> Result<(), CliError> {
     let mut loaded = load_config_with_keys(&sources)?;
     loaded.resolve_probe_headers(&sources.environment).map_err(CliError::usage)?;
     let tokens = loaded.admin_tokens(&sources.environment).map_err(CliError::usage)?;
-    let (tls, tls_warnings) = loaded.load_tls().map_err(|error| CliError::usage(error.errors))?;
+    let (tls, tls_warnings) = oncekey_gateway::load_tls(&loaded).map_err(|error| CliError::usage(error.errors))?;
     for warning in loaded.warnings.iter().chain(&tls_warnings) {
         tracing::warn!("{warning}");
     }
     let listeners = Listeners::bind(&loaded.config).await?;
-    gateway::run(loaded, Some(sources), tokens, tls, listeners).await
+    oncekey_gateway::run(loaded, Some(sources), tokens, tls, listeners).await.map_err(CliError::from)
 }
 
 async fn migrate(loaded: LoadedConfig, print_sql: bool) -> Result<(), CliError> {

@@ -6,15 +6,15 @@ pub(crate) mod orders;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use oncekey_admin::Tokens;
+use oncekey_config::{Environment, Flag, Purpose, Sources, load};
+use oncekey_gateway::Listeners;
+use oncekey_proxy::tls::Tls;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::exit::CliError;
-use crate::gateway::{self, Listeners};
 use crate::output;
-use crate::settings::{Environment, Flag, Purpose, Sources, load};
-use crate::tls::Tls;
 
 /// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
@@ -39,11 +39,11 @@ pub(crate) async fn run() -> Result<(), CliError> {
     });
     output::print(&addresses.banner(&fresh_key()?))?;
     let listeners = Listeners { proxy: proxy.listener, admin: admin.listener };
-    let result = gateway::run(loaded, None, Tokens::default(), Tls::default(), listeners).await;
+    let result = oncekey_gateway::run(loaded, None, Tokens::default(), Tls::default(), listeners).await;
     stop.cancel();
     tasks.close();
     tasks.wait().await;
-    result
+    Ok(result?)
 }
 
 /// Generates a new key for each run, because records outlive the demo but orders do not.

@@ -3,6 +3,9 @@
 use std::fmt;
 use std::process::ExitCode;
 
+use oncekey_gateway::GatewayError;
+use oncekey_store::StoreError;
+
 /// The exit statuses of `oncekey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExitStatus {
@@ -48,6 +51,22 @@ impl CliError {
     /// Returns the status to exit with.
     pub(crate) const fn exit_status(&self) -> ExitStatus {
         self.status
+    }
+}
+
+impl From<GatewayError> for CliError {
+    fn from(error: GatewayError) -> Self {
+        match error {
+            GatewayError::Config(message) => Self::usage(message),
+            GatewayError::Unavailable(message) => Self::unavailable(message),
+            GatewayError::Other(message) => Self::failed(message),
+        }
+    }
+}
+
+impl From<StoreError> for CliError {
+    fn from(error: StoreError) -> Self {
+        GatewayError::from(error).into()
     }
 }
 

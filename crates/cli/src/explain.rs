@@ -11,12 +11,12 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::request;
+use oncekey_config::Config;
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
 use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
 use oncekey_tower::{Inspection, RequestRules, Route, Routes};
 
-use crate::config::{Config, RouteConfig};
 use crate::exit::CliError;
 use crate::operator::Console;
 use file::ParsedRequest;
@@ -24,7 +24,7 @@ use file::ParsedRequest;
 /// Explains one request or compares two. Fails with status 1 if the gateway would reject a request
 /// or if the second is not a retry of the first.
 pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), CliError> {
-    let routes = config.routes.iter().map(RouteConfig::to_offline_route).collect();
+    let routes = config.routes.iter().map(oncekey_gateway::offline_route).collect();
     let routes = Routes::new(routes).map_err(CliError::usage)?;
     let mut requests = Vec::new();
     for path in files {

@@ -2,6 +2,8 @@
 
 use std::io::{IsTerminal as _, stderr};
 
+use oncekey_config::Environment;
+use oncekey_gateway::traces::{self, Traces, WithTraceId};
 use tracing::{Level, Metadata, Subscriber};
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::layer::{Filter, SubscriberExt as _};
@@ -10,8 +12,6 @@ use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::arguments::{LogFormat, LogLevel, LoggingArguments};
 use crate::exit::CliError;
-use crate::settings::Environment;
-use crate::traces::{self, Traces, WithTraceId};
 
 /// Installs the global subscriber. Call once per process.
 ///
@@ -80,12 +80,7 @@ const fn level_filter(level: LogLevel) -> LevelFilter {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use std::sync::Arc;
-
-    use parking_lot::Mutex;
-    use tracing_subscriber::fmt::MakeWriter;
-
+mod tests {
     use super::*;
 
     #[test]
@@ -99,10 +94,11 @@ pub(crate) mod tests {
 
     #[test]
     fn dependency_debug_events_are_never_logged() {
-        let output = LogBuffer::default();
+        let output = tempfile::NamedTempFile::new().unwrap();
         let environment = Environment::from([("RUST_LOG", "trace")]);
         let filter = safe_filter(filter(None, &environment).expect("valid log level"));
-        let logs = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(output.clone()).with_filter(filter);
+        let logs =
+            tracing_subscriber::fmt::layer().with_ansi(false).with_writer(output.reopen().unwrap()).with_filter(filter);
         tracing::subscriber::with_default(tracing_subscriber::registry().with(logs), || {
             tracing::debug!(target: "tokio_postgres::query", "executing with parameters: canary");
             tracing::trace!(target: "h2::codec", "canary");
@@ -110,7 +106,7 @@ pub(crate) mod tests {
             tracing::info!(target: "h2", "a library's own");
             tracing::trace!(target: "oncekey_engine::lead", "ours");
         });
-        let output = output.text();
+        let output = std::fs::read_to_string(output).unwrap();
         assert!(output.contains("a library's own") && output.contains("ours"), "{output}");
         assert!(!output.contains("canary"), "{output}");
     }
@@ -122,36 +118,6 @@ pub(crate) mod tests {
         let span = tracing::info_span!(target: oncekey_engine::SPAN_TARGET, "request");
         let callsite = span.metadata().expect("disabled spans have metadata");
         assert!(subscriber(everything, false, false, &Traces::disabled()).register_callsite(callsite).is_never());
-    }
-
-    /// Captures log output.
-    #[derive(Clone, Default)]
-    pub(crate) struct LogBuffer(Arc<Mutex<Vec<u8>>>);
-
-    impl LogBuffer {
-        /// Returns everything logged so far.
-        pub(crate) fn text(&self) -> String {
-            String::from_utf8(self.0.lock().clone()).expect("UTF-8")
-        }
-    }
-
-    impl std::io::Write for LogBuffer {
-        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-            self.0.lock().extend_from_slice(bytes);
-            Ok(bytes.len())
-        }
-
-        fn flush(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-    }
-
-    impl MakeWriter<'_> for LogBuffer {
-        type Writer = Self;
-
-        fn make_writer(&self) -> Self {
-            self.clone()
-        }
     }
 
     #[test]

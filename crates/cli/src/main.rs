@@ -4,40 +4,26 @@ mod arguments;
 mod check;
 mod check_config;
 mod commands;
-mod config;
 mod demo;
-mod drain;
 mod exit;
 mod explain;
-mod gateway;
-mod headers;
-mod jwt;
 mod logging;
 mod manual;
 mod operator;
 mod output;
-mod probe;
-mod scopes;
-#[cfg(test)]
-mod scripted;
-mod server;
-mod settings;
-mod store_factory;
-mod tls;
-mod traces;
-mod upstream;
 
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// The system allocator spends about 10% of a keyed request's time consolidating small freed buffers.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use oncekey_config::Environment;
+use oncekey_gateway::traces::Traces;
 
 use arguments::Arguments;
 use exit::{CliError, ExitStatus};
-use settings::Environment;
-use traces::Traces;
+
+/// The system allocator spends about 10% of a keyed request's time consolidating small freed buffers.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How long an abandoned blocking read may delay process exit.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

@@ -28,7 +28,5 @@ pub(crate) use show::{Detail, RecordRef, show};
 pub(crate) use tap::{TapOptions, local_url, tap};
 pub(crate) use user::current_user;
 
-use crate::store_factory::to_cli_error as store_failure;
-
 #[cfg(test)]
 mod tests;

@@ -15,15 +15,15 @@ use super::environment::Environment;
 
 /// The proxied API: `http://HOST[:PORT]` or `https://HOST[:PORT]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct UpstreamUrl {
+pub struct UpstreamUrl {
     /// Host and port as configured. Used in messages and as the fallback `Host` header.
-    pub(crate) authority: Authority,
+    pub authority: Authority,
     /// The host to resolve, without the brackets of an IPv6 address.
-    pub(crate) host: String,
+    pub host: String,
     /// The port. Defaults to 80, or 443 for `https`.
-    pub(crate) port: u16,
+    pub port: u16,
     /// Whether the scheme is `https`.
-    pub(crate) secure: bool,
+    pub secure: bool,
 }
 
 impl FromStr for UpstreamUrl {
@@ -60,7 +60,7 @@ impl FromStr for UpstreamUrl {
 
 impl UpstreamUrl {
     /// Returns the host if it is an IP address.
-    pub(crate) fn ip(&self) -> Option<IpAddr> {
+    pub fn ip(&self) -> Option<IpAddr> {
         self.host.parse().ok()
     }
 }
@@ -73,7 +73,7 @@ impl fmt::Display for UpstreamUrl {
 
 /// The location of the record store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum StoreUrl {
+pub enum StoreUrl {
     /// `sqlite:PATH`, relative to the working directory.
     Sqlite(PathBuf),
     /// `postgres://…` or `postgresql://…`.
@@ -86,14 +86,14 @@ pub(crate) enum StoreUrl {
 
 /// A PostgreSQL URL. `Debug` omits the user, password and parameters.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct PostgresUrl {
+pub struct PostgresUrl {
     url: String,
     redacted: String,
 }
 
 impl PostgresUrl {
     /// Parses the URL into connection options.
-    pub(crate) fn options(&self) -> Result<PostgresOptions, UrlError> {
+    pub fn options(&self) -> Result<PostgresOptions, UrlError> {
         PostgresOptions::from_url(&self.url)
     }
 }
@@ -115,14 +115,14 @@ impl fmt::Debug for PostgresUrl {
 
 /// A Redis or Valkey URL. `Debug` omits the user, password and parameters.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct RedisUrl {
+pub struct RedisUrl {
     url: String,
     redacted: String,
 }
 
 impl RedisUrl {
     /// Parses the URL into connection options.
-    pub(crate) fn options(&self) -> Result<RedisOptions, oncekey_store_redis::UrlError> {
+    pub fn options(&self) -> Result<RedisOptions, oncekey_store_redis::UrlError> {
         RedisOptions::from_url(&self.url)
     }
 }
@@ -185,7 +185,7 @@ impl fmt::Display for StoreUrl {
 
 /// The location of a secret. Settings hold this reference instead of the secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SecretRef {
+pub enum SecretRef {
     /// `env:NAME`.
     Environment(String),
     /// `file:PATH`. Surrounding whitespace in the file is ignored.
@@ -194,7 +194,7 @@ pub(crate) enum SecretRef {
 
 /// A secret value that is redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Secret(String);
+pub struct Secret(String);
 
 /// Small enough to fit comfortably in an HTTP header.
 const MAX_SECRET_BYTES: usize = 4096;
@@ -224,7 +224,7 @@ impl fmt::Display for SecretRef {
 
 impl SecretRef {
     /// Returns the variable name of an `env:` reference.
-    pub(crate) fn variable(&self) -> Option<&str> {
+    pub fn variable(&self) -> Option<&str> {
         match self {
             Self::Environment(name) => Some(name),
             Self::File(_) => None,
@@ -233,12 +233,12 @@ impl SecretRef {
 
     /// Reads the secret. It must be visible ASCII because it is sent in a header. Errors never
     /// include the value.
-    pub(crate) fn read(&self, environment: &Environment) -> Result<Secret, String> {
+    pub fn read(&self, environment: &Environment) -> Result<Secret, String> {
         self.read_with(environment, &[])
     }
 
     /// Like [`Self::read`], but allows spaces, as in a complete `Bearer …` header value.
-    pub(crate) fn read_header_value(&self, environment: &Environment) -> Result<Secret, String> {
+    pub fn read_header_value(&self, environment: &Environment) -> Result<Secret, String> {
         self.read_with(environment, b" ")
     }
 
@@ -264,7 +264,7 @@ impl SecretRef {
 
 impl Secret {
     /// Returns the secret value.
-    pub(crate) fn expose(&self) -> &str {
+    pub fn expose(&self) -> &str {
         &self.0
     }
 }

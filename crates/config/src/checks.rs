@@ -13,13 +13,13 @@ use super::table::{DECLARE_PREFIX, Level, find};
 use super::value::Value;
 use super::values::Values;
 use crate::config::{Config, RouteConfig};
-use crate::scopes::ScopeConfig;
+use crate::scope::ScopeConfig;
 
 /// The `[declare]` settings for Redis. The others are for PostgreSQL.
 const REDIS_SETTINGS: [&str; 3] = ["maxmemory_policy", "appendonly", "appendfsync"];
 
 /// Returns whether a `[declare]` setting applies to Redis.
-pub(crate) fn is_redis_setting(name: &str) -> bool {
+pub fn is_redis_setting(name: &str) -> bool {
     REDIS_SETTINGS.contains(&name)
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 /// The source of a value. `Display` gives the prefix for diagnostics, and [`ConfigSource::origin`]
 /// gives the annotation for `check-config`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ConfigSource {
+pub enum ConfigSource {
     /// The built-in default.
     Default,
     /// A position in the configuration file.
@@ -29,7 +29,7 @@ pub(crate) enum ConfigSource {
 
 impl ConfigSource {
     /// Returns the position at which `span` starts in `text`.
-    pub(crate) fn in_file(name: &Arc<str>, text: &str, span: &Range<usize>) -> Self {
+    pub fn in_file(name: &Arc<str>, text: &str, span: &Range<usize>) -> Self {
         let before = text.get(..span.start).unwrap_or(text);
         let line = before.matches('\n').count() + 1;
         let column = before.rsplit('\n').next().unwrap_or(before).chars().count() + 1;
@@ -37,7 +37,7 @@ impl ConfigSource {
     }
 
     /// Describes the source as `default`, `file FILE:LINE`, `environment NAME` or `flag --x`.
-    pub(crate) fn origin(&self) -> String {
+    pub fn origin(&self) -> String {
         match self {
             Self::File { name, line, .. } => format!("file {name}:{line}"),
             Self::WholeFile(name) => format!("file {name}"),
@@ -60,18 +60,18 @@ impl fmt::Display for ConfigSource {
 
 /// An error or warning about one setting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Diagnostic {
+pub struct Diagnostic {
     /// The source of the offending value.
-    pub(crate) source: ConfigSource,
+    pub source: ConfigSource,
     /// The key as written. Empty if the diagnostic concerns the whole file.
-    pub(crate) key: String,
+    pub key: String,
     /// The problem and the allowed values.
-    pub(crate) message: String,
+    pub message: String,
 }
 
 impl Diagnostic {
     /// Creates a diagnostic for `key` at `source`.
-    pub(crate) fn new(source: &ConfigSource, key: impl Into<String>, message: impl Into<String>) -> Self {
+    pub fn new(source: &ConfigSource, key: impl Into<String>, message: impl Into<String>) -> Self {
         Self { source: source.clone(), key: key.into(), message: message.into() }
     }
 }
@@ -88,7 +88,7 @@ impl fmt::Display for Diagnostic {
 
 /// All errors in a configuration. Never empty.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct ConfigError(pub(crate) Vec<Diagnostic>);
+pub struct ConfigError(pub Vec<Diagnostic>);
 
 impl fmt::Display for ConfigError {
     /// Writes one error per line.

@@ -5,16 +5,16 @@ use std::ffi::OsString;
 
 /// A snapshot of environment variables.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Environment(BTreeMap<String, OsString>);
+pub struct Environment(BTreeMap<String, OsString>);
 
 impl Environment {
     /// Captures the process environment, skipping variables whose names are not UTF-8.
-    pub(crate) fn from_process() -> Self {
+    pub fn from_process() -> Self {
         Self(std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value))).collect())
     }
 
     /// Returns a variable's value, or `None` if it is unset. Fails if the value is not UTF-8.
-    pub(crate) fn get(&self, name: &str) -> Result<Option<&str>, String> {
+    pub fn get(&self, name: &str) -> Result<Option<&str>, String> {
         match self.0.get(name) {
             None => Ok(None),
             Some(value) => value.to_str().map(Some).ok_or_else(|| format!("{name} is not UTF-8")),
@@ -22,12 +22,12 @@ impl Environment {
     }
 
     /// Returns whether a variable is set.
-    pub(crate) fn contains(&self, name: &str) -> bool {
+    pub fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
     /// Returns the variable names in sorted order.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 }

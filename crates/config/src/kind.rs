@@ -6,6 +6,8 @@ mod scalars;
 
 use oncekey_core::Namespace;
 
+use super::raw::RawValue;
+use super::value::Value;
 use headers::{probe_headers, response_headers, type_base};
 use lists::{
     added_header, fingerprint_header, header, items, method, non_empty, non_empty_text, pointer, scope_source, statuses,
@@ -14,9 +16,6 @@ use scalars::{
     address, duration, file, from_str, in_range, key_header, keyword, number, one_of, path, path_prefix, server_name,
     size, text, whole_seconds, wrong_type,
 };
-
-use super::raw::RawValue;
-use super::value::Value;
 
 /// The type and range of a setting. Duration and size limits use the configuration file syntax.
 #[derive(Clone, Copy, Debug)]

@@ -13,13 +13,13 @@ use super::value::Value;
 
 /// A command-line flag that overrides a setting.
 #[derive(Clone, Debug)]
-pub(crate) struct Flag {
+pub struct Flag {
     /// The flag name, including dashes.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The top-level setting that the flag overrides.
-    pub(crate) setting: &'static str,
+    pub setting: &'static str,
     /// The flag's value.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 /// Merges environment variables into `merged` and returns all errors.

@@ -18,7 +18,7 @@ pub(crate) enum HeaderSource {
 
 /// The configured probe headers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ProbeHeaders(pub(crate) Vec<(HeaderName, HeaderSource)>);
+pub struct ProbeHeaders(pub(crate) Vec<(HeaderName, HeaderSource)>);
 
 impl ProbeHeaders {
     /// Reads the secrets and returns the complete headers. Errors never include secret values.

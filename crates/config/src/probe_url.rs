@@ -15,7 +15,7 @@ const MAX_TEMPLATE_BYTES: usize = 2048;
 
 /// A URL with `{scope}`, `{key}` and `{operation_id}` placeholders in its path or query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ProbeUrl {
+pub struct ProbeUrl {
     text: String,
     parts: Vec<Part>,
 }
@@ -30,7 +30,7 @@ enum Part {
 
 impl ProbeUrl {
     /// Returns the URL for an operation, or `None` if a value would form a `.` or `..` path segment.
-    pub(crate) fn expand(&self, identity: &Identity) -> Option<Url> {
+    pub fn expand(&self, identity: &Identity) -> Option<Url> {
         let mut text = String::new();
         for part in &self.parts {
             match part {
@@ -44,12 +44,12 @@ impl ProbeUrl {
     }
 
     /// Returns whether the same key in different scopes yields different URLs.
-    pub(crate) fn includes_scope(&self) -> bool {
+    pub fn includes_scope(&self) -> bool {
         self.parts.iter().any(|part| matches!(part, Part::Scope | Part::OperationId))
     }
 
     /// Returns whether the URL uses TLS.
-    pub(crate) fn is_secure(&self) -> bool {
+    pub fn is_secure(&self) -> bool {
         self.text.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
     }
 }

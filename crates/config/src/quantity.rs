@@ -16,7 +16,7 @@ const SIZE_UNITS: [(&str, u64); 7] = [
 ];
 
 /// Parses a duration: one or more integers, each followed by a unit.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub fn duration(text: &str) -> Result<Duration, String> {
     let mut millis: u64 = 0;
     let mut rest = text;
     while !rest.is_empty() {

@@ -35,18 +35,18 @@ const RELOADABLE: [&str; 21] = [
 
 /// The result of reloading the configuration.
 #[derive(Clone, Debug)]
-pub(crate) struct ReloadedConfig {
+pub struct ReloadedConfig {
     /// The new configuration. Settings that require a restart keep their old values.
-    pub(crate) loaded: LoadedConfig,
+    pub loaded: LoadedConfig,
     /// The changed settings that require a restart.
-    pub(crate) needs_restart: Vec<&'static str>,
+    pub needs_restart: Vec<&'static str>,
 }
 
 /// Reloads all sources. Blocks on file I/O and has no side effects.
 ///
 /// Fails if the configuration is invalid, if the file has become empty, or if the new values
 /// conflict with settings that keep their old values until a restart.
-pub(crate) fn reload(sources: &Sources, running: &LoadedConfig) -> Result<ReloadedConfig, ConfigError> {
+pub fn reload(sources: &Sources, running: &LoadedConfig) -> Result<ReloadedConfig, ConfigError> {
     let new = load(sources)?;
     if new.file_is_blank && !running.file_is_blank {
         // An empty file is valid, but it would reset routes and scopes, so retries would execute again.
@@ -102,7 +102,7 @@ fn merge_warnings(mut warnings: Vec<Diagnostic>, extra: Vec<Diagnostic>) -> Vec<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::Flag;
+    use crate::Flag;
 
     /// Loads `before`, rewrites the file to `after` and reloads. `--namespace` is set both times.
     fn reload_with(before: &str, after: &str) -> Result<ReloadedConfig, String> {

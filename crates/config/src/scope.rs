@@ -1,22 +1,16 @@
-//! Configurable scope sources and their extractors. The gateway adds JWT claims and client
+//! Configurable scope sources. The gateway adds JWT claims and client
 //! certificates to the sources that the layer supports.
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
 
+use http::HeaderName;
 use http::header::{AUTHORIZATION, COOKIE};
-use http::{HeaderName, request};
 use oncekey_core::{Scope, ScopeSource};
-use oncekey_tower::{InvalidScope, ScopeExtractor};
-
-use crate::server::TlsInfo;
-
-use crate::jwt::JwtVerifier;
 
 /// A configured scope source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ScopeConfig {
+pub enum ScopeConfig {
     /// A source that only needs the request itself.
     Request(ScopeSource),
     /// `jwt:CLAIM`: a claim of a verified bearer token. The name is literal; dots and slashes do
@@ -58,43 +52,12 @@ impl fmt::Display for ScopeConfig {
 impl ScopeConfig {
     /// Returns the header that this source reads, if any. Clients must not be able to strip it by
     /// listing it in `Connection`.
-    pub(crate) fn header(&self) -> Option<HeaderName> {
+    pub fn header(&self) -> Option<HeaderName> {
         match self {
             Self::Request(ScopeSource::Header(name)) => Some(name.clone()),
             Self::Request(ScopeSource::Cookie(_)) => Some(COOKIE),
             Self::Request(ScopeSource::Authorization) | Self::Jwt(_) => Some(AUTHORIZATION),
             Self::Request(ScopeSource::Static(_)) | Self::ClientCertificate => None,
-        }
-    }
-
-    /// Returns an extractor for offline inspection. Sources that need verification yield no value.
-    pub(crate) fn offline_extractor(&self) -> ScopeExtractor {
-        match self {
-            Self::Request(source) => source.clone().into(),
-            Self::Jwt(_) | Self::ClientCertificate => ScopeExtractor::new(&self.to_string(), |_| Ok(None)),
-        }
-    }
-
-    /// Returns the extractor. Panics for a `jwt:` source if `verifier` is `None`.
-    pub(crate) fn extractor(&self, verifier: Option<&Arc<JwtVerifier>>) -> ScopeExtractor {
-        match self {
-            Self::Request(source) => source.clone().into(),
-            Self::Jwt(claim) => {
-                let verifier = verifier.expect("`jwt:` sources without `jwt.jwks` are rejected at startup");
-                verifier.extractor(&self.to_string(), claim)
-            }
-            Self::ClientCertificate => ScopeExtractor::new(CLIENT_CERTIFICATE, client_cert_name),
-        }
-    }
-}
-
-/// Reads only the extension set by the listener, so headers cannot spoof a certificate.
-fn client_cert_name(head: &request::Parts) -> Result<Option<String>, InvalidScope> {
-    let Some(tls) = head.extensions.get::<TlsInfo>() else { return Ok(None) };
-    match tls.client_identity() {
-        Ok(name) => Ok(name.map(str::to_owned)),
-        Err(_) => {
-            Err(InvalidScope::new("The names in the client certificate cannot be parsed; use a different certificate."))
         }
     }
 }

@@ -12,7 +12,7 @@ use super::address::{RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
 use super::probe_headers::ProbeHeaders;
 use super::probe_url::ProbeUrl;
 use crate::jwt::Jwks;
-use crate::scopes::ScopeConfig;
+use crate::scope::ScopeConfig;
 
 /// A parsed and validated value.
 #[derive(Clone, Debug, PartialEq)]

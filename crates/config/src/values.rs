@@ -16,7 +16,7 @@ use super::merged::{Entry, Layer};
 use super::table::{DECLARE_PREFIX, SETTINGS};
 use super::value::Value;
 use crate::jwt::Jwks;
-use crate::scopes::ScopeConfig;
+use crate::scope::ScopeConfig;
 
 /// A stack of layers. The first layer that contains a setting provides its value.
 pub(crate) struct Values<'a>(Vec<&'a Layer>);

@@ -6,21 +6,20 @@ use std::time::Duration;
 
 use oncekey_admin::view::Guarantees;
 use oncekey_admin::{publish_declared, publish_guarantee};
+use oncekey_config::RouteConfig;
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
 use oncekey_store::{Guarantee, Store};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::config::RouteConfig;
-use crate::exit::CliError;
-use crate::store_factory;
+use crate::error::GatewayError;
 
 /// How often the store's durability settings are polled.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Tracks and publishes the current guarantee levels.
-pub(super) struct GuaranteeMonitor {
+pub(crate) struct GuaranteeMonitor {
     store: Arc<dyn Store>,
     /// The store's last reported guarantee and the current routes.
     state: Mutex<(Guarantee, Routes)>,
@@ -61,9 +60,9 @@ impl RouteLimits {
 }
 
 impl GuaranteeMonitor {
-    /// Computes and logs the levels. Fails with status 64 if a route's `require` is not met.
-    pub(super) async fn new(store: Arc<dyn Store>, routes: &[RouteConfig]) -> Result<Self, CliError> {
-        let guarantee = store.guarantee().await.map_err(|error| store_factory::to_cli_error(&error))?;
+    /// Computes and logs the levels. Fails if a route's `require` is not met.
+    pub(crate) async fn new(store: Arc<dyn Store>, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
+        let guarantee = store.guarantee().await?;
         let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
         let guarantees = Self { store, state: Mutex::new((guarantee, Routes::default())), current };
         guarantees.set_routes(routes)?;
@@ -72,7 +71,7 @@ impl GuaranteeMonitor {
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
     /// last reported guarantee does not meet a route's `require`.
-    pub(super) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), CliError> {
+    pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), GatewayError> {
         let mut state = self.state.lock();
         let (guarantee, current) = &mut *state;
         check_requirements(routes, guarantee)?;
@@ -108,13 +107,13 @@ impl GuaranteeMonitor {
         self.current.send_replace(levels);
     }
 
-    pub(super) fn subscribe(&self) -> watch::Receiver<Guarantees> {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Guarantees> {
         self.current.subscribe()
     }
 
     /// Polls the store's settings forever. A level change is logged and exported as a metric, but
     /// never stops the gateway.
-    pub(super) async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>) {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             match self.store.guarantee().await {
@@ -139,7 +138,7 @@ impl GuaranteeMonitor {
 }
 
 /// Returns the guarantee levels of `routes` on a store with the given guarantee.
-pub(crate) fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Guarantees {
+pub fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Guarantees {
     compute_levels(&Routes::new(routes), store)
 }
 
@@ -151,7 +150,7 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
 }
 
 /// Fails on the first route whose `require` is not met.
-pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), CliError> {
+pub fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
     let enforcing = || routes.iter().filter(|route_config| !route_config.is_shadow());
     enforcing().try_for_each(|route_config| {
         check_requirement(route_config.require, &RouteLimits::new(route_config), guarantee)
@@ -163,18 +162,18 @@ fn check_requirement(
     required: Option<GuaranteeLevel>,
     route_limits: &RouteLimits,
     guarantee: &Guarantee,
-) -> Result<(), CliError> {
+) -> Result<(), GatewayError> {
     let route = &route_limits.route;
     let Some(required) = required else { return Ok(()) };
     if guarantee.level < required {
-        return Err(CliError::usage(format_args!(
+        return Err(GatewayError::config(format_args!(
             "route {route}: require = \"{required}\", but the store only guarantees {}. {}",
             guarantee.level,
             guarantee.limits.join(" ")
         )));
     }
     match route_limits.limits.iter().find(|limit| limit.level < required) {
-        Some(GuaranteeLimit { level: class, setting }) => Err(CliError::usage(format_args!(
+        Some(GuaranteeLimit { level: class, setting }) => Err(GatewayError::config(format_args!(
             "route {route}: require = \"{required}\", but {setting} limits the guarantee to {class}"
         ))),
         None => Ok(()),

@@ -14,78 +14,52 @@ mod verify;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_store::Clock;
+use oncekey_config::{Jwks, JwtConfig};
+use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
 
+use crate::error::GatewayError;
 pub(crate) use cache::VerifierCache;
-pub(crate) use fetch::Jwks;
-pub(crate) use verify::JwtVerifier;
-
-use crate::exit::CliError;
-use crate::tls::TlsDiagnostic;
 use fetch::Fetcher;
-use keys::KeySet;
+pub(crate) use fetch::read_file;
+pub(crate) use keys::KeySet;
 use refresh::Refresher;
-
-/// JWT verification settings.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct JwtConfig {
-    /// Location of the key set.
-    pub(crate) jwks: Jwks,
-    /// The required `iss` claim. `None` accepts any issuer.
-    pub(crate) issuer: Option<String>,
-    /// `aud` must contain one of these. An empty list accepts any audience.
-    pub(crate) audience: Vec<String>,
-    /// Allowed clock skew for `exp` and `nbf`.
-    pub(crate) leeway: Duration,
-}
-
-impl JwtConfig {
-    /// Validates a key set file as the gateway does at startup. Blocks on file I/O. URLs are not fetched.
-    pub(crate) fn check_file(&self) -> Result<(), TlsDiagnostic> {
-        let Jwks::File(path) = &self.jwks else { return Ok(()) };
-        let to_error = |missing, text| TlsDiagnostic {
-            setting: "jwt.jwks",
-            message: format!("{}: {text}", self.jwks),
-            unreadable: missing,
-        };
-        let text = fetch::read(path).map_err(|error| to_error(true, format!("cannot read file: {error}")))?;
-        let keys = fetch::check_size(text).and_then(|text| KeySet::parse(&text));
-        keys.map(drop).map_err(|text| to_error(false, text))
-    }
-}
+pub(crate) use verify::JwtVerifier;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
+/// Checks that the key set can be loaded and has a usable key. A URL is retried until `timeout`.
+pub async fn check_jwks(config: &JwtConfig, timeout: Duration) -> Result<(), GatewayError> {
+    start(config, Arc::new(SystemClock), timeout).await.map(drop)
+}
+
 /// Loads the keys and returns a verifier with its refresh task.
 ///
-/// A URL is retried until `timeout`, then fails with status 69. A missing or invalid file fails
-/// immediately with status 64.
+/// A URL is retried until `timeout`. A missing or invalid file fails immediately.
 async fn start(
     config: &JwtConfig,
     clock: Arc<dyn Clock>,
     timeout: Duration,
-) -> Result<(Arc<JwtVerifier>, Refresher), CliError> {
-    let fetcher = Fetcher::new(&config.jwks).map_err(CliError::failed)?;
+) -> Result<(Arc<JwtVerifier>, Refresher), GatewayError> {
+    let fetcher = Fetcher::new(&config.jwks).map_err(GatewayError::other)?;
     let deadline = Instant::now() + timeout;
-    let text = loop {
+    let (text, keys) = loop {
         let fetched = fetcher.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
         match fetched {
             Ok(fetched) => break fetched,
             Err(error) => {
                 let message = format!("jwt.jwks: {}: {error}", config.jwks);
                 if matches!(config.jwks, Jwks::File(_)) {
-                    return Err(CliError::usage(message));
+                    return Err(GatewayError::config(message));
                 }
                 if Instant::now() >= deadline {
-                    return Err(CliError::unavailable(message));
+                    return Err(GatewayError::unavailable(message));
                 }
                 tracing::warn!("{message}; retrying");
             }
         }
         sleep(RETRY_INTERVAL).await;
     };
-    let (text, keys) = text;
     let verifier = Arc::new(JwtVerifier::new(config, keys, clock));
     let refresher = Refresher::new(&verifier, fetcher, text);
     Ok((verifier, refresher))

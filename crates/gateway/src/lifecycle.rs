@@ -1,11 +1,5 @@
 //! Gateway startup and graceful shutdown: wires together the listeners, store, engine, layer and upstream.
 
-mod guarantees;
-mod reload;
-mod service;
-mod signals;
-mod tap;
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +9,11 @@ use oncekey_admin::{
     Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
     router, run_metrics_upkeep,
 };
+use oncekey_config::{Config, LoadedConfig, RouteConfig, Sources};
 use oncekey_engine::{Engine, Settings, fault};
+use oncekey_proxy::Drain;
+use oncekey_proxy::server::{self, SharedHandler};
+use oncekey_proxy::tls::{self, Tls};
 use oncekey_store::{Clock, Store, SystemClock};
 use oncekey_tower::tap::Taps;
 use oncekey_tower::{Observers, ResponseBody, ScopeMismatches};
@@ -25,20 +23,13 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::config::{Config, RouteConfig};
-use crate::drain::Drain;
-use crate::exit::CliError;
+use crate::error::GatewayError;
+use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::VerifierCache;
-use crate::server::{self, SharedHandler, descriptors};
-use crate::settings::{LoadedConfig, Sources};
-use crate::store_factory;
-use crate::tls::{self, Tls};
-use guarantees::GuaranteeMonitor;
-pub(crate) use guarantees::{check_requirements, guarantee_levels};
-use reload::Reloader;
-use service::ServiceFactory;
-pub(crate) use service::build_upstream;
-use signals::{SignalAction, Signals};
+use crate::reload::Reloader;
+use crate::service::ServiceFactory;
+use crate::signals::{SignalAction, Signals};
+use crate::{store_factory, tap};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -49,24 +40,24 @@ const MEMORY_SHARES: u64 = 8;
 const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The gateway's sockets. They are bound first so that a port conflict is reported immediately.
-pub(crate) struct Listeners {
+pub struct Listeners {
     /// Serves clients of the proxied API.
-    pub(crate) proxy: TcpListener,
+    pub proxy: TcpListener,
     /// Serves health checks, metrics and the admin API.
-    pub(crate) admin: TcpListener,
+    pub admin: TcpListener,
 }
 
 impl Listeners {
     /// Binds the configured addresses.
-    pub(crate) async fn bind(config: &Config) -> Result<Self, CliError> {
+    pub async fn bind(config: &Config) -> Result<Self, GatewayError> {
         let proxy = bind("listen", config.listen).await?;
         let admin = bind("admin.listen", config.admin.listen).await?;
         Ok(Self { proxy, admin })
     }
 }
 
-async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, CliError> {
-    let to_error = |error| CliError::failed(format_args!("{setting}: cannot listen on {address}: {error}"));
+async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, GatewayError> {
+    let to_error = |error| GatewayError::other(format_args!("{setting}: cannot listen on {address}: {error}"));
     TcpListener::bind(address).await.map_err(to_error)
 }
 
@@ -75,21 +66,21 @@ async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, CliErro
 ///
 /// SIGHUP reloads `sources`. If `sources` is `None`, SIGHUP keeps its default action and terminates
 /// the process.
-pub(crate) async fn run(
+pub async fn run(
     running: LoadedConfig,
     sources: Option<Sources>,
     admin_tokens: Tokens,
     tls: Tls,
     listeners: Listeners,
-) -> Result<(), CliError> {
+) -> Result<(), GatewayError> {
     let config = &running.config;
     let mut signals = Signals::listen(sources.is_some())?;
-    descriptors::raise_limit();
-    let metrics = install_metrics().map_err(CliError::failed)?;
+    server::raise_descriptor_limit();
+    let metrics = install_metrics().map_err(GatewayError::other)?;
     publish_build(VERSION);
     publish_reload(true);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-    let loopback = listeners.admin.local_addr().map_err(CliError::failed)?.ip().is_loopback();
+    let loopback = listeners.admin.local_addr().map_err(GatewayError::other)?.ip().is_loopback();
     let background = TaskTracker::new();
     let stop = CancellationToken::new();
     // Serve health checks right away, so that waiting for the store is not mistaken for a hang.
@@ -99,9 +90,9 @@ pub(crate) async fn run(
     let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(()) };
     let guarantees = Arc::new(GuaranteeMonitor::new(Arc::clone(&store), &config.routes).await?);
     let engine = Engine::start(Arc::clone(&store), Arc::clone(&clock), engine_settings(config));
-    let engine = engine.await.map_err(|error| store_factory::to_cli_error(&error))?;
+    let engine = engine.await?;
     if config.routes.iter().any(RouteConfig::is_shadow) {
-        engine.prepare_shadow().await.map_err(|error| store_factory::to_cli_error(&error))?;
+        engine.prepare_shadow().await?;
     }
 
     let access = watch::Sender::new(admin_access(admin_tokens, loopback)?);
@@ -136,7 +127,7 @@ pub(crate) async fn run(
     let factory = ServiceFactory::new(engine.clone(), config, budget, clock, drain.clone(), observers);
     let current = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
     log_startup(config, &listeners.proxy, &*store);
-    server::serve((listeners.proxy, tls.listener.clone()), current.clone(), &config.server, &drain);
+    server::serve(listeners.proxy, tls.listener.clone(), current.clone(), &server_options(config), &drain);
     let tls = watch::Sender::new(tls);
     background.spawn(stop.clone().run_until_cancelled_owned(tls::watch_files(tls.subscribe())));
     // Operations queued under an earlier configuration also need workers.
@@ -176,7 +167,7 @@ pub(crate) async fn run(
     Ok(())
 }
 
-fn has_async_routes(config: &Config) -> bool {
+pub(crate) fn has_async_routes(config: &Config) -> bool {
     config.routes.iter().any(RouteConfig::allows_async)
 }
 
@@ -193,7 +184,21 @@ async fn shutdown(config: &Config, drain: &Drain, engine: &Engine<Response<Respo
     tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
 }
 
-fn engine_settings(config: &Config) -> Settings {
+fn server_options(config: &Config) -> server::ServerOptions {
+    let server = &config.server;
+    server::ServerOptions {
+        max_connections: server.max_connections,
+        max_streams: server.max_streams,
+        max_header_bytes: server.max_header_bytes,
+        max_headers: server.max_headers,
+        head_timeout: server.head_timeout,
+        body_timeout: server.body_timeout,
+        write_timeout: server.write_timeout,
+        idle_timeout: server.idle_timeout,
+    }
+}
+
+pub(crate) fn engine_settings(config: &Config) -> Settings {
     let share = config.limits.buffered / MEMORY_SHARES;
     Settings {
         lease: config.store.lease,
@@ -211,8 +216,8 @@ fn engine_settings(config: &Config) -> Settings {
 }
 
 /// Builds the admin API's access policy. Fails if the two tokens are equal.
-pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, CliError> {
-    let to_error = |error| CliError::usage(format_args!("admin.read_token: {error}"));
+pub fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, GatewayError> {
+    let to_error = |error| GatewayError::config(format_args!("admin.read_token: {error}"));
     Access::new(tokens, loopback).map_err(to_error)
 }
 

@@ -13,17 +13,15 @@ use std::time::Duration;
 use bytes::BytesMut;
 use http::header::ACCEPT_ENCODING;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use oncekey_config::{ProbeConfig, ProbeUrl, RouteConfig};
 use oncekey_core::Identity;
 use oncekey_core::policy::Policy;
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_reserved};
 use oncekey_engine::{Probe, ProbeResult, fault};
+use oncekey_proxy::tls;
 use reqwest::{Client, Response, redirect, retry};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
-
-use crate::config::{ProbeConfig, RouteConfig};
-use crate::settings::ProbeUrl;
-use crate::tls;
 
 /// Timeout for one probe, including its response body. The triggering request waits for it.
 const TIMEOUT: Duration = Duration::from_secs(10);

@@ -4,27 +4,26 @@
 use std::sync::{Arc, Once};
 
 use http::Response;
-use oncekey_engine::Engine;
-use oncekey_store::Clock;
+use oncekey_config::{Config, RouteConfig, UpstreamHttp};
+use oncekey_engine::{Engine, NotExecuted};
+use oncekey_proxy::Drain;
+use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
+use oncekey_proxy::tls::Tls;
+use oncekey_proxy::upstream::{self, HttpVersion, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
+use oncekey_store::{Clock, SystemClock};
 use oncekey_tower::{Idempotency, IdempotencyLayer, MemoryBudget, Observers, ResponseBody, Route, Routes};
 use tower::Layer;
 
-use crate::config::{Config, RouteConfig};
-use crate::drain::Drain;
-use crate::exit::CliError;
-use crate::headers::ProtectedHeaders;
+use crate::error::GatewayError;
 use crate::jwt::JwtVerifier;
-use crate::probe;
-use crate::server::{ErrorResponses, Handler, SharedHandler};
-use crate::tls::Tls;
 use crate::traces::Traced;
-use crate::upstream::{self, Upstream, UpstreamOptions};
+use crate::{probe, scopes, traces};
 
 /// The gateway's service stack.
-pub(super) type Service = Traced<Idempotency<Upstream>>;
+pub(crate) type Service = Traced<Idempotency<Upstream>>;
 
 /// Builds service stacks from the state that persists across reloads.
-pub(super) struct ServiceFactory {
+pub(crate) struct ServiceFactory {
     layer: IdempotencyLayer,
     clock: Arc<dyn Clock>,
     drain: Drain,
@@ -33,7 +32,7 @@ pub(super) struct ServiceFactory {
 
 impl ServiceFactory {
     /// Creates a factory. `budget` limits buffered bodies, in bytes.
-    pub(super) fn new(
+    pub(crate) fn new(
         engine: Engine<Response<ResponseBody>>,
         config: &Config,
         budget: u64,
@@ -56,7 +55,7 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(super) fn spawn_workers(
+    pub(crate) fn spawn_workers(
         &self,
         engine: &Engine<Response<ResponseBody>>,
         workers: usize,
@@ -69,29 +68,38 @@ impl ServiceFactory {
     }
 
     /// Builds the service for `config` and registers the metrics of its routes.
-    pub(super) fn build(
+    pub(crate) fn build(
         &self,
         config: &Config,
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
-    ) -> Result<Handler<Service>, CliError> {
+    ) -> Result<Handler<Service>, GatewayError> {
         let route = |route_config: &RouteConfig| {
-            Ok(Route { probe: probe::for_route(route_config)?, ..route_config.to_route(verifier) })
+            Ok(Route { probe: probe::for_route(route_config)?, ..scopes::route(route_config, verifier) })
         };
-        let routes = config.routes.iter().map(route).collect::<Result<_, String>>().map_err(CliError::failed)?;
-        let routes = Routes::new(routes).map_err(CliError::usage)?;
-        let rejections =
+        let routes = config.routes.iter().map(route).collect::<Result<_, String>>().map_err(GatewayError::other)?;
+        let routes = Routes::new(routes).map_err(GatewayError::config)?;
+        let errors =
             ErrorResponses { response_options: config.response_options.clone(), retry_after: config.retry_after };
-        let upstream = self::build_upstream(config, tls, Arc::clone(&self.clock), self.drain.clone());
+        let upstream = build_upstream(config, tls, Arc::clone(&self.clock), self.drain.clone());
         let service = self.layer.with_routes(routes).layer(upstream);
-        Ok(Handler { service: Traced(service), errors: rejections })
+        Ok(Handler { service: Traced(service), errors })
     }
 }
 
-/// Builds the upstream client for `config`.
-pub(crate) fn build_upstream(config: &Config, tls: &Tls, clock: Arc<dyn Clock>, drain: Drain) -> Upstream {
+/// Connects to the upstream, including the TLS handshake, but sends no request.
+pub async fn check_upstream(config: &Config, tls: &Tls) -> Result<(), NotExecuted> {
+    build_upstream(config, tls, Arc::new(SystemClock), Drain::new()).check_connection().await
+}
+
+fn build_upstream(config: &Config, tls: &Tls, clock: Arc<dyn Clock>, drain: Drain) -> Upstream {
     let options = UpstreamOptions {
-        http: config.upstream.http,
+        http: match config.upstream.http {
+            UpstreamHttp::Auto => HttpVersion::Auto,
+            UpstreamHttp::Http1 => HttpVersion::Http1,
+            UpstreamHttp::Http2 => HttpVersion::Http2,
+        },
+        traces: TraceHooks { inject: traces::inject, execution_context: traces::execution_context },
         tls: tls.upstream.clone(),
         idle_timeout: config.upstream.max_idle,
         connect_timeout: config.upstream.connect_timeout,

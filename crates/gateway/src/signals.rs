@@ -2,10 +2,10 @@
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::exit::CliError;
+use crate::error::GatewayError;
 
 /// Handlers for SIGTERM, SIGINT and SIGHUP.
-pub(super) struct Signals {
+pub(crate) struct Signals {
     terminate: Signal,
     interrupt: Signal,
     hangup: Option<Signal>,
@@ -13,7 +13,7 @@ pub(super) struct Signals {
 
 /// The action that a signal requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SignalAction {
+pub(crate) enum SignalAction {
     /// Shut down gracefully.
     Shutdown,
     /// Reload the configuration. Signals received during a reload are coalesced.
@@ -22,8 +22,8 @@ pub(super) enum SignalAction {
 
 impl Signals {
     /// Installs the signal handlers. SIGHUP is handled only if `reloadable` is set.
-    pub(super) fn listen(reloadable: bool) -> Result<Self, CliError> {
-        let listen = |kind| signal(kind).map_err(CliError::failed);
+    pub(crate) fn listen(reloadable: bool) -> Result<Self, GatewayError> {
+        let listen = |kind| signal(kind).map_err(GatewayError::other);
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
@@ -32,7 +32,7 @@ impl Signals {
     }
 
     /// Waits for the next signal. Shutdown takes priority over reload.
-    pub(super) async fn next(&mut self) -> SignalAction {
+    pub(crate) async fn next(&mut self) -> SignalAction {
         let Self { terminate, interrupt, hangup } = self;
         let reload = async {
             match hangup {
@@ -49,7 +49,7 @@ impl Signals {
     }
 
     /// Waits for a shutdown signal. Reload signals stay pending.
-    pub(super) async fn wait_for_shutdown(&mut self) {
+    pub(crate) async fn wait_for_shutdown(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}
             _ = self.interrupt.recv() => {}
@@ -58,7 +58,7 @@ impl Signals {
 
     /// Runs `work`, or cancels it and returns `None` on a shutdown signal. Used during startup,
     /// when there is nothing to drain.
-    pub(super) async fn run_until_shutdown<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+    pub(crate) async fn run_until_shutdown<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;
             () = self.wait_for_shutdown() => {
@@ -71,7 +71,7 @@ impl Signals {
 
     /// Makes the next shutdown signal exit the process immediately. Claims without a recorded
     /// outcome then expire, as after `kill -9`.
-    pub(super) fn exit_on_next_signal(mut self) {
+    pub(crate) fn exit_on_next_signal(mut self) {
         #[expect(clippy::disallowed_methods, reason = "the task runs until the process exits")]
         tokio::spawn(async move {
             self.wait_for_shutdown().await;

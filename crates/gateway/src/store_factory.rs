@@ -1,9 +1,10 @@
-//! Opens the configured store and maps store errors to exit statuses.
+//! Opens the configured store.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl, is_redis_setting};
 use oncekey_store::{Clock, MemoryStore, Store, StoreError, SystemClock};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_redis::{RedisOptions, RedisStore};
@@ -13,24 +14,24 @@ use oncekey_store_tiered::{LockModeStore, TieredStore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::config::{EncryptionConfig, StoreConfig};
-use crate::exit::CliError;
-use crate::settings::{PostgresUrl, RedisUrl, StoreUrl, is_redis_setting};
+use crate::error::GatewayError;
+pub use crate::error::needs_migration;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Opens the gateway's store, migrating its schema if `auto_migrate` is set.
 ///
-/// An unavailable store is retried until `start_timeout`, then fails with status 69. A
-/// misconfigured store fails with status 64.
-pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<Arc<dyn Store>, CliError> {
+/// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
+pub(crate) async fn open_for_gateway(
+    config: &StoreConfig,
+    clock: Arc<dyn Clock>,
+) -> Result<Arc<dyn Store>, GatewayError> {
     let deadline = Instant::now() + config.start_timeout;
     loop {
         let opened = match &config.url {
             StoreUrl::Memory => {
                 tracing::warn!("store memory: all records are lost when the process exits");
-                return with_encryption(Arc::new(MemoryStore::new(clock)), config)
-                    .map_err(|error| to_cli_error(&error));
+                return with_encryption(Arc::new(MemoryStore::new(clock)), config).map_err(GatewayError::from);
             }
             StoreUrl::Sqlite(path) => open_sqlite(path, config.auto_migrate, Arc::clone(&clock)).await,
             StoreUrl::Postgres(url) => {
@@ -43,9 +44,11 @@ pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>
             }
         };
         match opened {
-            Ok(store) => return with_encryption(store, config).map_err(|error| to_cli_error(&error)),
-            Err(error @ (StoreError::Misconfigured(_) | StoreError::Corrupt(_))) => return Err(to_cli_error(&error)),
-            Err(error) if Instant::now() >= deadline => return Err(to_cli_error(&error)),
+            Ok(store) => return with_encryption(store, config).map_err(GatewayError::from),
+            Err(error @ (StoreError::Misconfigured(_) | StoreError::Corrupt(_))) => {
+                return Err(GatewayError::from(error));
+            }
+            Err(error) if Instant::now() >= deadline => return Err(GatewayError::from(error)),
             Err(error) => tracing::warn!(%error, "the store is unavailable; retrying"),
         }
         sleep(RETRY_INTERVAL).await;
@@ -53,35 +56,34 @@ pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>
 }
 
 /// Opens the store for an operator command. It must exist and have the current schema.
-pub(crate) async fn open_for_operator(config: &StoreConfig) -> Result<Arc<dyn Store>, CliError> {
+pub async fn open_for_operator(config: &StoreConfig) -> Result<Arc<dyn Store>, GatewayError> {
     match &config.url {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(CliError::unavailable(format_args!(
+            return Err(GatewayError::unavailable(format_args!(
                 "Store {} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE.",
                 config.url
             )));
         }
         StoreUrl::Sqlite(_) | StoreUrl::Postgres(_) | StoreUrl::Redis(_) => {}
     }
-    open_existing(config).await.map_err(|error| to_cli_error(&error))
+    open_existing(config).await.map_err(GatewayError::from)
 }
 
 /// Opens the store for `rekey`. Fails if encryption is not configured.
-pub(crate) async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, CliError> {
+pub async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, GatewayError> {
     let Some(encryption) = &config.encryption else {
-        return Err(CliError::usage(
+        return Err(GatewayError::config(
             "No encryption keys are configured; pass the gateway's configuration with --config.",
         ));
     };
     let unencrypted = StoreConfig { encryption: None, ..config.clone() };
-    let (store, keys) =
-        (open_for_operator(&unencrypted).await?, require_keys(encryption).map_err(|error| to_cli_error(&error))?);
+    let (store, keys) = (open_for_operator(&unencrypted).await?, require_keys(encryption)?);
     Ok(EncryptedStore::new(store, keys, encryption.plaintext))
 }
 
 /// Opens the store without retrying or migrating.
-pub(crate) async fn open_existing(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError> {
+pub async fn open_existing(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError> {
     with_encryption(open_backend(config).await?, config)
 }
 
@@ -104,7 +106,7 @@ async fn open_backend(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError
         StoreUrl::Memory => Ok(Arc::new(MemoryStore::new(Arc::new(SystemClock)))),
         StoreUrl::Sqlite(path) => open_sqlite(path, false, Arc::new(SystemClock)).await,
         StoreUrl::Postgres(url) => {
-            let misconfigured = |error: CliError| StoreError::Misconfigured(error.to_string().into());
+            let misconfigured = |error: GatewayError| StoreError::Misconfigured(error.to_string().into());
             let (options, fast) =
                 (postgres_options(url, config).map_err(misconfigured)?, cache_options(config).map_err(misconfigured)?);
             open_postgres(options, fast, false, Arc::new(SystemClock)).await
@@ -117,75 +119,66 @@ async fn open_backend(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError
     }
 }
 
-/// Returns whether `error` reports a missing or outdated schema.
-pub(crate) fn needs_migration(error: &StoreError) -> bool {
-    let StoreError::Misconfigured(cause) = error else { return false };
-    let is_old_file = matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }));
-    is_old_file || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
-}
-
 /// Creates or upgrades the schema. Returns the old and new versions.
-pub(crate) async fn migrate(config: &StoreConfig) -> Result<(u32, u32), CliError> {
+pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
     match &config.url {
         StoreUrl::Memory => Err(memory_store_error()),
         StoreUrl::Sqlite(path) => {
             let options = SqliteOptions::new(path);
             let task = spawn_blocking(move || oncekey_store_sqlite::migrate(&options));
-            let migrated = task.await.map_err(CliError::failed)?.map_err(|error| to_cli_error(&error))?;
+            let migrated = task.await.map_err(GatewayError::other)??;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
             let migrated = oncekey_store_postgres::migrate(&postgres_options(url, config)?).await;
-            let migrated = migrated.map_err(|error| to_cli_error(&error))?;
+            let migrated = migrated?;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Redis(url) => {
-            let migrated = oncekey_store_redis::migrate(redis_options(url, config)?)
-                .await
-                .map_err(|error| to_cli_error(&error))?;
+            let migrated = oncekey_store_redis::migrate(redis_options(url, config)?).await?;
             Ok((migrated.from, migrated.to))
         }
     }
 }
 
 /// Returns the schema SQL for running the migration manually.
-pub(crate) fn migration_sql(config: &StoreConfig) -> Result<String, CliError> {
+pub fn migration_sql(config: &StoreConfig) -> Result<String, GatewayError> {
     match &config.url {
         StoreUrl::Postgres(_) => Ok(oncekey_store_postgres::migration_sql()),
-        StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(CliError::usage(format_args!(
+        StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(GatewayError::config(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
             config.url
         ))),
     }
 }
 
-fn memory_store_error() -> CliError {
-    CliError::usage("A memory: store exists only inside the gateway process; use the gateway's admin API.")
+fn memory_store_error() -> GatewayError {
+    GatewayError::config("A memory: store exists only inside the gateway process; use the gateway's admin API.")
 }
 
 /// Builds the PostgreSQL connection options.
-pub(crate) fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, CliError> {
-    let mut options = url.options().map_err(CliError::usage)?;
+pub fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, GatewayError> {
+    let mut options = url.options().map_err(GatewayError::config)?;
     options.connections = config.connections;
     for (setting, value) in config.declared.iter().filter(|(setting, _)| !is_redis_setting(setting)) {
-        options.declared.set(setting, value).map_err(CliError::usage)?;
+        options.declared.set(setting, value).map_err(GatewayError::config)?;
     }
     Ok(options)
 }
 
 /// Returns the cache tier's options and whether it is in lock mode, if one is configured.
-pub(crate) fn cache_options(config: &StoreConfig) -> Result<Option<(RedisOptions, bool)>, CliError> {
+fn cache_options(config: &StoreConfig) -> Result<Option<(RedisOptions, bool)>, GatewayError> {
     config.fast.as_ref().map(|fast| Ok((redis_options(&fast.url, config)?, fast.lock_mode))).transpose()
 }
 
 /// Builds the Redis connection options.
-pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, CliError> {
-    let mut options = url.options().map_err(CliError::usage)?;
+pub fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, GatewayError> {
+    let mut options = url.options().map_err(GatewayError::config)?;
     options.connections = config.connections;
     options.timeout = config.timeout;
     options.wait_replicas = config.wait_replicas;
     for (setting, value) in config.declared.iter().filter(|(setting, _)| is_redis_setting(setting)) {
-        options.declared.declare(setting, value).map_err(CliError::usage)?;
+        options.declared.declare(setting, value).map_err(GatewayError::config)?;
     }
     Ok(options)
 }
@@ -227,34 +220,5 @@ async fn open_sqlite(path: &Path, migrate: bool, clock: Arc<dyn Clock>) -> Resul
     match opened.await {
         Ok(store) => Ok(Arc::new(store?)),
         Err(panicked) => Err(StoreError::NotApplied(panicked.into())),
-    }
-}
-
-/// Maps a store error to an exit status: 69 if the store is unavailable or needs a migration, 64 if
-/// it is misconfigured, and 1 if data is corrupt.
-pub(crate) fn to_cli_error(error: &StoreError) -> CliError {
-    match error {
-        StoreError::Misconfigured(_) if needs_migration(error) => CliError::unavailable(error),
-        StoreError::Misconfigured(_) => CliError::usage(error),
-        StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_) => CliError::unavailable(error),
-        StoreError::Corrupt(_) => CliError::failed(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use oncekey_store_postgres::DeclaredSettings;
-
-    use crate::settings::declarable;
-
-    #[test]
-    fn stores_accept_all_declarable_values() {
-        let declarable: Vec<_> = declarable().collect();
-        assert!(!declarable.is_empty());
-        for (name, value) in declarable {
-            let by_postgres = DeclaredSettings::default().set(name, value).is_ok();
-            let by_redis = oncekey_store_redis::DeclaredSettings::default().declare(name, value).is_ok();
-            assert!(by_postgres != by_redis, "exactly one store must accept {name}");
-        }
     }
 }

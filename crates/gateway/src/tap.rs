@@ -10,7 +10,7 @@ use oncekey_core::{OwnerId, State};
 use oncekey_tower::tap::{self, RequestEvent, TapMessage, Taps};
 
 /// Returns a tap source that labels its events with `node`.
-pub(super) fn source(taps: Taps, node: OwnerId) -> TapSource {
+pub(crate) fn source(taps: Taps, node: OwnerId) -> TapSource {
     let open = move |filter: TapFilter| {
         let tap = taps.open(move |event| matches_filter(&filter, event)).map_err(to_admin_error)?;
         let messages = unfold(tap, async |mut tap| Some((tap.next().await?, tap)));

@@ -11,7 +11,7 @@ use tokio_util::task::TaskTracker;
 
 /// A handle for shutting down all client connections. Clones share the same state.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Drain {
+pub struct Drain {
     tasks: TaskTracker,
     stop: CancellationToken,
     abort: CancellationToken,
@@ -19,25 +19,25 @@ pub(crate) struct Drain {
 
 impl Drain {
     /// Creates a handle with no tasks.
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self::default()
     }
 
     /// Waits for `delay`, then stops accepting and closes idle connections. In-flight requests
     /// continue. Dropping the future during `delay` has no effect.
-    pub(crate) async fn begin(&self, delay: Duration) {
+    pub async fn begin(&self, delay: Duration) {
         tokio::time::sleep(delay).await;
         self.stop.cancel();
         self.tasks.close();
     }
 
     /// Waits up to `limit` for all connections to close. Returns `false` on timeout.
-    pub(crate) async fn wait_for_connections(&self, limit: Duration) -> bool {
+    pub async fn wait_for_connections(&self, limit: Duration) -> bool {
         tokio::time::timeout(limit, self.tasks.wait()).await.is_ok()
     }
 
     /// Aborts the remaining requests, streams and tunnels. Returns the number of aborted tasks.
-    pub(crate) async fn abort_remaining(&self) -> usize {
+    pub async fn abort_remaining(&self) -> usize {
         let remaining = self.tasks.len();
         self.abort.cancel();
         self.tasks.wait().await;

@@ -30,11 +30,11 @@ const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 /// Headers that are forwarded even if `Connection` lists them. Otherwise a client could hide the
 /// key, scope or framing from the upstream after the gateway has acted on it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ProtectedHeaders(Vec<HeaderName>);
+pub struct ProtectedHeaders(Vec<HeaderName>);
 
 impl ProtectedHeaders {
     /// Protects the given key and scope headers in addition to the built-in set.
-    pub(crate) fn new(names: impl IntoIterator<Item = HeaderName>) -> Self {
+    pub fn new(names: impl IntoIterator<Item = HeaderName>) -> Self {
         Self(names.into_iter().collect())
     }
 

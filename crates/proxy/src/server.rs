@@ -10,7 +10,7 @@
 mod activity;
 mod body;
 mod connection;
-pub(crate) mod descriptors;
+mod descriptors;
 mod dispatch;
 mod driver;
 mod errors;
@@ -23,7 +23,7 @@ mod state;
 mod streams;
 #[cfg(test)]
 mod tests;
-pub(crate) mod validate;
+mod validate;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -34,12 +34,14 @@ use oncekey_tower::{BodyError, ResponseBody};
 use tokio::net::{TcpListener, TcpStream};
 use tower::Service;
 
-pub(crate) use self::body::ClientBody;
+pub use self::body::{ClientBody, ClientBodyError};
 use self::connection::{Client, Protocol, Server};
-pub(crate) use self::errors::ErrorResponses;
-pub(crate) use self::handler::{Handler, SharedHandler};
-pub(crate) use self::handshake::TlsInfo;
+pub use self::descriptors::raise_descriptor_limit;
+pub use self::errors::ErrorResponses;
+pub use self::handler::{Handler, SharedHandler};
+pub use self::handshake::TlsInfo;
 use self::limiter::ConnectionPermit;
+pub use self::validate::validate_http1;
 use crate::drain::Drain;
 use crate::tls::ListenerTls;
 
@@ -48,7 +50,7 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Limits and timeouts for client connections.
 #[derive(Clone, Debug)]
-pub(crate) struct ServerOptions {
+pub struct ServerOptions {
     /// Maximum number of concurrent connections.
     pub max_connections: usize,
     /// Maximum number of concurrent streams per HTTP/2 connection.
@@ -87,8 +89,9 @@ impl ClientAddress {
 /// The service receives requests in origin form, with a valid `Host`, the original HTTP version, a
 /// `ClientAddress` extension and a streaming body. A service error becomes a problem response. A
 /// panic closes the connection.
-pub(crate) fn serve<S>(
-    (listener, tls): (TcpListener, Option<Arc<ListenerTls>>),
+pub fn serve<S>(
+    listener: TcpListener,
+    tls: Option<Arc<ListenerTls>>,
     handler: SharedHandler<S>,
     options: &ServerOptions,
     drain: &Drain,
@@ -97,10 +100,10 @@ pub(crate) fn serve<S>(
     S::Future: Send,
     S::Error: Into<BodyError>,
 {
-    drain.spawn(accept((listener, tls), Server::new(handler, options.clone(), drain.clone())));
+    drain.spawn(accept(listener, tls, Server::new(handler, options.clone(), drain.clone())));
 }
 
-async fn accept<S>((listener, tls): (TcpListener, Option<Arc<ListenerTls>>), server: Server<S>)
+async fn accept<S>(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server<S>)
 where
     S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
     S::Future: Send,
@@ -112,7 +115,7 @@ where
             match listener.accept().await {
                 Ok((stream, peer)) => {
                     let permit = server.limiter.acquire().await;
-                    server.drain.spawn(serve_connection(server.clone(), tls.clone(), (stream, peer), permit));
+                    server.drain.spawn(serve_connection(server.clone(), tls.clone(), stream, peer, permit));
                 }
                 Err(error) if is_connection_error(&error) => {}
                 Err(error) => {
@@ -132,7 +135,8 @@ where
 async fn serve_connection<S>(
     server: Server<S>,
     tls: Option<Arc<ListenerTls>>,
-    (stream, peer): (TcpStream, SocketAddr),
+    stream: TcpStream,
+    peer: SocketAddr,
     permit: ConnectionPermit,
 ) where
     S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,

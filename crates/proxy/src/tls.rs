@@ -22,10 +22,12 @@ use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_platform_verifier::BuilderVerifierExt as _;
 
-pub(crate) use identity::{IdentityError, identity};
-pub(crate) use listener::ListenerTls;
-pub(crate) use reload::watch_files;
-pub(crate) use upstream::{UpstreamTls, describe_error};
+pub use identity::IdentityError;
+pub(crate) use identity::identity;
+pub use listener::{ListenerTls, ListenerTlsOptions};
+pub use reload::watch_files;
+pub(crate) use upstream::describe_error;
+pub use upstream::{UpstreamTls, UpstreamTlsOptions};
 
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
@@ -33,7 +35,7 @@ fn provider() -> Arc<CryptoProvider> {
 
 /// Builds the client configuration for probes and trace export. System roots are loaded only if
 /// `secure` is set, since a container may have none.
-pub(crate) fn client_config(secure: bool) -> Result<ClientConfig, rustls::Error> {
+pub fn client_config(secure: bool) -> Result<ClientConfig, rustls::Error> {
     let tls = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
     let tls = if secure { tls.with_platform_verifier()? } else { tls.with_root_certificates(RootCertStore::empty()) };
     Ok(tls.with_no_client_auth())
@@ -41,22 +43,22 @@ pub(crate) fn client_config(secure: bool) -> Result<ClientConfig, rustls::Error>
 
 /// The gateway's TLS configurations.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tls {
+pub struct Tls {
     /// `None` if the listener uses plaintext.
-    pub(crate) listener: Option<Arc<ListenerTls>>,
+    pub listener: Option<Arc<ListenerTls>>,
     /// `None` if the upstream uses plaintext.
-    pub(crate) upstream: Option<Arc<UpstreamTls>>,
+    pub upstream: Option<Arc<UpstreamTls>>,
 }
 
 /// An error or warning about a TLS file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TlsDiagnostic {
+pub struct TlsDiagnostic {
     /// The setting that refers to the file.
-    pub(crate) setting: &'static str,
+    pub setting: &'static str,
     /// A one-sentence description that includes the path.
-    pub(crate) message: String,
+    pub message: String,
     /// The file could not be read. It may still exist on the deployment host.
-    pub(crate) unreadable: bool,
+    pub unreadable: bool,
 }
 
 impl fmt::Display for TlsDiagnostic {

@@ -26,37 +26,65 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::uri::Authority;
-use http::{HeaderValue, Request, Response};
+use http::{HeaderMap, HeaderValue, Request, Response};
 use hyper::ext::ReasonPhrase;
+use oncekey_core::TraceContext;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
 use oncekey_tower::{BodyError, NotExecutedFlag, RequestBody};
 
-pub(crate) use self::body::UpstreamBody;
+pub use self::body::UpstreamBody;
 use self::negotiate::ProtocolOffer;
 use self::request::PreparedRequest;
-pub(crate) use self::request::persist_client_info;
+pub use self::request::persist_client_info;
 use self::transport::{RawResponse, ReadyConnection, SendError, Transport};
-use crate::config::UpstreamHttp;
 use crate::drain::Drain;
-use crate::headers::ProtectedHeaders;
+pub use crate::headers::ProtectedHeaders;
 use crate::tls::UpstreamTls;
-use crate::traces;
+
+/// The HTTP version for upstream connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HttpVersion {
+    /// HTTP/1.1, unless the upstream negotiates HTTP/2 through ALPN.
+    Auto,
+    /// HTTP/1.1.
+    Http1,
+    /// HTTP/2 only: with prior knowledge over plain TCP, negotiated through ALPN over TLS.
+    Http2,
+}
+
+/// Connects upstream requests to a tracing system. Both functions run inside the request's span.
+#[derive(Clone, Copy, Debug)]
+pub struct TraceHooks {
+    /// Writes the current span's context into the headers of an outgoing request.
+    pub inject: fn(&mut HeaderMap),
+    /// Returns the context to store with a recorded response, so that replays can link to it.
+    pub execution_context: fn() -> Option<TraceContext>,
+}
+
+impl Default for TraceHooks {
+    /// Forwards the client's trace headers unchanged and stores no context.
+    fn default() -> Self {
+        Self { inject: |_| {}, execution_context: || None }
+    }
+}
 
 /// HTTP/2 PING settings. A connection closes if a PING is not acknowledged within `timeout`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct KeepAlive {
+pub struct KeepAlive {
+    /// Time between PINGs.
     pub interval: Duration,
+    /// How long to wait for the acknowledgement.
     pub timeout: Duration,
 }
 
 /// The upstream's address and connection settings.
 #[derive(Clone, Debug)]
-pub(crate) struct UpstreamOptions {
+pub struct UpstreamOptions {
     /// Host and port. The port defaults to 80, or 443 with TLS.
     pub authority: Authority,
     /// The HTTP version to use.
-    pub http: UpstreamHttp,
+    pub http: HttpVersion,
     /// The TLS configuration for an `https` upstream.
     pub tls: Option<Arc<UpstreamTls>>,
     /// Connections idle for this long are not reused.
@@ -74,14 +102,16 @@ pub(crate) struct UpstreamOptions {
     pub keep_alive: KeepAlive,
     /// The key and scope headers of all routes, which `Connection` cannot remove.
     pub protected: ProtectedHeaders,
+    /// Trace context propagation.
+    pub traces: TraceHooks,
 }
 
 impl UpstreamOptions {
     /// Returns the default options for `authority`.
-    pub(crate) fn new(authority: Authority) -> Self {
+    pub fn new(authority: Authority) -> Self {
         Self {
             authority,
-            http: UpstreamHttp::Auto,
+            http: HttpVersion::Auto,
             tls: None,
             idle_timeout: Duration::from_secs(1),
             connect_timeout: Duration::from_secs(5),
@@ -91,13 +121,14 @@ impl UpstreamOptions {
             // By default, gRPC servers allow one PING every five minutes.
             keep_alive: KeepAlive { interval: Duration::from_secs(310), timeout: Duration::from_secs(20) },
             protected: ProtectedHeaders::default(),
+            traces: TraceHooks::default(),
         }
     }
 }
 
 /// A failure to get a complete response from the upstream.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum UpstreamError {
+pub enum UpstreamError {
     /// The request was not sent, or the upstream provably did not process it.
     #[error("the upstream did not receive or did not process the request")]
     NotSent(#[source] NotExecuted),
@@ -114,7 +145,7 @@ impl UpstreamError {
 
 /// A client for the upstream. Clones share the connection pools.
 #[derive(Clone)]
-pub(crate) struct Upstream(Arc<Shared>);
+pub struct Upstream(Arc<Shared>);
 
 struct Shared {
     transport: Transport,
@@ -122,26 +153,27 @@ struct Shared {
     host: HeaderValue,
     head_timeout: Duration,
     protected: ProtectedHeaders,
+    traces: TraceHooks,
     drain: Drain,
 }
 
 impl Upstream {
     /// Creates a client without connecting. `clock` measures idle time, and tunnels are spawned on `drain`.
-    pub(crate) fn new(options: UpstreamOptions, clock: Arc<dyn Clock>, drain: Drain) -> Self {
+    #[expect(clippy::missing_panics_doc, reason = "every authority is a valid header value")]
+    pub fn new(options: UpstreamOptions, clock: Arc<dyn Clock>, drain: Drain) -> Self {
         let host = HeaderValue::from_str(options.authority.as_str()).expect("an authority is visible ASCII");
         Self(Arc::new(Shared {
             transport: Transport::new(&options, clock),
             host,
             head_timeout: options.head_timeout,
             protected: options.protected,
+            traces: options.traces,
             drain,
         }))
     }
-}
 
-impl Upstream {
     /// Checks that a connection can be opened, without sending a request.
-    pub(crate) async fn check_connection(&self) -> Result<(), NotExecuted> {
+    pub async fn check_connection(&self) -> Result<(), NotExecuted> {
         let transport = &self.0.transport;
         transport.acquire(transport.offer, None).await.map(|connection| transport.release(connection))
     }
@@ -149,7 +181,7 @@ impl Upstream {
 
 /// Resolves when the response head arrives. Dropping it closes the connection or resets the stream,
 /// but the upstream may still execute the request.
-pub(crate) type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response<UpstreamBody>, UpstreamError>> + Send>>;
+pub type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response<UpstreamBody>, UpstreamError>> + Send>>;
 
 impl tower::Service<Request<RequestBody>> for Upstream {
     type Response = Response<UpstreamBody>;
@@ -177,7 +209,7 @@ impl tower::Service<Request<RequestBody>> for Upstream {
 impl Shared {
     async fn exchange(&self, request: Request<RequestBody>) -> Result<Response<UpstreamBody>, UpstreamError> {
         let PreparedRequest { mut request, attempt, upgrade } = request::prepare(request, &self.protected, &self.host);
-        traces::inject(request.headers_mut());
+        (self.traces.inject)(request.headers_mut());
         // Upgrades require HTTP/1.1.
         let offer = if upgrade.is_some() { self.transport.offer_for_upgrades() } else { Ok(self.transport.offer) };
         let offer = offer.map_err(UpstreamError::NotSent)?;
@@ -187,7 +219,7 @@ impl Shared {
             // Records do not store the reason phrase. Remove it so that the first response matches
             // its replays.
             response.extensions_mut().remove::<ReasonPhrase>();
-            if let Some(execution) = traces::execution_context() {
+            if let Some(execution) = (self.traces.execution_context)() {
                 response.extensions_mut().insert(execution);
             }
             response

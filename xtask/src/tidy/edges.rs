@@ -1,9 +1,9 @@
-//! Which crate may know which: `core ← store ← {store-*, engine, admin} ← tower ← cli`.
+//! Which crate may know which: `core ← store ← {store-*, engine, admin} ← tower ← {proxy, config} ← gateway ← cli`.
 
 use serde_json::Value;
 
 /// Every crate of the workspace, and those of its siblings that its own code may name.
-const EDGES: [(&str, &[&str]); 23] = [
+const EDGES: [(&str, &[&str]); 26] = [
     ("oncekey-core", &[]),
     ("oncekey-store", &["oncekey-core"]),
     ("oncekey-store-test", &["oncekey-core", "oncekey-store"]),
@@ -15,18 +15,48 @@ const EDGES: [(&str, &[&str]); 23] = [
     ("oncekey-engine", &["oncekey-core", "oncekey-store"]),
     ("oncekey-admin", &["oncekey-core", "oncekey-store", "oncekey-engine"]),
     ("oncekey-tower", &["oncekey-core", "oncekey-store", "oncekey-engine"]),
+    ("oncekey-proxy", &["oncekey-core", "oncekey-engine", "oncekey-store", "oncekey-tower"]),
     (
-        "oncekey-cli",
+        "oncekey-config",
         &[
+            "oncekey-admin",
             "oncekey-core",
+            "oncekey-store-postgres",
+            "oncekey-store-redis",
+            "oncekey-store-sealed",
+            "oncekey-tower",
+        ],
+    ),
+    (
+        "oncekey-gateway",
+        &[
+            "oncekey-admin",
+            "oncekey-config",
+            "oncekey-core",
+            "oncekey-engine",
+            "oncekey-proxy",
             "oncekey-store",
             "oncekey-store-postgres",
             "oncekey-store-redis",
             "oncekey-store-sealed",
             "oncekey-store-sqlite",
             "oncekey-store-tiered",
-            "oncekey-engine",
+            "oncekey-tower",
+        ],
+    ),
+    (
+        "oncekey-cli",
+        &[
             "oncekey-admin",
+            "oncekey-config",
+            "oncekey-core",
+            "oncekey-engine",
+            "oncekey-gateway",
+            "oncekey-proxy",
+            "oncekey-store",
+            "oncekey-store-postgres",
+            "oncekey-store-redis",
+            "oncekey-store-sealed",
             "oncekey-tower",
         ],
     ),
@@ -110,7 +140,7 @@ mod tests {
     #[test]
     fn edges_along_the_direction_are_fine() {
         assert!(with("oncekey-tower", "oncekey-engine", None).is_empty());
-        assert!(with("oncekey-cli", "oncekey-store-sqlite", None).is_empty());
+        assert!(with("oncekey-gateway", "oncekey-store-sqlite", None).is_empty());
         assert!(with("oncekey-core", "serde", None).is_empty());
     }
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
+use oncekey_config::{Environment, Sources};
 use oncekey_core::{RecordId, State};
 
 use super::StoreArguments;
-use crate::settings::{Environment, Sources};
 
 /// Subcommands of `records`.
 #[derive(Debug, Subcommand)]
@@ -92,7 +92,7 @@ pub(crate) struct RecordFilter {
     #[arg(long, value_name = "PATH")]
     pub(crate) route: Option<String>,
     /// Only records claimed at least this long ago, such as 90s or 48h
-    #[arg(long, value_name = "DURATION", value_parser = crate::settings::parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = oncekey_config::parse_duration)]
     pub(crate) older_than: Option<Duration>,
 }
 

@@ -4,10 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use oncekey_config::{Environment, Purpose, Sources};
 use oncekey_core::RecordId;
 use reqwest::Url;
-
-use crate::settings::{Environment, Purpose, Sources};
 
 /// Arguments of `tap`.
 #[derive(Clone, Debug, Args)]

@@ -5,17 +5,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncekey_config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
+use oncekey_gateway::{check_requirements, guarantee_levels, store_factory};
 use oncekey_store::{Clock as _, Store, StoreError, SystemClock};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::Report;
-use crate::config::{Config, StoreConfig};
-use crate::exit::ExitStatus;
-use crate::gateway::{check_requirements, guarantee_levels};
-use crate::settings::{PostgresUrl, RedisUrl, StoreUrl};
-use crate::store_factory;
+use crate::exit::{CliError, ExitStatus};
 
 /// Clock skew between this machine and the store above which `check` warns.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
@@ -67,7 +65,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool 
 
 /// Checks connectivity, privileges and clock skew. Returns whether the server is usable.
 async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::postgres_options(url, config) {
+    let options = match store_factory::postgres_options(url, config).map_err(CliError::from) {
         Ok(options) => options,
         Err(error) => {
             report.fail("store", error.exit_status(), error, "correct the URL of the store");
@@ -80,7 +78,7 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
     let info = match result {
         Ok(Ok(info)) => info,
         Ok(Err(error)) => {
-            let error = store_factory::to_cli_error(&error);
+            let error = CliError::from(error);
             report.fail("store", error.exit_status(), error, "start the server, or correct the URL and the role");
             return false;
         }
@@ -106,7 +104,7 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
 
 /// Checks connectivity, ACL permissions and clock skew. Returns whether the servers are usable.
 async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::redis_options(url, config) {
+    let options = match store_factory::redis_options(url, config).map_err(CliError::from) {
         Ok(options) => options,
         Err(error) => {
             report.fail("store", error.exit_status(), error, "correct the URL of the store");
@@ -117,7 +115,7 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
     let info = match oncekey_store_redis::preflight(options).await {
         Ok(info) => info,
         Err(error) => {
-            let error = store_factory::to_cli_error(&error);
+            let error = CliError::from(error);
             report.fail("store", error.exit_status(), error, "start the servers, or correct the URL and the user");
             return false;
         }
@@ -137,10 +135,8 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
 async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
     let Some(fast) = &config.fast else { return true };
     let url = format!("{:?}", fast.url);
-    let info = match store_factory::redis_options(&fast.url, config) {
-        Ok(options) => {
-            oncekey_store_redis::preflight(options).await.map_err(|error| store_factory::to_cli_error(&error))
-        }
+    let info = match store_factory::redis_options(&fast.url, config).map_err(CliError::from) {
+        Ok(options) => oncekey_store_redis::preflight(options).await.map_err(CliError::from),
         Err(error) => Err(error),
     };
     match info {
@@ -206,7 +202,7 @@ async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<Arc<dyn
     if store_factory::needs_migration(&error) {
         report_migration_needed(config, error.to_string(), report);
     } else {
-        let error = store_factory::to_cli_error(&error);
+        let error = CliError::from(error);
         report.fail(
             "store",
             error.exit_status(),
@@ -233,7 +229,7 @@ async fn check_guarantee(store: &dyn Store, config: &Config, report: &mut Report
         match result.unwrap_or_else(|_| Err(StoreError::NotApplied("no response within store_timeout".into()))) {
             Ok(guarantee) => guarantee,
             Err(error) => {
-                let error = store_factory::to_cli_error(&error);
+                let error = CliError::from(error);
                 report.fail("promise", error.exit_status(), error, "check the store");
                 return;
             }

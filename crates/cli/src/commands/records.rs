@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use oncekey_admin::resolution::{self, parse_response};
+use oncekey_config::LoadedConfig;
 use oncekey_core::Namespace;
+use oncekey_gateway::store_factory;
 use oncekey_store::{AuditFilter, Filter};
 
 use super::{audit_operator, with_console};
@@ -12,8 +14,6 @@ use crate::arguments::{
 };
 use crate::exit::CliError;
 use crate::operator::{self, Detail, RecordRef};
-use crate::settings::LoadedConfig;
-use crate::store_factory;
 
 /// Runs a `records` subcommand on behalf of `user`.
 pub(super) async fn run(command: RecordsCommand, loaded: LoadedConfig, user: String) -> Result<(), CliError> {

@@ -12,11 +12,11 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use oncekey_proxy::server::validate_http1;
 use parking_lot::Mutex;
 use tokio::io::{join, sink};
 
 use crate::exit::CliError;
-use crate::server::validate;
 
 /// Equal to the largest allowed `max_header_bytes`.
 const MAX_HEAD_BYTES: usize = 1024 * 1024;
@@ -69,7 +69,7 @@ pub(super) async fn parse(text: &[u8]) -> Result<ParsedRequest, String> {
         return Err(format!("invalid HTTP/1.1 request: {reason}"));
     };
     let mut request = Request::from_parts(head, ());
-    let rejection = validate::validate_http1(&mut request).err();
+    let rejection = validate_http1(&mut request).err();
     if body.is_err() {
         notes.push(
             "the body does not match its framing headers; omit them to use the rest of the file as the body".to_owned(),

@@ -5,7 +5,6 @@ use oncekey_store::{AuditFilter, Store};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::store_failure;
 use crate::operator::terminal::{escape, table};
 
 const PAGE_SIZE: u32 = 1000;
@@ -19,10 +18,7 @@ pub(crate) async fn audit(
 ) -> Result<(), CliError> {
     let (mut entries, mut cursor, mut remaining) = (Vec::new(), None, limit);
     while remaining > 0 {
-        let page = store
-            .audit_log(filter, cursor.take(), remaining.min(PAGE_SIZE))
-            .await
-            .map_err(|error| store_failure(&error))?;
+        let page = store.audit_log(filter, cursor.take(), remaining.min(PAGE_SIZE)).await?;
         remaining = remaining.saturating_sub(u32::try_from(page.entries.len()).unwrap_or(u32::MAX));
         entries.extend(page.entries.into_iter().map(AuditView::new));
         let Some(next) = page.next else { break };

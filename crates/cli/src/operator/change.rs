@@ -9,7 +9,6 @@ use oncekey_store::{ActionResult, Filter, Operator, Store};
 use crate::exit::CliError;
 use crate::operator::console::Console;
 use crate::operator::show::read;
-use crate::operator::store_failure;
 
 /// Maximum number of IDs listed in JSON output. The counts cover all records.
 const MAX_LISTED_IDS: usize = 100;
@@ -85,7 +84,7 @@ async fn run(
             }
             // Collect the IDs first, so that only the records the user confirmed are changed.
             let collected = find_matches(store, filter, action, true, usize::MAX).await;
-            let Matches { ids, .. } = collected.map_err(|error| store_failure(&error))?;
+            let Matches { ids, .. } = collected?;
             if options.dry_run {
                 return report_dry_run(action, &ids, console);
             }
@@ -109,7 +108,7 @@ async fn change_one(
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
     let command = action.command(options.operator.clone()).map_err(CliError::failed)?;
-    let result = store.apply(&[id], &command).await.map_err(|error| store_failure(&error))?;
+    let result = store.apply(&[id], &command).await?;
     if let Some(reason) = action.skip_reason(id, result.first().copied().unwrap_or(ActionResult::NotFound)) {
         return Err(CliError::failed(reason));
     }
@@ -140,7 +139,7 @@ async fn change_all(
             }
             // Earlier batches are already applied, so report them before failing.
             Err(error) => {
-                failed = Some(store_failure(&error));
+                failed = Some(CliError::from(error));
                 break;
             }
         }

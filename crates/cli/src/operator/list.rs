@@ -5,7 +5,6 @@ use oncekey_store::{Filter, Store};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::store_failure;
 use crate::operator::terminal::{escape, table};
 
 /// Records are read and printed page by page to limit memory use.
@@ -52,8 +51,7 @@ impl<'a> Pages<'a> {
 
     pub(super) async fn next(&mut self) -> Result<Option<Vec<RecordView>>, CliError> {
         while !self.done {
-            let page =
-                self.store.list(self.filter, self.cursor.take(), PAGE_SIZE).await.map_err(|e| store_failure(&e))?;
+            let page = self.store.list(self.filter, self.cursor.take(), PAGE_SIZE).await?;
             self.done = page.next.is_none();
             self.cursor = page.next;
             let records: Vec<_> =

@@ -2,13 +2,12 @@
 
 use oncekey_admin::view::StatsView;
 use oncekey_admin::{SweepView, store_now};
+use oncekey_config::RouteConfig;
+use oncekey_gateway::guarantee_levels;
 use oncekey_store::{Operator, Store, StoreError};
 
-use crate::config::RouteConfig;
 use crate::exit::CliError;
-use crate::gateway::guarantee_levels;
 use crate::operator::console::Console;
-use crate::operator::store_failure;
 use crate::operator::terminal::{escape, table};
 
 /// Deletes all expired records and marks expired claims `unknown`.
@@ -19,7 +18,7 @@ pub(crate) async fn sweep(store: &dyn Store, operator: &Operator, console: &mut 
     let mut totals = SweepView::default();
     let swept = sweep_all(store, &mut totals).await;
     let logged = store.log_sweep(totals.stats(), operator).await;
-    swept.and(logged).map_err(|error| store_failure(&error))?;
+    swept.and(logged)?;
     if console.json {
         console.print_json(&totals)?;
     } else {
@@ -42,8 +41,8 @@ pub(crate) async fn stats(
     routes: &[RouteConfig],
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let stats = store.stats().await.map_err(|error| store_failure(&error))?;
-    let guarantee = store.guarantee().await.map_err(|error| store_failure(&error))?;
+    let stats = store.stats().await?;
+    let guarantee = store.guarantee().await?;
     let levels = guarantee_levels(routes, &guarantee);
     let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
     if console.json { console.print_json(&view) } else { console.print(&render_table(&view)) }.map(drop)

@@ -5,7 +5,6 @@ use serde::Serialize;
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::store_failure;
 use crate::operator::terminal::table;
 
 const BATCH_SIZE: u32 = 100;
@@ -72,7 +71,7 @@ pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut C
 async fn run_pass(store: &EncryptedStore, dry_run: bool) -> Result<RekeyStats, CliError> {
     let (mut total, mut cursor) = (RekeyStats::default(), None);
     loop {
-        let (batch, next) = store.rekey(cursor, BATCH_SIZE, dry_run).await.map_err(|error| store_failure(&error))?;
+        let (batch, next) = store.rekey(cursor, BATCH_SIZE, dry_run).await?;
         total += batch;
         cursor = next;
         if cursor.is_none() {

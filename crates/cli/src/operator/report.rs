@@ -9,7 +9,6 @@ use serde::Serialize;
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
-use crate::operator::store_failure;
 use crate::operator::terminal::{escape, table};
 
 const MICROS_PER_DAY: i64 = 86_400_000_000;
@@ -77,7 +76,7 @@ pub(crate) async fn report(
 ) -> Result<(), CliError> {
     let today = u32::try_from(now.as_micros().div_euclid(MICROS_PER_DAY)).unwrap_or(0);
     let since = today.saturating_sub(days.saturating_sub(1));
-    let counts = store.load_shadow_counts(namespace, since).await.map_err(|error| store_failure(&error))?;
+    let counts = store.load_shadow_counts(namespace, since).await?;
     let mut routes = BTreeMap::<String, RouteView>::new();
     for entry in counts {
         let route = entry.route;

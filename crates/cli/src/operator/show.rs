@@ -8,7 +8,6 @@ use oncekey_store::{AuditFilter, Filter, RecordSnapshot, Store};
 use crate::exit::CliError;
 use crate::operator::console::Console;
 use crate::operator::list::Pages;
-use crate::operator::store_failure;
 use crate::operator::terminal::{escape, escape_lines, table};
 
 /// Identifies the record to show.
@@ -42,8 +41,7 @@ pub(crate) async fn show(
     };
     let (record, snapshot) = read(store, id).await?;
     let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
-    let audit_log =
-        store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await.map_err(|error| store_failure(&error))?;
+    let audit_log = store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await?;
     let history = history::history(&snapshot.record, &record, &audit_log.entries);
     let response = (detail == Detail::WithResponse).then(|| snapshot.response.as_deref().map(ResponseView::new));
     let view = RecordDetail { record, history, response };
@@ -56,7 +54,7 @@ pub(crate) async fn show(
 
 /// Reads a record in its effective state. An expired record is treated as missing.
 pub(super) async fn read(store: &dyn Store, id: RecordId) -> Result<(RecordView, RecordSnapshot), CliError> {
-    let snapshot = store.get(id).await.map_err(|error| store_failure(&error))?;
+    let snapshot = store.get(id).await?;
     let view = snapshot.and_then(|snapshot| Some((RecordView::from_snapshot(&snapshot, true)?, snapshot)));
     view.ok_or_else(|| CliError::failed(format_args!("Record {id} does not exist or has expired.")))
 }

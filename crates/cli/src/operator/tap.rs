@@ -4,14 +4,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use oncekey_admin::tap::{KEEPALIVE_INTERVAL, TapEvent, TapLine};
+use oncekey_config::Secret;
+use oncekey_proxy::tls;
 use reqwest::{Client, Response, StatusCode, Url, redirect};
 use serde::Deserialize;
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
 use crate::operator::terminal::escape;
-use crate::settings::Secret;
-use crate::tls;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::settings::Environment;
+use oncekey_config::Environment;
 
 /// Describes the user running this process. Includes the unverified `SUDO_USER`, if set.
 pub(crate) fn current_user(environment: &Environment) -> String {

@@ -7,7 +7,7 @@ use oncekey_core::policy::GuaranteeLimit;
 
 use super::{Layer, MergedConfig, Validator, Value, Values};
 use crate::config::RouteConfig;
-use crate::scopes::ScopeConfig;
+use crate::scope::ScopeConfig;
 
 impl Validator<'_> {
     /// Queued requests need a store with a queue, and should be encrypted because they include credentials.

@@ -12,12 +12,11 @@ use oncekey_store_sealed::PlaintextPolicy;
 use oncekey_tower::{AsyncMode, Mode, RequestRules, ResponseOptions, Route, Routes};
 
 use super::{
-    AdminConfig, Config, DrainConfig, EncryptionConfig, FastConfig, Limits, ProbeConfig, RouteConfig, StoreConfig,
-    SweepConfig, TlsConfig, UpstreamConfig, UpstreamHttp, UpstreamTlsConfig,
+    AdminConfig, Config, DrainConfig, EncryptionConfig, FastConfig, Limits, ProbeConfig, RouteConfig, ServerConfig,
+    StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamHttp, UpstreamTlsConfig,
 };
 use crate::jwt::JwtConfig;
-use crate::server::ServerOptions;
-use crate::settings::{Diagnostic, Layer, MergedConfig, ProbeHeaders, RouteSection, Value, Values, built_in_route};
+use crate::{Diagnostic, Layer, MergedConfig, ProbeHeaders, RouteSection, Value, Values, built_in_route};
 
 impl Config {
     /// Builds the configuration. Fails if the routes conflict.
@@ -63,8 +62,8 @@ impl Config {
     }
 }
 
-fn server_options(top: &Values<'_>) -> ServerOptions {
-    ServerOptions {
+fn server_options(top: &Values<'_>) -> ServerConfig {
+    ServerConfig {
         max_connections: narrow(top.count("max_connections")),
         max_streams: narrow(top.count("max_streams")),
         max_header_bytes: narrow(top.count("max_header_bytes")),

@@ -6,8 +6,8 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use super::ValueError;
 use super::lists::{RESERVED_HEADERS, list};
 use super::scalars::{text, wrong_type};
-use crate::settings::probe_headers::{HeaderSource, ProbeHeaders};
-use crate::settings::raw::RawValue;
+use crate::probe_headers::{HeaderSource, ProbeHeaders};
+use crate::raw::RawValue;
 
 /// Framing headers, hop-by-hop headers, and headers that oncekey sets on generated responses.
 const RESERVED_RESPONSE_HEADERS: [&str; 19] = [

@@ -7,9 +7,9 @@ use oncekey_core::{Recipe, ScopeSource};
 
 use super::ValueError;
 use super::scalars::{text, wrong_type};
-use crate::scopes::ScopeConfig;
-use crate::settings::raw::RawValue;
-use crate::settings::suggestion::suggest;
+use crate::raw::RawValue;
+use crate::scope::ScopeConfig;
+use crate::suggestion::suggest;
 
 /// Framing and credential headers, which cannot be used for a key or scope.
 pub(super) const RESERVED_HEADERS: [&str; 14] = [

@@ -6,10 +6,10 @@ use http::HeaderName;
 
 use super::ValueError;
 use super::lists::{RESERVED_HEADERS, header};
-use crate::settings::quantity;
-use crate::settings::raw::RawValue;
-use crate::settings::suggestion::suggest;
-use crate::settings::value::Value;
+use crate::quantity;
+use crate::raw::RawValue;
+use crate::suggestion::suggest;
+use crate::value::Value;
 
 pub(super) fn wrong_type(raw: &RawValue, expected: &str) -> ValueError {
     ValueError::from(format!("expected {expected}, not {}", raw.type_name()))

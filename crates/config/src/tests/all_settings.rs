@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::{load_error, load_with};
-use crate::settings::diagnostic::ConfigSource;
-use crate::settings::kind::Kind;
-use crate::settings::merged::{MergedConfig, built_in};
-use crate::settings::raw::RawValue;
-use crate::settings::table::{Level, SETTINGS, Setting};
-use crate::settings::{Environment, LoadedConfig, Purpose, Sources, resolve};
+use crate::diagnostic::ConfigSource;
+use crate::kind::Kind;
+use crate::merged::{MergedConfig, built_in};
+use crate::raw::RawValue;
+use crate::table::{Level, SETTINGS, Setting};
+use crate::{Environment, LoadedConfig, Purpose, Sources, resolve};
 
 /// Returns a valid value that differs from the default.
 fn sample(setting: &Setting) -> String {

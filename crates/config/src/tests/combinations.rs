@@ -6,7 +6,7 @@ use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_tower::RequestRules;
 
 use super::{load_error, load_file, load_with, warnings};
-use crate::settings::{Environment, Purpose, Sources, resolve};
+use crate::{Environment, Purpose, Sources, resolve};
 
 #[test]
 fn invalid_combinations_are_rejected() {
@@ -265,7 +265,11 @@ fn inherited_warning_is_reported_once() {
 #[test]
 fn defaults_match_library_defaults() {
     let config = load_file("").expect("valid config").config;
-    let route = config.routes[0].to_route(None);
+    let mut route = config.routes[0].route.clone();
+    let [crate::ScopeConfig::Request(source)] = &config.routes[0].scope[..] else {
+        panic!("expected one scope source")
+    };
+    route.rules.scope = vec![source.clone().into()];
     assert_eq!(config.routes.len(), 1);
     assert_eq!(format!("{:?}", route.policy), format!("{:?}", Policy::default()));
     assert_eq!(format!("{:?}", route.rules), format!("{:?}", RequestRules::default()));

@@ -1,7 +1,7 @@
 //! The exact text of configuration errors.
 
 use super::{load_error, load_with};
-use crate::settings::Environment;
+use crate::Environment;
 
 /// Pairs of file contents and the expected error.
 const CASES: &[(&str, &str)] = &[

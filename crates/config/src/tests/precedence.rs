@@ -1,7 +1,7 @@
 //! Precedence of flags, the environment, the file and the defaults.
 
 use super::{load_file, load_with};
-use crate::settings::{Environment, Flag, LoadedConfig};
+use crate::{Environment, Flag, LoadedConfig};
 
 fn setting_lines<'a>(output: &'a str, name: &str) -> Vec<&'a str> {
     output.lines().filter(|line| line.starts_with(&format!("{name} = "))).collect()

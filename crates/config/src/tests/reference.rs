@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use crate::settings::table::{Level, SETTINGS, Setting};
+use crate::table::{Level, SETTINGS, Setting};
 
-const REFERENCE: &str = include_str!("../../../../../docs/configuration.md");
+const REFERENCE: &str = include_str!("../../../../docs/configuration.md");
 
 /// Renders the Markdown table for one level.
 fn rows(level: Level) -> String {

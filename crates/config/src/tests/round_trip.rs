@@ -1,11 +1,11 @@
 //! The output of `check-config` parses back to the same configuration.
 
 use super::{load_file, load_with};
-use crate::settings::table::{Level, SETTINGS, Setting};
-use crate::settings::{Environment, Flag};
+use crate::table::{Level, SETTINGS, Setting};
+use crate::{Environment, Flag};
 
 /// The example file from the documentation.
-const EXAMPLE: &str = include_str!("../../../../../docs/oncekey.example.toml");
+const EXAMPLE: &str = include_str!("../../../../docs/oncekey.example.toml");
 
 /// A file that overrides many defaults.
 const CUSTOMIZED: &str = r#"

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::{JwtConfig, JwtVerifier, start};
-use crate::exit::CliError;
+use crate::error::GatewayError;
 
 /// Creates verifiers, spawns their refresh tasks and remembers the current one.
 pub(crate) struct VerifierCache {
@@ -33,7 +33,7 @@ impl VerifierCache {
         &self,
         config: Option<&JwtConfig>,
         timeout: Duration,
-    ) -> Result<Option<Arc<JwtVerifier>>, CliError> {
+    ) -> Result<Option<Arc<JwtVerifier>>, GatewayError> {
         let Some(config) = config else { return Ok(None) };
         if let Some((_, verifier)) = self.current.as_ref().filter(|(current, _)| current == config) {
             verifier.request_refresh();

@@ -1,71 +1,17 @@
 //! Fetches a key set from a file or URL, with size and time limits.
 
-use std::fmt;
 use std::io::Read;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::time::Duration;
 
+use oncekey_config::Jwks;
+use oncekey_proxy::tls;
 use reqwest::{Client, Url, redirect};
 use tokio::task::spawn_blocking;
 
-use crate::tls;
-
-const MAX_JWKS_BYTES: u64 = 1024 * 1024;
+use super::keys::MAX_JWKS_BYTES;
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The location of a key set.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Jwks {
-    /// `file:PATH`.
-    File(PathBuf),
-    /// An `https://` URL. `http://` is limited to loopback, because an attacker who can replace the
-    /// keys in transit can forge any scope.
-    Url(Url),
-}
-
-impl FromStr for Jwks {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.split_once(':') {
-            Some(("file", "")) => return Err("missing path after `file:`".to_owned()),
-            Some(("file", path)) => return Ok(Self::File(path.into())),
-            _ => {}
-        }
-        let url: Url = text.parse().map_err(|_| "invalid URL")?;
-        if !url.username().is_empty() || url.password().is_some() {
-            return Err("the URL must not contain credentials".to_owned());
-        }
-        match url.scheme() {
-            "https" => Ok(Self::Url(url)),
-            "http" if is_loopback(&url) => Ok(Self::Url(url)),
-            "http" => {
-                Err("http:// is only allowed for loopback addresses, because keys replaced in transit could forge \
-                 any scope"
-                    .to_owned())
-            }
-            _ => Err("unsupported URL scheme".to_owned()),
-        }
-    }
-}
-
-fn is_loopback(url: &Url) -> bool {
-    let host = url.host_str().unwrap_or_default();
-    let ip: Result<IpAddr, _> = host.trim_start_matches('[').trim_end_matches(']').parse();
-    host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback())
-}
-
-impl fmt::Display for Jwks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::File(path) => write!(f, "file:{}", path.display()),
-            Self::Url(url) => url.fmt(f),
-        }
-    }
-}
 
 /// Fetches a key set from its location.
 pub(super) enum Fetcher {
@@ -79,7 +25,7 @@ impl Fetcher {
     pub(super) fn new(jwks: &Jwks) -> Result<Self, String> {
         match jwks {
             Jwks::File(path) => Ok(Self::File(path.clone())),
-            Jwks::Url(url) => client(url).map(|client| Self::Url(client, url.clone())),
+            Jwks::Url(url) => client(jwks).map(|client| Self::Url(client, url.clone())),
         }
     }
 
@@ -88,8 +34,7 @@ impl Fetcher {
         match self {
             Self::File(path) => {
                 let path = path.clone();
-                let read = spawn_blocking(move || read(&path)).await.map_err(|error| error.to_string())?;
-                read.map_err(|error| format!("cannot read file: {error}")).and_then(check_size)
+                spawn_blocking(move || read_file(&path)).await.map_err(|error| error.to_string())?
             }
             Self::Url(client, url) => get(client, url).await,
             #[cfg(test)]
@@ -104,22 +49,16 @@ impl Fetcher {
 }
 
 /// Reads at most one byte more than the size limit. Blocks on file I/O.
-pub(super) fn read(path: &Path) -> std::io::Result<Vec<u8>> {
+pub(crate) fn read_file(path: &Path) -> Result<Vec<u8>, String> {
     let mut text = Vec::new();
-    std::fs::File::open(path)?.take(MAX_JWKS_BYTES + 1).read_to_end(&mut text)?;
+    std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_JWKS_BYTES + 1).read_to_end(&mut text))
+        .map_err(|error| format!("cannot read file: {error}"))?;
     Ok(text)
 }
 
-pub(super) fn check_size(text: Vec<u8>) -> Result<Vec<u8>, String> {
-    if text.len() as u64 > MAX_JWKS_BYTES {
-        Err(format!("the key set is larger than {MAX_JWKS_BYTES} bytes"))
-    } else {
-        Ok(text)
-    }
-}
-
 /// Builds a client that uses the system roots (including `SSL_CERT_FILE`) and does not follow redirects.
-fn client(url: &Url) -> Result<Client, String> {
+fn client(jwks: &Jwks) -> Result<Client, String> {
     let tls =
         tls::client_config(true).map_err(|error| format!("cannot load the system's root certificates: {error}"))?;
     let client = Client::builder()
@@ -128,7 +67,7 @@ fn client(url: &Url) -> Result<Client, String> {
         .timeout(FETCH_TIMEOUT)
         .user_agent(concat!("oncekey/", env!("CARGO_PKG_VERSION")));
     // A proxy cannot reach this machine's loopback address.
-    let client = if is_loopback(url) { client.no_proxy() } else { client };
+    let client = if jwks.is_loopback() { client.no_proxy() } else { client };
     client.build().map_err(|error| error.to_string())
 }
 
@@ -148,5 +87,5 @@ async fn get(client: &Client, url: &Url) -> Result<Vec<u8>, String> {
             break;
         }
     }
-    check_size(text)
+    Ok(text)
 }

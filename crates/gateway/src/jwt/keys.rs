@@ -8,6 +8,8 @@ use jsonwebtoken::jwk::{
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
 
+pub(super) const MAX_JWKS_BYTES: u64 = 1024 * 1024;
+
 /// Limits verification work, since a token without `kid` may be tried against every key.
 const MAX_KEYS: usize = 100;
 
@@ -15,7 +17,7 @@ const MAX_KEYS: usize = 100;
 const MIN_SECRET_BYTES: usize = 32;
 
 /// The signature verification keys of a key set.
-pub(super) struct KeySet(Vec<Key>);
+pub(crate) struct KeySet(Vec<Key>);
 
 /// A key restricted to the algorithms of its type, so that a token header cannot turn an RSA public
 /// key into an HMAC secret.
@@ -33,7 +35,10 @@ struct RawKeySet {
 impl KeySet {
     /// Parses a key set, skipping keys with an unsupported use, type or curve. Fails if no usable
     /// key remains.
-    pub(super) fn parse(text: &[u8]) -> Result<Self, String> {
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, String> {
+        if text.len() as u64 > MAX_JWKS_BYTES {
+            return Err(format!("the key set is larger than {MAX_JWKS_BYTES} bytes"));
+        }
         let raw: RawKeySet = serde_json::from_slice(text).map_err(|_| "invalid JSON Web Key Set".to_owned())?;
         if raw.keys.len() > MAX_KEYS {
             return Err(format!("the key set has {} keys; the limit is {MAX_KEYS}", raw.keys.len()));

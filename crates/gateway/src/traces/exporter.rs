@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use oncekey_proxy::tls;
 use opentelemetry::KeyValue;
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
@@ -12,7 +13,6 @@ use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData, SpanExporter as Expo
 use tokio::runtime::Handle;
 
 use super::variables::{ExporterConfig, Transport};
-use crate::tls;
 
 /// Builds a tracer provider with a batching OTLP exporter.
 pub(super) fn provider(config: &ExporterConfig, runtime: &Handle) -> Result<SdkTracerProvider, String> {

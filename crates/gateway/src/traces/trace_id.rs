@@ -45,18 +45,20 @@ impl<S: Subscriber + for<'span> LookupSpan<'span>> Layer<S> for TraceIdLayer {
 
 /// A log format that appends the event's trace ID, if it has one.
 #[derive(Debug)]
-pub(crate) struct WithTraceId<F> {
+pub struct WithTraceId<F> {
     format: F,
     /// Whether `format` writes JSON objects.
     json: bool,
 }
 
 impl<F> WithTraceId<F> {
-    pub(crate) const fn text(format: F) -> Self {
+    /// Wraps a format that writes plain text.
+    pub const fn text(format: F) -> Self {
         Self { format, json: false }
     }
 
-    pub(crate) const fn json(format: F) -> Self {
+    /// Wraps a format that writes JSON objects.
+    pub const fn json(format: F) -> Self {
         Self { format, json: true }
     }
 }
@@ -86,14 +88,13 @@ mod tests {
     use tracing_subscriber::layer::SubscriberExt as _;
 
     use super::*;
-    use crate::logging::tests::LogBuffer;
 
     #[test]
     fn text_and_json_lines_end_with_trace_id() {
         let tracer = || SdkTracerProvider::default().tracer("test");
         for json in [false, true] {
-            let output = LogBuffer::default();
-            let log = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(output.clone());
+            let output = tempfile::NamedTempFile::new().unwrap();
+            let log = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(output.reopen().unwrap());
             let log = if json {
                 log.json().flatten_event(true).map_event_format(WithTraceId::json).boxed()
             } else {
@@ -107,7 +108,7 @@ mod tests {
                 tracing::warn!(parent: &span, "about");
                 tracing::warn!("outside");
             });
-            let lines = output.text();
+            let lines = std::fs::read_to_string(output).unwrap();
             let [in_scope, with_parent, outside] = lines.lines().collect::<Vec<_>>()[..] else { panic!("{lines}") };
             for line in [in_scope, with_parent] {
                 let (_, end) = line.rsplit_once("trace_id").unwrap_or_else(|| panic!("{line}"));

@@ -15,7 +15,7 @@ use super::state::{ConnectionState, UnreadBody};
 /// A streaming request body. If it is dropped early, the server drains a limited amount or closes
 /// the connection.
 #[derive(Debug)]
-pub(crate) struct ClientBody {
+pub struct ClientBody {
     /// `None` after the body is returned to the connection.
     incoming: Option<Incoming>,
     /// `None` for a request without a body.
@@ -30,7 +30,7 @@ pub(crate) struct ClientBody {
 
 /// An error while reading a request body.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ClientBodyError {
+pub enum ClientBodyError {
     /// The body was truncated or incorrectly framed.
     #[error(transparent)]
     Read(#[from] hyper::Error),

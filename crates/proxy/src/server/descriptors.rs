@@ -3,7 +3,7 @@
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 /// Raises the soft limit to the hard limit. Returns the effective limit, or `None` if unlimited.
-pub(crate) fn raise_limit() -> Option<u64> {
+pub fn raise_descriptor_limit() -> Option<u64> {
     let mut limit = getrlimit(Resource::Nofile);
     let original = limit.current;
     limit.current = limit.maximum;
@@ -20,7 +20,7 @@ mod tests {
 
     #[test]
     fn raises_soft_limit_to_hard_limit() {
-        assert_eq!(raise_limit(), getrlimit(Resource::Nofile).maximum);
+        assert_eq!(raise_descriptor_limit(), getrlimit(Resource::Nofile).maximum);
         assert_eq!(getrlimit(Resource::Nofile).current, getrlimit(Resource::Nofile).maximum);
     }
 }

@@ -9,11 +9,11 @@ use oncekey_tower::{ResponseBody, ResponseOptions, problem_response};
 
 /// Builds the error responses that the gateway sends without involving the layer.
 #[derive(Clone, Debug)]
-pub(crate) struct ErrorResponses {
+pub struct ErrorResponses {
     /// Formatting and extra headers.
-    pub(crate) response_options: ResponseOptions,
+    pub response_options: ResponseOptions,
     /// The value of `Retry-After`.
-    pub(crate) retry_after: Duration,
+    pub retry_after: Duration,
 }
 
 impl Default for ErrorResponses {

@@ -8,15 +8,15 @@ use super::errors::ErrorResponses;
 
 /// A service and its error responses.
 #[derive(Debug)]
-pub(crate) struct Handler<S> {
+pub struct Handler<S> {
     /// Receives valid HTTP requests.
-    pub(crate) service: S,
+    pub service: S,
     /// Builds the gateway's own error responses.
-    pub(crate) errors: ErrorResponses,
+    pub errors: ErrorResponses,
 }
 
 /// A replaceable handler. Clones share the same state.
-pub(crate) struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);
+pub struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);
 
 impl<S> Clone for SharedHandler<S> {
     fn clone(&self) -> Self {
@@ -26,17 +26,17 @@ impl<S> Clone for SharedHandler<S> {
 
 impl<S> SharedHandler<S> {
     /// Wraps the initial handler.
-    pub(crate) fn new(handler: Handler<S>) -> Self {
+    pub fn new(handler: Handler<S>) -> Self {
         Self(Arc::new(ArcSwap::from_pointee(handler)))
     }
 
     /// Replaces the handler for new requests, including those on existing connections.
-    pub(crate) fn replace(&self, handler: Handler<S>) {
+    pub fn replace(&self, handler: Handler<S>) {
         self.0.store(Arc::new(handler));
     }
 
     /// Returns the current handler, which a request uses until it completes.
-    pub(crate) fn get(&self) -> Arc<Handler<S>> {
+    pub fn get(&self) -> Arc<Handler<S>> {
         self.0.load_full()
     }
 }

@@ -16,7 +16,7 @@ use crate::tls::{self, IdentityError, ListenerTls};
 
 /// Request extension that is present on TLS connections.
 #[derive(Clone, Debug)]
-pub(crate) struct TlsInfo {
+pub struct TlsInfo {
     client_identity: Result<Option<Arc<str>>, IdentityError>,
 }
 
@@ -29,7 +29,7 @@ impl TlsInfo {
 
     /// Returns the identity in the client certificate, if there is one. The handshake has already
     /// verified it.
-    pub(crate) fn client_identity(&self) -> Result<Option<&str>, IdentityError> {
+    pub fn client_identity(&self) -> Result<Option<&str>, IdentityError> {
         self.client_identity.as_ref().map(Option::as_deref).map_err(|error| *error)
     }
 }

@@ -39,7 +39,7 @@ impl StreamExecutor {
             next: Mutex::default(),
             write_timeout,
             resets: AtomicU32::new(0),
-            max_resets: max_resets,
+            max_resets,
             tasks: TaskTracker::new(),
             abort: CancellationToken::new(),
         }))

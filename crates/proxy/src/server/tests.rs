@@ -52,7 +52,7 @@ impl Gateway {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let handler = SharedHandler::new(Handler { service, errors: ErrorResponses::default() });
-        serve((listener, None), handler, &options, &drain);
+        serve(listener, None, handler, &options, &drain);
         Self { address, drain }
     }
 

@@ -32,13 +32,13 @@ pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Result<Option<String
             _ => None,
         })
     };
-    let fixture = || {
+    let subject = || {
         let text = distinguished_name::to_rfc4514(certificate.subject());
         (!text.is_empty()).then(|| format!("dn:{text}"))
     };
-    Ok(uri.or_else(dns).or_else(fixture))
+    Ok(uri.or_else(dns).or_else(subject))
 }
 
 /// The names in a certificate could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct IdentityError;
+pub struct IdentityError;

@@ -1,9 +1,9 @@
 //! The listener's certificate and client certificate verification.
 
-use std::fmt;
-use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::sign::SingleCertAndKey;
@@ -15,7 +15,6 @@ use tokio_rustls::server::TlsStream;
 use super::pem::{Source, certified_key};
 use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
 use super::{TlsDiagnostic, provider};
-use crate::config::TlsConfig;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -25,12 +24,23 @@ const BUFFER_LIMIT: usize = 16 * 1024;
 /// Listed in order of preference.
 const ALPN_PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
+/// TLS settings of the listener.
+#[derive(Clone, Debug)]
+pub struct ListenerTlsOptions {
+    /// The certificate chain.
+    pub cert: PathBuf,
+    /// The private key.
+    pub key: PathBuf,
+    /// CA certificates for verifying clients. If `None`, no client certificate is requested.
+    pub client_ca: Option<PathBuf>,
+}
+
 /// The listener's reloadable TLS configuration.
-pub(crate) struct ListenerTls(pub(super) Reloadable<ServerConfig>);
+pub struct ListenerTls(pub(super) Reloadable<ServerConfig>);
 
 impl ListenerTls {
     /// Loads the files with blocking I/O. Returns the configuration and any warnings.
-    pub(crate) fn load(config: &TlsConfig) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
+    pub fn load(config: &ListenerTlsOptions) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
         let sources = Sources {
             cert: Some(Source::new("tls.cert", &config.cert)),
             key: Some(Source::new("tls.key", &config.key)),

@@ -120,7 +120,7 @@ impl<C> Reloadable<C> {
 
 impl Tls {
     /// Adopts newly loaded configurations. Enabling or disabling TLS on the listener requires a restart.
-    pub(crate) fn update_from(&mut self, fresh: Self) {
+    pub fn update_from(&mut self, fresh: Self) {
         if let (Some(running), Some(fresh)) = (&self.listener, &fresh.listener) {
             running.update_from(fresh);
         }
@@ -136,7 +136,7 @@ impl Tls {
 }
 
 /// Polls the files every minute so that renewed certificates apply without a reload signal.
-pub(crate) async fn watch_files(tls: watch::Receiver<Tls>) {
+pub async fn watch_files(tls: watch::Receiver<Tls>) {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let tls = tls.borrow().clone();

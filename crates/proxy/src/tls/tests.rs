@@ -11,7 +11,7 @@ use oncekey_testkit::TempDir;
 use oncekey_testkit::tls::{IssuedCert, TestCa};
 
 use super::{ListenerTls, TlsDiagnostic, UpstreamTls};
-use crate::config::{TlsConfig, UpstreamTlsConfig};
+use crate::tls::{ListenerTlsOptions, UpstreamTlsOptions};
 
 /// A temporary directory with a CA, a server certificate and its key.
 struct TlsFiles {
@@ -39,13 +39,13 @@ impl TlsFiles {
         std::fs::write(self.path(name), content).unwrap();
     }
 
-    fn listener(&self) -> TlsConfig {
-        TlsConfig { cert: self.path("server.pem"), key: self.path("server.key"), client_ca: None }
+    fn listener(&self) -> ListenerTlsOptions {
+        ListenerTlsOptions { cert: self.path("server.pem"), key: self.path("server.key"), client_ca: None }
     }
 
-    fn upstream(&self) -> UpstreamTlsConfig {
+    fn upstream(&self) -> UpstreamTlsOptions {
         let ca = Some(self.path("ca.pem"));
-        UpstreamTlsConfig { ca, cert: None, key: None, server_name: "localhost".to_owned() }
+        UpstreamTlsOptions { ca, cert: None, key: None, server_name: "localhost".to_owned() }
     }
 
     /// Returns the error from loading the listener's files, with relative paths.

@@ -1,8 +1,8 @@
 //! Upstream certificate verification and the gateway's client certificate.
 
-use std::fmt;
-use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
@@ -17,17 +17,29 @@ use tokio_rustls::client::TlsStream;
 use super::pem::{Pem, Source, certified_key};
 use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
 use super::{TlsDiagnostic, provider};
-use crate::config::UpstreamTlsConfig;
+
+/// TLS settings for upstream connections.
+#[derive(Clone, Debug)]
+pub struct UpstreamTlsOptions {
+    /// CA certificates for verifying the upstream. If `None`, the system roots are used.
+    pub ca: Option<PathBuf>,
+    /// The client certificate to present.
+    pub cert: Option<PathBuf>,
+    /// The private key. Set whenever `cert` is.
+    pub key: Option<PathBuf>,
+    /// The name expected in the upstream's certificate.
+    pub server_name: String,
+}
 
 /// The reloadable TLS configuration for upstream connections.
-pub(crate) struct UpstreamTls {
+pub struct UpstreamTls {
     pub(super) config: Reloadable<ClientConfig>,
     name: ServerName<'static>,
 }
 
 impl UpstreamTls {
     /// Loads the files with blocking I/O. Returns the configuration and any warnings.
-    pub(crate) fn load(config: &UpstreamTlsConfig) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
+    pub fn load(config: &UpstreamTlsOptions) -> Result<(Self, Vec<TlsDiagnostic>), TlsDiagnostic> {
         let sources = Sources {
             cert: config.cert.as_deref().map(|path| Source::new("upstream_tls.cert", path)),
             key: config.key.as_deref().map(|path| Source::new("upstream_tls.key", path)),

@@ -15,7 +15,7 @@ use super::{UpstreamError, http2};
 ///
 /// Reading it to the end returns the connection to the pool. Dropping it early closes the
 /// connection or resets the stream.
-pub(crate) struct UpstreamBody(Inner);
+pub struct UpstreamBody(Inner);
 
 enum Inner {
     Http1 { incoming: Incoming, pooled: Option<PooledConnection> },

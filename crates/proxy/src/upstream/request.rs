@@ -58,7 +58,7 @@ pub(super) fn prepare(
 }
 
 /// Moves the client's address and scheme from extensions to headers, so that a queued request retains them.
-pub(crate) fn persist_client_info(head: &mut request::Parts) {
+pub fn persist_client_info(head: &mut request::Parts) {
     let client = head.extensions.remove::<ClientAddress>();
     let scheme = if head.extensions.remove::<TlsInfo>().is_some() { "https" } else { "http" };
     headers::add_forwarded(&mut head.headers, client.as_ref().map(ClientAddress::as_value), scheme);

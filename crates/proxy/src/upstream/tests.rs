@@ -30,11 +30,11 @@ use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
 use super::{KeepAlive, Upstream, UpstreamBody, UpstreamError, UpstreamOptions};
-use crate::config::UpstreamHttp;
 use crate::drain::Drain;
 use crate::headers::ProtectedHeaders;
 use crate::scripted::frames::Http2Peer;
 use crate::scripted::{Peer, spawn_upstream, with_timeout};
+use crate::upstream::HttpVersion;
 
 /// The client under test and its manual clock.
 struct Fixture {
@@ -52,7 +52,7 @@ impl Fixture {
     }
 
     fn http2(address: SocketAddr) -> Self {
-        Self::with_options(&address.to_string(), |options| options.http = UpstreamHttp::Http2)
+        Self::with_options(&address.to_string(), |options| options.http = HttpVersion::Http2)
     }
 
     fn with_options(authority: &str, configure: impl FnOnce(&mut UpstreamOptions)) -> Self {

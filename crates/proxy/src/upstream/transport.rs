@@ -16,7 +16,7 @@ use super::connect::{Connector, NewConnection};
 use super::negotiate::ProtocolOffer;
 use super::pool::{Pool, Sender};
 use super::{UpstreamOptions, http2};
-use crate::config::UpstreamHttp;
+use crate::upstream::HttpVersion;
 
 /// An HTTP/1 connection or HTTP/2 stream permit that is ready for one request.
 pub(super) enum ReadyConnection {
@@ -71,9 +71,9 @@ impl Transport {
         Self {
             connector: Connector::new(options, Arc::clone(&clock)),
             offer: match options.http {
-                UpstreamHttp::Auto => ProtocolOffer::Either,
-                UpstreamHttp::Http1 => ProtocolOffer::Http1,
-                UpstreamHttp::Http2 => ProtocolOffer::Http2,
+                HttpVersion::Auto => ProtocolOffer::Either,
+                HttpVersion::Http1 => ProtocolOffer::Http1,
+                HttpVersion::Http2 => ProtocolOffer::Http2,
             },
             pool: Arc::new(Pool::new(options.idle_timeout, options.max_idle, clock)),
             keyed: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),

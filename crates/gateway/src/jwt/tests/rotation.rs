@@ -108,14 +108,14 @@ async fn redirects_are_not_followed() {
 async fn startup_fails_without_keys() {
     let server = JwksServer::start(&[]).await;
     let empty = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
-    assert_eq!(empty.exit_status(), crate::exit::ExitStatus::Unavailable);
+    assert!(matches!(empty, crate::GatewayError::Unavailable(_)), "{empty:?}");
     let config = server.config();
     drop(server);
     let unreachable = start(&config, clock(), Duration::ZERO).await.expect_err("server is down");
-    assert_eq!(unreachable.exit_status(), crate::exit::ExitStatus::Unavailable);
+    assert!(matches!(unreachable, crate::GatewayError::Unavailable(_)), "{unreachable:?}");
     let file = JwtConfig { jwks: "file:/nowhere/jwks.json".parse().unwrap(), ..config };
     let missing = start(&file, clock(), Duration::from_mins(1)).await.expect_err("no file");
-    assert_eq!(missing.exit_status(), crate::exit::ExitStatus::Usage);
+    assert!(matches!(missing, crate::GatewayError::Config(_)), "{missing:?}");
     assert!(missing.to_string().starts_with("jwt.jwks: file:/nowhere/jwks.json: cannot read file"), "{missing}");
 }
 

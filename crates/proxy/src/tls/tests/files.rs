@@ -108,7 +108,7 @@ fn rejects_empty_ca_file() {
     assert_eq!(with_ca(), Ok(()));
     files.write("ca.pem", "");
     assert!(with_ca().unwrap_err().starts_with("upstream_tls.ca: ca.pem: no certificate found"));
-    let client_ca = TlsConfig { client_ca: Some(files.path("ca.pem")), ..files.listener() };
+    let client_ca = ListenerTlsOptions { client_ca: Some(files.path("ca.pem")), ..files.listener() };
     let diagnostic = ListenerTls::load(&client_ca).unwrap_err();
     assert!(files.without_directory(&diagnostic).starts_with("client_cert.ca: ca.pem: no certificate found"));
 }
@@ -116,7 +116,7 @@ fn rejects_empty_ca_file() {
 #[test]
 fn rejects_invalid_server_name() {
     let files = TlsFiles::new();
-    let load = |name: &str| UpstreamTls::load(&UpstreamTlsConfig { server_name: name.to_owned(), ..files.upstream() });
+    let load = |name: &str| UpstreamTls::load(&UpstreamTlsOptions { server_name: name.to_owned(), ..files.upstream() });
     assert!(load("api_1").is_ok(), "container names often contain underscores");
     assert!(load("::1").is_ok() && load("127.0.0.1").is_ok());
     assert_eq!(load("a..b").unwrap_err().setting, "upstream");

@@ -20,8 +20,8 @@ async fn pair() -> (TcpStream, TcpStream) {
 async fn configurations_need_no_default_provider() {
     let files = TlsFiles::new();
     files.write_cert("client", &files.authority.issue(&["gateway"]));
-    let mtls_listener = TlsConfig { client_ca: Some(files.path("ca.pem")), ..files.listener() };
-    let mtls_upstream = UpstreamTlsConfig {
+    let mtls_listener = ListenerTlsOptions { client_ca: Some(files.path("ca.pem")), ..files.listener() };
+    let mtls_upstream = UpstreamTlsOptions {
         cert: Some(files.path("client.pem")),
         key: Some(files.path("client.key")),
         ..files.upstream()
@@ -38,7 +38,7 @@ async fn configurations_need_no_default_provider() {
         }
     }
     // Without a custom CA the system roots apply, and this machine may have none.
-    let system = UpstreamTls::load(&UpstreamTlsConfig { ca: None, ..files.upstream() });
+    let system = UpstreamTls::load(&UpstreamTlsOptions { ca: None, ..files.upstream() });
     assert!(
         system.is_ok() || system.is_err_and(|diagnostic| diagnostic.message.contains("no certificate authorities"))
     );
@@ -71,7 +71,7 @@ async fn client_auth_disables_session_resumption() {
     for (mtls, resumed) in [(false, true), (true, false)] {
         let files = TlsFiles::new();
         let client_ca = mtls.then(|| files.path("ca.pem"));
-        let (listener, _) = ListenerTls::load(&TlsConfig { client_ca, ..files.listener() }).unwrap();
+        let (listener, _) = ListenerTls::load(&ListenerTlsOptions { client_ca, ..files.listener() }).unwrap();
         let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
         let mut kinds = Vec::new();
         for _ in 0..2 {

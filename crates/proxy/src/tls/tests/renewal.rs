@@ -41,9 +41,9 @@ fn reloads_valid_files_and_rejects_invalid_ones_once() {
 fn reloads_client_ca_and_upstream_files() {
     let files = TlsFiles::new();
     files.write_cert("client", &files.authority.issue(&["gateway"]));
-    let listener = TlsConfig { client_ca: Some(files.path("ca.pem")), ..files.listener() };
+    let listener = ListenerTlsOptions { client_ca: Some(files.path("ca.pem")), ..files.listener() };
     let (listener, _) = ListenerTls::load(&listener).unwrap();
-    let upstream = UpstreamTlsConfig {
+    let upstream = UpstreamTlsOptions {
         cert: Some(files.path("client.pem")),
         key: Some(files.path("client.key")),
         ..files.upstream()

@@ -27,7 +27,7 @@ where
     })
     .await;
     let fixture = Fixture::with_options(&address.to_string(), |options| {
-        options.http = UpstreamHttp::Http2;
+        options.http = HttpVersion::Http2;
         configure(options);
     });
     (fixture, connections)

@@ -9,8 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
-use crate::config::UpstreamTlsConfig;
-use crate::tls::UpstreamTls;
+use crate::tls::{UpstreamTls, UpstreamTlsOptions};
 use crate::upstream::negotiate::ProtocolOffer;
 use crate::upstream::transport::ReadyConnection;
 
@@ -35,10 +34,10 @@ impl TlsFixture {
         config
     }
 
-    fn client(&self, port: u16, http: UpstreamHttp) -> Fixture {
+    fn client(&self, port: u16, http: HttpVersion) -> Fixture {
         let ca = self.directory.path().join("ca.pem");
         std::fs::write(&ca, self.authority.pem()).unwrap();
-        let config = UpstreamTlsConfig { ca: Some(ca), cert: None, key: None, server_name: "localhost".to_owned() };
+        let config = UpstreamTlsOptions { ca: Some(ca), cert: None, key: None, server_name: "localhost".to_owned() };
         let (tls, _) = UpstreamTls::load(&config).unwrap();
         Fixture::with_options(&format!("127.0.0.1:{port}"), |options| {
             options.tls = Some(Arc::new(tls));
@@ -107,7 +106,7 @@ const REQUEST_SIZE: usize = 16 * 1024;
 async fn client_auth_failure_after_sending_is_unknown() {
     let tls_fixture = TlsFixture::new();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let fixture = tls_fixture.client(listener.local_addr().unwrap().port(), UpstreamHttp::Http1);
+    let fixture = tls_fixture.client(listener.local_addr().unwrap().port(), HttpVersion::Http1);
     let server = async {
         let (mut stream, _) = listener.accept().await.unwrap();
         let tls = start_handshake(&mut stream, tls_fixture.mtls_server()).await;
@@ -125,7 +124,7 @@ async fn client_auth_failure_after_sending_is_unknown() {
 async fn client_auth_failure_before_sending_is_not_executed() {
     let tls_fixture = TlsFixture::new();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let fixture = tls_fixture.client(listener.local_addr().unwrap().port(), UpstreamHttp::Http1);
+    let fixture = tls_fixture.client(listener.local_addr().unwrap().port(), HttpVersion::Http1);
     let server = async {
         let (mut stream, _) = listener.accept().await.unwrap();
         let tls = start_handshake(&mut stream, tls_fixture.mtls_server()).await;
@@ -164,7 +163,7 @@ async fn connection_is_not_reused_after_close_notify() {
     })
     .await;
     let proxy = TlsProxy::start(plain, tls_fixture.server(&[])).await;
-    let fixture = tls_fixture.client(proxy.address().port(), UpstreamHttp::Auto);
+    let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for number in 1..=20 {
         read_body(fixture.post().await.expect("request should succeed")).await.unwrap();
         with_timeout(fixture.upstream.0.transport.pool.wait_for_all_closed()).await;
@@ -177,7 +176,7 @@ async fn reuses_connections_and_resumes_sessions() {
     let tls_fixture = TlsFixture::new();
     let http1_upstream = CountingUpstream::start().await;
     let proxy = TlsProxy::start(http1_upstream.address(), tls_fixture.server(&[b"http/1.1"])).await;
-    let fixture = tls_fixture.client(proxy.address().port(), UpstreamHttp::Auto);
+    let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for (idle, established) in [(0, 1), (999, 1), (1000, 2)] {
         fixture.clock.advance(Duration::from_millis(idle));
         read_body(fixture.post().await.unwrap()).await.unwrap();
@@ -191,11 +190,11 @@ async fn alpn_selects_version_unless_configured() {
     let tls_fixture = TlsFixture::new();
     let (http1_upstream, http2_upstream) = (CountingUpstream::start().await, CountingUpstream::start_http2().await);
     for (supported, setting, expected) in [
-        (&[&b"h2"[..], b"http/1.1"][..], UpstreamHttp::Auto, Some("h2")),
-        (&[b"http/1.1"], UpstreamHttp::Auto, Some("http/1.1")),
-        (&[], UpstreamHttp::Auto, None),
-        (&[b"h2", b"http/1.1"], UpstreamHttp::Http1, Some("http/1.1")),
-        (&[b"h2", b"http/1.1"], UpstreamHttp::Http2, Some("h2")),
+        (&[&b"h2"[..], b"http/1.1"][..], HttpVersion::Auto, Some("h2")),
+        (&[b"http/1.1"], HttpVersion::Auto, Some("http/1.1")),
+        (&[], HttpVersion::Auto, None),
+        (&[b"h2", b"http/1.1"], HttpVersion::Http1, Some("http/1.1")),
+        (&[b"h2", b"http/1.1"], HttpVersion::Http2, Some("h2")),
     ] {
         let backend = if expected == Some("h2") { &http2_upstream } else { &http1_upstream };
         let proxy = TlsProxy::start(backend.address(), tls_fixture.server(supported)).await;
@@ -206,7 +205,7 @@ async fn alpn_selects_version_unless_configured() {
     // If the required version is unsupported, the request is not sent.
     for supported in [&[&b"http/1.1"[..]][..], &[]] {
         let proxy = TlsProxy::start(http1_upstream.address(), tls_fixture.server(supported)).await;
-        assert!(is_not_sent(tls_fixture.client(proxy.address().port(), UpstreamHttp::Http2).post().await));
+        assert!(is_not_sent(tls_fixture.client(proxy.address().port(), HttpVersion::Http2).post().await));
     }
     assert_eq!((http1_upstream.total(), http2_upstream.total()), (3, 2));
 }

@@ -1,0 +1,57 @@
+//! Loads the certificates and key sets that the configuration refers to.
+
+use std::sync::Arc;
+
+use oncekey_config::{ConfigError, Diagnostic, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
+use oncekey_proxy::tls::{ListenerTls, ListenerTlsOptions, Tls, TlsDiagnostic, UpstreamTls, UpstreamTlsOptions};
+
+use crate::jwt;
+
+/// An error loading files that the configuration refers to.
+#[derive(Debug)]
+pub struct FileError {
+    /// One diagnostic per file.
+    pub errors: ConfigError,
+    /// Whether every failure was a missing or unreadable file, as opposed to invalid contents.
+    pub missing: bool,
+}
+
+/// Loads the TLS files and returns them with any warnings. Blocks on file I/O.
+pub fn load_tls(loaded: &LoadedConfig) -> Result<(Tls, Vec<Diagnostic>), FileError> {
+    let mut issues = TlsIssues::default();
+    let listener = loaded.config.tls.clone().and_then(|TlsConfig { cert, key, client_ca }| {
+        issues.collect(ListenerTls::load(&ListenerTlsOptions { cert, key, client_ca }))
+    });
+    let upstream = loaded.config.upstream.tls.clone().and_then(|UpstreamTlsConfig { ca, cert, key, server_name }| {
+        issues.collect(UpstreamTls::load(&UpstreamTlsOptions { ca, cert, key, server_name }))
+    });
+    let locate = |issue: TlsDiagnostic| loaded.diagnostic(issue.setting, issue.message);
+    if issues.errors.is_empty() {
+        return Ok((Tls { listener, upstream }, issues.warnings.into_iter().map(locate).collect()));
+    }
+    let missing = issues.errors.iter().all(|issue| issue.unreadable);
+    Err(FileError { errors: ConfigError(issues.errors.into_iter().map(locate).collect()), missing })
+}
+
+#[derive(Default)]
+struct TlsIssues {
+    warnings: Vec<TlsDiagnostic>,
+    errors: Vec<TlsDiagnostic>,
+}
+
+impl TlsIssues {
+    /// Keeps the warnings or the error of `result` and returns its value.
+    fn collect<T>(&mut self, result: Result<(T, Vec<TlsDiagnostic>), TlsDiagnostic>) -> Option<Arc<T>> {
+        let (value, warnings) = result.map_err(|error| self.errors.push(error)).ok()?;
+        self.warnings.extend(warnings);
+        Some(Arc::new(value))
+    }
+}
+
+/// Validates the JWT key set, if it is a file. Blocks on file I/O.
+pub fn check_jwks_file(loaded: &LoadedConfig) -> Result<(), FileError> {
+    let Some(jwks @ Jwks::File(path)) = loaded.config.jwt.as_ref().map(|jwt| &jwt.jwks) else { return Ok(()) };
+    let locate = |message| ConfigError(vec![loaded.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
+    let text = jwt::read_file(path).map_err(|message| FileError { errors: locate(message), missing: true })?;
+    jwt::KeySet::parse(&text).map(drop).map_err(|message| FileError { errors: locate(message), missing: false })
+}
