@@ -40,8 +40,8 @@ impl Fingerprint {
     ///
     /// Runs in linear time for any body, apart from sorting names. A malformed body is hashed as
     /// raw bytes, since validating it is up to the upstream.
-    pub fn compute<'a>(operation: &RequestParts<'a>, recipe: &'a Recipe) -> Self {
-        CanonicalRequest::new(operation, recipe).fingerprint()
+    pub fn compute<'a>(request: &RequestParts<'a>, recipe: &'a Recipe) -> Self {
+        CanonicalRequest::new(request, recipe).fingerprint()
     }
 
     /// Reconstructs a stored fingerprint.

@@ -9,22 +9,46 @@
 //! - classifying and recording upstream responses ([`policy`], [`response`]);
 //! - error responses for clients ([`Problem`]).
 //!
-//! Stores contain no policy: they insert records, compare tokens and report their contents. All
-//! decisions are made here, from the reported record and the store's clock, so every store behaves
-//! the same. The cost is a second round trip in the rare case that a `failed` or expired record is
-//! claimed again.
+//! # Example
+//!
+//! The scope and key identify an operation. The fingerprint then distinguishes a retry from a
+//! different request that reuses the key.
 //!
 //! ```
-//! use oncekey_core::{Key, KeyFormat};
-//! let quoted = Key::parse(b"\"abc\"", KeyFormat::Any)?;
-//! let bare = Key::parse(b"abc", KeyFormat::Any)?;
-//! assert_eq!(quoted, bare);
-//! # Ok::<(), oncekey_core::KeyError>(())
+//! use http::header::CONTENT_TYPE;
+//! use http::{HeaderMap, Method};
+//! use oncekey_core::fingerprint::{Body, RequestParts};
+//! use oncekey_core::{Fingerprint, Identity, Key, KeyFormat, Namespace, Recipe, Scope};
+//!
+//! // Two accounts can use the same key without sharing a record.
+//! let key = Key::parse(b"order-1042", KeyFormat::Any)?;
+//! let alice = Identity::new(Namespace::default(), Scope::new("account", "alice")?, key.clone());
+//! let bob = Identity::new(Namespace::default(), Scope::new("account", "bob")?, key);
+//! assert_ne!(alice.id(), bob.id());
+//!
+//! let headers = HeaderMap::from_iter([(CONTENT_TYPE, "application/json".parse()?)]);
+//! let fingerprint = |json: &str| {
+//!     let request = RequestParts {
+//!         method: &Method::POST,
+//!         path: "/orders",
+//!         query: None,
+//!         headers: &headers,
+//!         body: &Body::unencoded(json.as_bytes()),
+//!     };
+//!     Fingerprint::compute(&request, &Recipe::default())
+//! };
+//!
+//! // JSON is compared by value, so formatting and member order do not matter.
+//! let original = fingerprint(r#"{"sku":"A1","amount":1200}"#);
+//! assert_eq!(original, fingerprint(r#"{ "amount": 1.2e3, "sku": "A1" }"#));
+//! assert_ne!(original, fingerprint(r#"{"sku":"A1","amount":1300}"#));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
 pub mod fingerprint;
 pub mod policy;
 pub mod problem;
+pub mod record;
 pub mod response;
 
 mod guarantee;
@@ -32,7 +56,6 @@ mod header_name;
 mod identity;
 mod json_text;
 mod key;
-pub mod record;
 mod scope;
 mod timestamp;
 mod token;

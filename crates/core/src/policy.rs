@@ -234,8 +234,8 @@ impl RecordingPolicy {
     /// repeated, in which case callers should ignore it.
     pub fn declared_class(&self, headers: &HeaderMap) -> Result<Option<ResponseClass>, InvalidOutcomeHeader> {
         let mut lines = headers.get_all(OUTCOME_HEADER).iter();
-        let (Some(line), extra) = (lines.next().filter(|_| self.trust_outcome), lines.next()) else { return Ok(None) };
-        match (line.as_bytes().trim_ascii(), extra) {
+        let Some(line) = lines.next().filter(|_| self.trust_outcome) else { return Ok(None) };
+        match (line.as_bytes().trim_ascii(), lines.next()) {
             (b"completed", None) => Ok(Some(ResponseClass::Completed)),
             (b"failed", None) => Ok(Some(ResponseClass::Failed)),
             (b"unknown", None) => Ok(Some(ResponseClass::Unknown)),

@@ -40,8 +40,14 @@ impl Problem {
 
     /// Creates a problem with a custom detail.
     pub fn with_detail(code: Code, detail: impl Into<String>) -> Self {
-        let (detail, retry, is_transient) = (detail.into(), code.retry(), code.is_transient());
-        Self { code, detail, operation_id: None, original_status: None, retry, is_transient }
+        Self {
+            code,
+            detail: detail.into(),
+            operation_id: None,
+            original_status: None,
+            retry: code.retry(),
+            is_transient: code.is_transient(),
+        }
     }
 
     /// Tells the client to retry with the same key.
@@ -119,20 +125,20 @@ impl Problem {
     }
 
     /// The media type of [`Problem::body`].
-    pub fn media_type(&self, style: &ProblemFormat) -> &'static str {
-        if style.uses_accepted_status(self.code) { "application/json" } else { "application/problem+json" }
+    pub fn media_type(&self, format: &ProblemFormat) -> &'static str {
+        if format.uses_accepted_status(self.code) { "application/json" } else { "application/problem+json" }
     }
 
     /// Serializes the problem as RFC 9457 JSON, or as a plain status object for a 202 `in-progress` response.
-    pub fn body(&self, style: &ProblemFormat) -> Vec<u8> {
+    pub fn body(&self, format: &ProblemFormat) -> Vec<u8> {
         let mut json = JsonObject::new();
-        if style.uses_accepted_status(self.code) {
+        if format.uses_accepted_status(self.code) {
             json.text("detail", "Processing");
             json.text("status", "processing");
         } else {
-            json.text("type", &format!("{}{}", style.type_base, self.code.as_str()));
+            json.text("type", &format!("{}{}", format.type_base, self.code.as_str()));
             json.text("title", self.code.title());
-            json.number("status", style.status(self.code).as_u16());
+            json.number("status", format.status(self.code).as_u16());
             json.text("detail", &self.detail);
             json.text("code", self.code.as_str());
             json.text("retry", self.retry.as_str());

@@ -87,8 +87,13 @@ impl RecordedResponse {
     /// Creates a response from a status and the ciphertext of its other parts.
     #[must_use]
     pub fn encrypted(status: StatusCode, bytes: Bytes) -> Self {
-        let (headers, trailers) = (HeaderMap::new(), HeaderMap::new());
-        Self { status, headers, body: RecordedBody::Encrypted(bytes), trailers, trace: None }
+        Self {
+            status,
+            headers: HeaderMap::new(),
+            body: RecordedBody::Encrypted(bytes),
+            trailers: HeaderMap::new(),
+            trace: None,
+        }
     }
 
     /// Whether the response must be decrypted before use.
@@ -99,8 +104,7 @@ impl RecordedResponse {
     /// Returns a copy without the body and trailers, for a response that is too large to store.
     #[must_use]
     pub fn without_body(&self) -> Self {
-        let (headers, trailers) = (self.headers.clone(), HeaderMap::new());
-        Self { status: self.status, headers, body: RecordedBody::NotStored, trailers, trace: self.trace }
+        Self { headers: self.headers.clone(), body: RecordedBody::NotStored, trailers: HeaderMap::new(), ..*self }
     }
 }
 

@@ -62,18 +62,9 @@ impl PythonHttp2Upstream {
     /// Starts `fastapi_app.py` under Hypercorn on a free port and waits until it listens.
     pub async fn start() -> io::Result<AppUpstream> {
         let mut command = Command::new(python()?);
+        command.args(["-m", "hypercorn", "fastapi_app:app", "--bind", "127.0.0.1:0", "--keep-alive", "5"]);
         // A worker process would outlive the killed parent.
-        command.args([
-            "-m",
-            "hypercorn",
-            "fastapi_app:app",
-            "--bind",
-            "127.0.0.1:0",
-            "--keep-alive",
-            "5",
-            "--workers",
-            "0",
-        ]);
+        command.args(["--workers", "0"]);
         command.current_dir(APPS_DIR).env("PYTHONDONTWRITEBYTECODE", "1");
         let process = Process::start(&mut command)?;
         let line = process.stderr().wait_for("Running on http://127.0.0.1:").await?;

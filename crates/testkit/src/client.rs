@@ -10,10 +10,10 @@ use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use crate::TEST_TIMEOUT;
+use crate::loopback;
 
 /// A request that can be sent repeatedly.
 #[derive(Clone, Debug)]
@@ -156,17 +156,17 @@ impl Client {
 
     /// Sends a request and reads the full response. Fails on a connection or protocol error, or
     /// after [`TEST_TIMEOUT`]. Dropping the future closes the connection.
-    pub async fn call(&self, call: &TestRequest) -> io::Result<TestResponse> {
+    pub async fn call(&self, request: &TestRequest) -> io::Result<TestResponse> {
         let exchange = async {
             let mut connection = self.connect().await?;
-            let response = connection.sender.send_request(self.request(call)).await.map_err(io::Error::other)?;
+            let response = connection.sender.send_request(self.build(request)).await.map_err(io::Error::other)?;
             let (head, body) = response.into_parts();
             let body = body.collect().await.map_err(io::Error::other)?;
             let trailers = body.trailers().cloned().unwrap_or_default();
             *self.connection.lock() = Some(connection);
             Ok(TestResponse { status: head.status, headers: head.headers, body: body.to_bytes(), trailers })
         };
-        tokio::time::timeout(TEST_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        tokio::time::timeout(TEST_TIMEOUT, exchange).await?
     }
 
     /// Takes the cached connection if it is still open, or opens a new one.
@@ -177,8 +177,7 @@ impl Client {
         {
             return Ok(connection);
         }
-        let stream = TcpStream::connect(self.address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(self.address).await?;
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.tls {
             let stream = Box::pin(tls.connect(stream)).await?;
@@ -194,7 +193,7 @@ impl Client {
         Ok(Connection { sender, _driver: tasks })
     }
 
-    fn request(&self, spec: &TestRequest) -> Request<Full<Bytes>> {
+    fn build(&self, spec: &TestRequest) -> Request<Full<Bytes>> {
         let mut request = Request::new(Full::new(spec.body.clone()));
         *request.method_mut() = spec.method.clone();
         *request.uri_mut() = spec.path.parse().expect("request target should be valid");

@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::TEST_TIMEOUT;
+use crate::loopback;
+use crate::wait::with_timeout;
 
 /// Frame types (RFC 9113, section 6).
 #[expect(missing_docs, reason = "named as in RFC 9113")]
@@ -55,7 +56,7 @@ pub enum StreamOutcome {
     Closed(Option<u32>),
 }
 
-/// A raw HTTP/2 connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`].
+/// A raw HTTP/2 connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
 #[derive(Debug)]
 pub struct FrameClient {
     stream: TcpStream,
@@ -96,8 +97,7 @@ pub fn encode_headers(headers: &[(&str, &str)]) -> Vec<u8> {
 impl FrameClient {
     /// Connects and sends the preface, disabling the dynamic table and server push.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(address).await?;
         let mut client = Self { stream, goaway: None };
         client.write(PREFACE).await?;
         client.send(kind::SETTINGS, 0, 0, [0, 1, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0]).await?;
@@ -206,10 +206,11 @@ impl FrameClient {
 /// Encodes a frame.
 ///
 /// # Panics
-/// If the payload length does not fit in 32 bits.
+/// If the payload length does not fit in 24 bits.
 pub fn encode_frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(payload.len()).expect("payload should fit in a frame").to_be_bytes();
-    let mut frame = vec![length[1], length[2], length[3], kind, flags];
+    assert!(payload.len() < 1 << 24, "the payload is too large for a frame");
+    let [.., high, middle, low] = payload.len().to_be_bytes();
+    let mut frame = vec![high, middle, low, kind, flags];
     frame.extend(stream.to_be_bytes());
     frame.extend(payload);
     frame
@@ -240,7 +241,8 @@ fn decode_status(block: &[u8]) -> io::Result<u16> {
 /// Decodes Huffman-coded digits (RFC 7541, appendix B). Digits 0 to 2 use five bits, and the rest use six.
 fn huffman_digits(bytes: &[u8]) -> Vec<u8> {
     let bits: Vec<u8> = bytes.iter().flat_map(|byte| (0..8).rev().map(move |at| byte >> at & 1)).collect();
-    let (mut rest, mut digits) = (&bits[..], Vec::new());
+    let mut rest = &bits[..];
+    let mut digits = Vec::new();
     let number = |bits: &[u8]| bits.iter().fold(0, |number, bit| number << 1 | bit);
     while rest.len() >= 5 && digits.len() < 3 {
         let five = number(&rest[..5]);
@@ -255,10 +257,6 @@ fn huffman_digits(bytes: &[u8]) -> Vec<u8> {
         }
     }
     digits
-}
-
-async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    tokio::time::timeout(TEST_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 #[cfg(test)]

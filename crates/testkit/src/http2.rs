@@ -8,10 +8,11 @@ use h2::client::{Builder, ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
 use http::{HeaderMap, Request, Response, Version};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use crate::TEST_TIMEOUT;
+use crate::loopback;
+
 use crate::client::{TestRequest, TestResponse};
 
 /// A single HTTP/2 connection that closes on drop. It never reconnects.
@@ -31,16 +32,14 @@ impl Http2Client {
 
     /// Connects with a stream window of `window` bytes.
     pub async fn with_window(address: SocketAddr, window: u32) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(address).await?;
         Self::handshake(stream, address, "http", window).await
     }
 
     /// Connects over TLS, offering only HTTP/2.
     #[cfg(feature = "tls")]
     pub async fn over_tls(address: SocketAddr, tls: &crate::tls::TestConnector) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(address).await?;
         let tls = tls.clone().with_alpn(&[b"h2"]);
         let stream = Box::pin(tls.connect(stream)).await?;
         Self::handshake(Box::new(stream), address, "https", 16 * 1024 * 1024).await
@@ -62,21 +61,25 @@ impl Http2Client {
 
     /// Sends a request and reads the full response. Fails on a reset or connection error, or after
     /// [`TEST_TIMEOUT`]. Dropping the future resets the stream.
-    pub async fn call(&self, call: &TestRequest) -> io::Result<TestResponse> {
+    pub async fn call(&self, request: &TestRequest) -> io::Result<TestResponse> {
         let exchange = async {
-            let (response, mut body) = self.open(call, call.body.is_empty()).await?;
-            if !call.body.is_empty() {
-                body.send_data(call.body.clone(), true).map_err(io::Error::other)?;
+            let (response, mut body) = self.open(request, request.body.is_empty()).await?;
+            if !request.body.is_empty() {
+                body.send_data(request.body.clone(), true).map_err(io::Error::other)?;
             }
             collect_response(response.await.map_err(io::Error::other)?).await
         };
-        tokio::time::timeout(TEST_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        tokio::time::timeout(TEST_TIMEOUT, exchange).await?
     }
 
     /// Sends only the request head. The caller sends the body unless `end_stream` is set.
-    pub async fn open(&self, call: &TestRequest, end_stream: bool) -> io::Result<(ResponseFuture, SendStream<Bytes>)> {
+    pub async fn open(
+        &self,
+        request: &TestRequest,
+        end_stream: bool,
+    ) -> io::Result<(ResponseFuture, SendStream<Bytes>)> {
         let mut sender = self.sender.clone().ready().await.map_err(io::Error::other)?;
-        sender.send_request(self.request(call), end_stream).map_err(io::Error::other)
+        sender.send_request(self.build(request), end_stream).map_err(io::Error::other)
     }
 
     /// Waits for the connection to close and returns its error, if any.
@@ -89,7 +92,7 @@ impl Http2Client {
         joined.expect("the driver was spawned").expect("driver should not panic").err()
     }
 
-    fn request(&self, spec: &TestRequest) -> Request<()> {
+    fn build(&self, spec: &TestRequest) -> Request<()> {
         let mut request = Request::new(());
         *request.version_mut() = Version::HTTP_2;
         *request.method_mut() = spec.method.clone();

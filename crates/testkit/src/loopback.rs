@@ -1,5 +1,6 @@
-//! Unique ports and directories, and the open file limit.
+//! Listeners, unique ports and directories, and the open file limit.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::LazyLock;
@@ -7,7 +8,44 @@ use std::sync::LazyLock;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tempfile::TempDir;
-use tokio::net::TcpSocket;
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::task::JoinSet;
+
+/// A TCP server on a free loopback port. Dropping it closes the listener and all connections.
+#[derive(Debug)]
+pub(crate) struct Server {
+    pub(crate) address: SocketAddr,
+    _task: JoinSet<Infallible>,
+}
+
+impl Server {
+    /// Runs `serve` in a new task for each connection. Panics if binding fails.
+    pub(crate) async fn start<F>(serve: impl Fn(TcpStream) -> F + Send + 'static) -> Self
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a loopback port should be free");
+        let address = listener.local_addr().expect("a bound socket has an address");
+        let mut task = JoinSet::new();
+        task.spawn(async move {
+            let mut connections = JoinSet::new();
+            loop {
+                tokio::select! {
+                    Ok((stream, _)) = listener.accept() => drop(connections.spawn(serve(stream))),
+                    Some(_) = connections.join_next() => {}
+                }
+            }
+        });
+        Self { address, _task: task }
+    }
+}
+
+/// Connects with Nagle's algorithm disabled.
+pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(address).await?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
 
 /// Reserves a loopback address for the life of this process. Use it for a server that restarts on
 /// the same port, or to get a refused connection.

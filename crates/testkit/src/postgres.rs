@@ -5,7 +5,6 @@
 mod client;
 mod commit_proxy;
 mod environment;
-mod legacy;
 mod pooler;
 
 use std::fs;
@@ -28,8 +27,24 @@ pub(crate) use environment::libfaketime;
 
 pub use client::Postgres;
 pub use commit_proxy::{CommitFaultProxy, CutPoint};
-pub use legacy::LEGACY_TABLE;
 pub use pooler::Pooler;
+
+/// SQL that creates a typical hand-written `idempotency_keys` table, which oncekey can import.
+pub const LEGACY_TABLE: &str = "\
+CREATE TABLE idempotency_keys (
+    id BIGSERIAL PRIMARY KEY,
+    account_id TEXT NOT NULL,
+    idempotency_key VARCHAR(255) NOT NULL,
+    request_hash VARCHAR(64) NOT NULL,
+    status VARCHAR(20) NOT NULL DEFAULT 'processing',
+    response_status INTEGER,
+    response_body JSONB,
+    created_at TIMESTAMPTZ NOT NULL DEFAULT now(),
+    updated_at TIMESTAMPTZ NOT NULL DEFAULT now(),
+    expires_at TIMESTAMPTZ NOT NULL,
+    UNIQUE (account_id, idempotency_key)
+);
+CREATE INDEX idempotency_keys_expires_at ON idempotency_keys (expires_at)";
 
 /// The ID of `nobody` and `nogroup`. Used when tests run as root, which PostgreSQL does not allow.
 const NOBODY: u32 = 65534;
@@ -255,9 +270,9 @@ impl PostgresServer {
     }
 
     fn pg_ctl(&self, args: &[&str]) -> io::Result<()> {
-        let (data, log) = (self.watchdog.directory().join("data"), self.log_file());
+        let data = self.watchdog.directory().join("data");
         let mut command = self.environment.command(&self.bin_dir.join("pg_ctl"))?;
-        run(command.arg("-D").arg(data).arg("-l").arg(log).args(["-w", "-t", "60", "-s"]).args(args))
+        run(command.arg("-D").arg(data).arg("-l").arg(self.log_file()).args(["-w", "-t", "60", "-s"]).args(args))
     }
 }
 
@@ -296,7 +311,7 @@ fn unprivileged(program: &Path) -> Command {
 /// Runs a command and includes its output in any error. Output goes to a file because a daemon
 /// would inherit a pipe and keep it open.
 fn run(command: &mut Command) -> io::Result<()> {
-    let output = tempfile::tempfile()?;
+    let mut output = tempfile::tempfile()?;
     let status = command
         .stdin(std::process::Stdio::null())
         .stdout(output.try_clone()?)
@@ -308,7 +323,6 @@ fn run(command: &mut Command) -> io::Result<()> {
         return Ok(());
     }
     let mut message = String::new();
-    let mut output = output;
     io::Seek::rewind(&mut output)?;
     io::Read::read_to_string(&mut output, &mut message)?;
     Err(io::Error::other(format!("{}: {status}: {message}", command.get_program().display())))

@@ -2,18 +2,18 @@
 //!
 //! It forwards FINs and resets unchanged, so it is transparent until a fault is enabled.
 
-use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
-use crate::{CloseMode, TEST_TIMEOUT};
+use crate::CloseMode;
+use crate::loopback::Server;
+use crate::wait::wait_for_count;
 
 /// A direction of traffic through a [`FaultProxy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,17 +27,16 @@ pub enum Direction {
 /// A TCP proxy on loopback. Dropping it closes all its connections.
 #[derive(Debug)]
 pub struct FaultProxy {
-    address: SocketAddr,
     shared: Arc<Shared>,
-    _server: JoinSet<Infallible>,
+    server: Server,
 }
 
 #[derive(Debug)]
 struct Shared {
     target: SocketAddr,
     mode: watch::Sender<Mode>,
-    /// The number and mode of the latest cut. A cut affects only connections that already exist.
-    cuts: watch::Sender<(u64, CloseMode)>,
+    /// The mode of the latest cut. A cut affects only connections that already exist.
+    cuts: watch::Sender<CloseMode>,
     up: Counters,
     down: Counters,
     connections: watch::Sender<u32>,
@@ -66,36 +65,40 @@ impl FaultProxy {
     /// # Panics
     /// If binding a loopback port fails.
     pub async fn start(target: SocketAddr) -> Self {
-        let listener =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("binding a loopback port should succeed");
-        let address = listener.local_addr().expect("a bound socket has an address");
         let shared = Arc::new(Shared {
             target,
             mode: watch::Sender::new(Mode::Forward),
-            cuts: watch::Sender::new((0, CloseMode::Fin)),
+            cuts: watch::Sender::new(CloseMode::Fin),
             up: Counters::default(),
             down: Counters::default(),
             connections: watch::Sender::new(0),
         });
-        let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&shared)));
-        Self { address, shared, _server: server }
+        let server = Server::start({
+            let shared = Arc::clone(&shared);
+            move |client| {
+                // Subscribe first so that every counted connection can be cut.
+                let cuts = shared.cuts.subscribe();
+                shared.connections.send_modify(|connections| *connections += 1);
+                connect(client, Arc::clone(&shared), cuts)
+            }
+        });
+        Self { shared, server: server.await }
     }
 
     /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.server.address
     }
 
     /// Returns `http://ADDRESS`.
     pub fn url(&self) -> String {
-        format!("http://{}", self.address)
+        format!("http://{}", self.server.address)
     }
 
     /// Closes both sides of every connection counted by [`connections`](Self::connections). New
     /// connections are still accepted.
     pub fn cut(&self, mode: CloseMode) {
-        self.shared.cuts.send_modify(|(number, last)| (*number, *last) = (*number + 1, mode));
+        self.shared.cuts.send_replace(mode);
     }
 
     /// Silently discards all traffic on existing and new connections.
@@ -131,9 +134,9 @@ impl FaultProxy {
     /// Waits until a total of at least `bytes` have been forwarded in `direction`.
     ///
     /// # Panics
-    /// After [`TEST_TIMEOUT`].
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_bytes(&self, direction: Direction, bytes: u64) {
-        wait_for_count(&self.shared.counters(direction).bytes, bytes, direction).await;
+        wait_for_count(&self.shared.counters(direction).bytes, bytes, "forwarded bytes").await;
     }
 
     /// Returns how many times a [held](Self::hold) connection had data or EOF pending in `direction`.
@@ -144,9 +147,9 @@ impl FaultProxy {
     /// Waits until [`holds`](Self::holds) reaches `times`.
     ///
     /// # Panics
-    /// After [`TEST_TIMEOUT`].
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_holds(&self, direction: Direction, times: u64) {
-        wait_for_count(&self.shared.counters(direction).held, times, direction).await;
+        wait_for_count(&self.shared.counters(direction).held, times, "holds").await;
     }
 }
 
@@ -159,28 +162,7 @@ impl Shared {
     }
 }
 
-async fn wait_for_count(counter: &watch::Sender<u64>, count: u64, direction: Direction) {
-    let mut receiver = counter.subscribe();
-    let reached = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|seen| *seen >= count)).await.is_ok();
-    assert!(reached, "waited {TEST_TIMEOUT:?} for {count} {direction:?}, saw {}", *counter.borrow());
-}
-
-async fn accept(listener: TcpListener, shared: Arc<Shared>) -> Infallible {
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            Ok((client, _)) = listener.accept() => {
-                // Subscribe first so that every counted connection can be cut.
-                let cuts = shared.cuts.subscribe();
-                shared.connections.send_modify(|connections| *connections += 1);
-                connections.spawn(connect(client, Arc::clone(&shared), cuts));
-            }
-            Some(_) = connections.join_next() => {}
-        }
-    }
-}
-
-async fn connect(mut client: TcpStream, shared: Arc<Shared>, mut cuts: watch::Receiver<(u64, CloseMode)>) {
+async fn connect(mut client: TcpStream, shared: Arc<Shared>, mut cuts: watch::Receiver<CloseMode>) {
     let Ok(mut target) = TcpStream::connect(shared.target).await else {
         // A reset is the closest equivalent of "connection refused" after accepting.
         let _ = client.set_zero_linger();
@@ -191,7 +173,7 @@ async fn connect(mut client: TcpStream, shared: Arc<Shared>, mut cuts: watch::Re
     }
     let close_mode = tokio::select! {
         result = relay(&mut client, &mut target, &shared) => if result.is_ok() { None } else { Some(CloseMode::Rst) },
-        Ok(()) = cuts.changed() => Some(cuts.borrow().1),
+        Ok(()) = cuts.changed() => Some(*cuts.borrow()),
     };
     match close_mode {
         // Both sides have already closed.

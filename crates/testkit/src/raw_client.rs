@@ -9,7 +9,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use self::framing::{Framing, Head};
-use crate::TEST_TIMEOUT;
+use crate::loopback;
+use crate::wait::with_timeout;
 
 /// A response with its headers exactly as received.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +51,7 @@ impl Transport for tokio_rustls::client::TlsStream<TcpStream> {
     }
 }
 
-/// A single connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`]. Reads are not
+/// A single connection. Operations fail with `TimedOut` after [`TEST_TIMEOUT`](crate::TEST_TIMEOUT). Reads are not
 /// cancel safe and may lose data if dropped.
 #[derive(Debug)]
 pub struct RawClient {
@@ -62,16 +63,14 @@ pub struct RawClient {
 impl RawClient {
     /// Connects without TLS.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(address).await?;
         Ok(Self { stream: Box::new(stream), unread: Vec::new() })
     }
 
     /// Connects and establishes TLS.
     #[cfg(feature = "tls")]
     pub async fn connect_tls(address: SocketAddr, tls: &crate::tls::TestConnector) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = loopback::connect(address).await?;
         Ok(Self { stream: Box::new(with_timeout(tls.connect(stream)).await?), unread: Vec::new() })
     }
 
@@ -183,8 +182,4 @@ impl RawClient {
         self.unread.reserve(64 * 1024);
         Ok(self.stream.read_buf(&mut self.unread).await? > 0)
     }
-}
-
-async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    tokio::time::timeout(TEST_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }

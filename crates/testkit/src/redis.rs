@@ -51,10 +51,17 @@ impl RedisRelease {
 pub struct RedisServer {
     client: Redis,
     program: PathBuf,
+    role: Role,
     child: Mutex<Option<Child>>,
     watchdog: Watchdog,
     /// How far the server's clock is ahead of the system clock.
     clock_offset: Duration,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Server,
+    Sentinel,
 }
 
 /// Settings for speed. Persistence is off unless a test enables it.
@@ -69,7 +76,7 @@ impl RedisServer {
 
     /// Starts a Valkey server whose clock runs ahead by `clock_offset`. Requires `faketime`. Blocks.
     pub fn start_with_clock_offset(clock_offset: Duration) -> io::Result<Self> {
-        let mut server = Self::prepare(RedisRelease::Valkey9.program()?, "", "", &[])?;
+        let mut server = Self::prepare(RedisRelease::Valkey9, Role::Server, "", &[])?;
         server.clock_offset = clock_offset;
         server.launch()
     }
@@ -78,21 +85,18 @@ impl RedisServer {
     /// directory. `DIR` and `PORT` in `settings` are substituted, and later lines override earlier
     /// ones.
     pub fn start_with(release: RedisRelease, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
-        Self::start_as(release.program()?, "", settings, files)
+        Self::prepare(release, Role::Server, settings, files)?.launch()
     }
 
-    fn start_as(program: PathBuf, argument: &str, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
-        Self::prepare(program, argument, settings, files)?.launch()
-    }
-
-    fn prepare(program: PathBuf, argument: &str, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
+    fn prepare(release: RedisRelease, role: Role, settings: &str, files: &[(&str, &[u8])]) -> io::Result<Self> {
         let watchdog = Watchdog::new(crate::scratch_dir()?, "pid")?;
         for (name, content) in files {
             fs::write(watchdog.directory().join(name), content)?;
         }
-        let (client, child) = (Redis::new(free_address()?), Mutex::new(None));
-        let server = Self { client, program, child, watchdog, clock_offset: Duration::ZERO };
-        server.configure(argument, settings)?;
+        let client = Redis::new(free_address()?);
+        let program = release.program()?;
+        let server = Self { client, program, role, child: Mutex::new(None), watchdog, clock_offset: Duration::ZERO };
+        server.configure(settings)?;
         Ok(server)
     }
 
@@ -104,14 +108,13 @@ impl RedisServer {
         Ok(self)
     }
 
-    fn configure(&self, argument: &str, settings: &str) -> io::Result<()> {
+    fn configure(&self, settings: &str) -> io::Result<()> {
         let directory = self.watchdog.directory().display().to_string();
         let port = self.address().port();
         let paths = format!("dir {directory}\npidfile {directory}/pid\nlogfile {directory}/log\n");
-        let (mode, base) = if argument == "--sentinel" { ("sentinel", "") } else { ("server", SETTINGS) };
+        let base = if self.role == Role::Sentinel { "" } else { SETTINGS };
         let settings = settings.replace("DIR", &directory).replace("PORT", &port.to_string());
         let listen = if settings.contains("tls-port") { "port 0".to_owned() } else { format!("port {port}") };
-        fs::write(self.watchdog.directory().join("mode"), mode)?;
         fs::write(self.watchdog.directory().join("conf"), format!("{base}{listen}\n{paths}{settings}\n"))
     }
 
@@ -129,7 +132,7 @@ impl RedisServer {
         let directory = self.watchdog.directory();
         let mut command = Command::new(&self.program);
         command.arg(directory.join("conf")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        if fs::read(directory.join("mode"))? == b"sentinel" {
+        if self.role == Role::Sentinel {
             command.arg("--sentinel");
         }
         if !self.clock_offset.is_zero() {

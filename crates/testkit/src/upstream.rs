@@ -8,9 +8,8 @@ mod script;
 mod socket;
 mod state;
 
-use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -19,14 +18,13 @@ use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 
 pub use self::content::payload;
 pub use self::state::RecordedRequest;
 
 use self::socket::SharedSocket;
 use self::state::State;
+use crate::loopback::Server;
 
 /// Options for a [`CountingUpstream`].
 #[derive(Clone, Debug)]
@@ -45,8 +43,13 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Self {
-        let (scope_header, key_header) = ("x-account-id".to_owned(), "idempotency-key".to_owned());
-        Self { scope_header, key_header, ledger: None, http2: false, idempotent: false }
+        Self {
+            scope_header: "x-account-id".to_owned(),
+            key_header: "idempotency-key".to_owned(),
+            ledger: None,
+            http2: false,
+            idempotent: false,
+        }
     }
 }
 
@@ -101,9 +104,8 @@ impl Default for Options {
 /// An invalid script gets a 500 response with an explanation, so typos do not go unnoticed.
 #[derive(Debug)]
 pub struct CountingUpstream {
-    address: SocketAddr,
     state: Arc<State>,
-    _server: JoinSet<Infallible>,
+    server: Server,
 }
 
 impl CountingUpstream {
@@ -112,17 +114,17 @@ impl CountingUpstream {
     /// # Panics
     /// If binding a loopback port fails.
     pub async fn start() -> Self {
-        Self::start_with(Options::default()).await.expect("binding a loopback port should succeed")
+        Self::start_with(Options::default()).await.expect("there is no ledger to open")
     }
 
-    /// Starts a server with custom options.
+    /// Starts a server with custom options. Fails if the ledger cannot be opened.
     pub async fn start_with(options: Options) -> io::Result<Self> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let address = listener.local_addr()?;
         let state = Arc::new(State::open(options)?);
-        let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&state)));
-        Ok(Self { address, state, _server: server })
+        let server = Server::start({
+            let state = Arc::clone(&state);
+            move |stream| serve(SharedSocket::new(stream), Arc::clone(&state))
+        });
+        Ok(Self { state, server: server.await })
     }
 
     /// Starts an HTTP/2 server on a free port.
@@ -131,17 +133,17 @@ impl CountingUpstream {
     /// If binding a loopback port fails.
     pub async fn start_http2() -> Self {
         let options = Options { http2: true, ..Options::default() };
-        Self::start_with(options).await.expect("binding a loopback port should succeed")
+        Self::start_with(options).await.expect("there is no ledger to open")
     }
 
     /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.server.address
     }
 
     /// Returns `http://ADDRESS`, for use with `--upstream`.
     pub fn url(&self) -> String {
-        format!("http://{}", self.address)
+        format!("http://{}", self.server.address)
     }
 
     /// Returns the number of executions for the raw header values `scope` and `key`. A missing
@@ -218,24 +220,6 @@ impl CountingUpstream {
     }
 }
 
-async fn accept(listener: TcpListener, state: Arc<State>) -> Infallible {
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            // An accept error, such as an early reset, affects only that client.
-            Ok((stream, _)) = listener.accept() => {
-                let (socket, state) = (SharedSocket::new(stream), Arc::clone(&state));
-                if state.is_http2() {
-                    connections.spawn(http2::serve(socket, state));
-                } else {
-                    connections.spawn(serve(socket, state));
-                }
-            }
-            Some(_) = connections.join_next() => {}
-        }
-    }
-}
-
 /// State shared by the requests of one connection.
 struct Connection {
     socket: SharedSocket,
@@ -246,6 +230,9 @@ struct Connection {
 
 /// Serves one connection. Errors are ignored because tests cause disconnects on purpose.
 async fn serve(socket: SharedSocket, state: Arc<State>) {
+    if state.is_http2() {
+        return http2::serve(socket, state).await;
+    }
     let stream = TokioIo::new(socket.clone());
     let connection = Arc::new(Connection { socket, state, upgrade: Mutex::default() });
     let service = service_fn(|request| handler::handle(Arc::clone(&connection), request));

@@ -1,7 +1,10 @@
-//! Polling helpers for conditions that have no notification.
+//! Waits that give up after [`TEST_TIMEOUT`].
 
+use std::fmt::Display;
 use std::io;
 use std::time::Duration;
+
+use tokio::sync::watch;
 
 use crate::TEST_TIMEOUT;
 
@@ -37,4 +40,16 @@ pub fn block_until(description: &str, mut condition: impl FnMut() -> bool) -> io
         std::thread::sleep(POLL_INTERVAL);
     }
     Err(io::Error::new(io::ErrorKind::TimedOut, format!("waited {TEST_TIMEOUT:?} for {description}")))
+}
+
+/// Fails with `TimedOut` if `future` takes longer than [`TEST_TIMEOUT`].
+pub(crate) async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    tokio::time::timeout(TEST_TIMEOUT, future).await?
+}
+
+/// Waits for `counter` to reach `target`. Panics after [`TEST_TIMEOUT`].
+pub(crate) async fn wait_for_count<N: PartialOrd + Display>(counter: &watch::Sender<N>, target: N, unit: &str) {
+    let mut receiver = counter.subscribe();
+    let reached = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|count| *count >= target)).await.is_ok();
+    assert!(reached, "waited {TEST_TIMEOUT:?} for {target} {unit}, saw {}", *counter.borrow());
 }

@@ -78,8 +78,8 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     fn new(input: &'a str, python: Option<Style>) -> Self {
-        let (scratch, output) =
-            (String::with_capacity(input.len().min(SCRATCH_CAPACITY)), Vec::with_capacity(input.len()));
+        let scratch = String::with_capacity(input.len().min(SCRATCH_CAPACITY));
+        let output = Vec::with_capacity(input.len());
         Self { input, pos: 0, scratch, members: Vec::new(), output, ignoring: false, python }
     }
 
@@ -211,7 +211,8 @@ impl<'a> Parser<'a> {
     }
 
     fn array(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
-        let (mut index, mut is_first) = (0usize, true);
+        let mut index = 0usize;
+        let mut is_first = true;
         self.pos += 1;
         self.output.push(b'[');
         self.skip_whitespace();

@@ -24,7 +24,8 @@ pub(super) fn parse<'a>(content_type: &[u8], body: &'a [u8]) -> Option<Vec<Part<
     // The body must start with the delimiter. Preambles are not accepted.
     let mut rest = body.strip_prefix(delimiter.as_slice())?;
     let mut delimiters = memmem::find_iter(rest, &delimiter);
-    let (input, mut parts) = (rest, Vec::new());
+    let input = rest;
+    let mut parts = Vec::new();
     loop {
         if let Some(end) = rest.strip_prefix(b"--") {
             return (end.is_empty() || end == b"\r\n").then_some(parts);

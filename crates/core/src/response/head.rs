@@ -84,13 +84,13 @@ impl RecordedResponse {
     /// empty body.
     pub fn decode(head: &[u8], body: Option<Bytes>) -> Result<Self, DecodeError> {
         let (version, lines) = head.split_at_checked(VERSION_1.len()).ok_or(DecodeError::Version)?;
-        let (has_trailer_section, is_traced) = match version {
-            VERSION_1 => (false, false),
-            VERSION_2 => (true, false),
-            VERSION_3 => (true, true),
+        match version {
+            VERSION_1 | VERSION_2 | VERSION_3 => {}
             VERSION_4 => return decode_encrypted(lines, body),
             _ => return Err(DecodeError::Version),
-        };
+        }
+        let has_trailer_section = version != VERSION_1;
+        let is_traced = version == VERSION_3;
         let lines = lines.strip_suffix(b"\n\n").ok_or(DecodeError::Length)?;
         let mut lines = lines.split(|byte| *byte == b'\n');
         let first = lines.next().ok_or(DecodeError::Status)?;

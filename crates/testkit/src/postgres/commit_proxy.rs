@@ -4,19 +4,18 @@
 //! `Sync`. It does not support TLS.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
-use crate::TEST_TIMEOUT;
+use crate::loopback::Server;
+use crate::wait::wait_for_count;
 
 /// When to cut a connection, relative to a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,9 +29,8 @@ pub enum CutPoint {
 /// A loopback proxy that injects faults around commits. Dropping it closes all its connections.
 #[derive(Debug)]
 pub struct CommitFaultProxy {
-    address: SocketAddr,
     shared: Arc<Shared>,
-    _server: JoinSet<Infallible>,
+    server: Server,
 }
 
 #[derive(Debug)]
@@ -58,9 +56,6 @@ impl CommitFaultProxy {
     /// # Panics
     /// If binding a loopback port fails.
     pub async fn start(target: SocketAddr) -> Self {
-        let listener =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("binding a loopback port should succeed");
-        let address = listener.local_addr().expect("a bound socket has an address");
         let shared = Arc::new(Shared {
             target,
             rules: Mutex::default(),
@@ -68,14 +63,16 @@ impl CommitFaultProxy {
             parsed: Mutex::default(),
             cuts: watch::Sender::new(0),
         });
-        let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&shared)));
-        Self { address, shared, _server: server }
+        let server = Server::start({
+            let shared = Arc::clone(&shared);
+            move |client| connect(client, Arc::clone(&shared))
+        });
+        Self { shared, server: server.await }
     }
 
     /// Returns the URL of a database through this proxy.
     pub fn url(&self, database: &str) -> String {
-        format!("{}?sslmode=disable", super::PostgresServer::url_at(self.address, database))
+        format!("{}?sslmode=disable", super::PostgresServer::url_at(self.server.address, database))
     }
 
     /// Cuts the connection on one in every `period` statements that contain `pattern`.
@@ -96,11 +93,9 @@ impl CommitFaultProxy {
     /// Waits until at least `cuts` connections have been cut.
     ///
     /// # Panics
-    /// After [`TEST_TIMEOUT`].
+    /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_cuts(&self, cuts: u32) {
-        let mut count = self.shared.cuts.subscribe();
-        let reached = tokio::time::timeout(TEST_TIMEOUT, count.wait_for(|count| *count >= cuts)).await;
-        assert!(reached.is_ok(), "waited {TEST_TIMEOUT:?} for {cuts} cuts, saw {}", self.cuts());
+        wait_for_count(&self.shared.cuts, cuts, "cuts").await;
     }
 
     /// Returns the number of executed statements that contain `pattern`. An empty pattern matches all.
@@ -126,18 +121,6 @@ impl Shared {
         let rule = rules.iter_mut().find(|rule| statement.contains(rule.pattern))?;
         rule.matches += 1;
         (rule.matches % rule.period == 0).then_some(rule.at)
-    }
-}
-
-async fn accept(listener: TcpListener, shared: Arc<Shared>) -> Infallible {
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            Ok((client, _)) = listener.accept() => {
-                connections.spawn(connect(client, Arc::clone(&shared)));
-            }
-            Some(_) = connections.join_next() => {}
-        }
     }
 }
 

@@ -10,54 +10,50 @@ use rustix::process::{getegid, geteuid};
 
 use super::{NOBODY, chown_to_server, unprivileged};
 
-/// The simulated disk and clock of a server.
+/// The conditions that a server runs under.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Environment {
-    /// The mount point and size in bytes of a private tmpfs that lasts as long as the server.
-    disk: Option<(PathBuf, u64)>,
-    /// The file that holds the clock offset.
-    clock: Option<PathBuf>,
+pub(super) enum Environment {
+    #[default]
+    Normal,
+    /// A private tmpfs that lasts as long as the server.
+    SmallDisk { directory: PathBuf, bytes: u64 },
+    /// A clock whose offset is read from this file.
+    Clock(PathBuf),
 }
 
 impl Environment {
     pub(super) fn small_disk(directory: PathBuf, bytes: u64) -> io::Result<Self> {
         fs::create_dir(&directory)?;
-        Ok(Self { disk: Some((directory, bytes)), clock: None })
+        Ok(Self::SmallDisk { directory, bytes })
     }
 
     pub(super) fn clock(file: PathBuf) -> io::Result<Self> {
         set_clock(&file, 0)?;
-        Ok(Self { disk: None, clock: Some(file) })
+        Ok(Self::Clock(file))
     }
 
     pub(super) fn disk(&self) -> Option<&Path> {
-        self.disk.as_ref().map(|(directory, _)| directory.as_path())
+        if let Self::SmallDisk { directory, .. } = self { Some(directory) } else { None }
     }
 
     /// Offsets the clock by `seconds`.
     pub(super) fn set_clock(&self, seconds: i64) -> io::Result<()> {
-        let file = self
-            .clock
-            .as_ref()
-            .ok_or_else(|| io::Error::other("the server was not started with an adjustable clock"))?;
+        let Self::Clock(file) = self else { return Err(io::Error::other("the server has no adjustable clock")) };
         set_clock(file, seconds)
     }
 
     /// Builds a command that runs `program` in this environment.
     pub(super) fn command(&self, program: &Path) -> io::Result<Command> {
-        let mut command = match &self.disk {
-            None => unprivileged(program),
-            Some((directory, bytes)) => with_tmpfs(directory, *bytes, &unprivileged(program)),
+        let file = match self {
+            Self::Normal => return Ok(unprivileged(program)),
+            Self::SmallDisk { directory, bytes } => return Ok(with_tmpfs(directory, *bytes, &unprivileged(program))),
+            Self::Clock(file) => file,
         };
-        if let Some(file) = &self.clock {
-            // Preload after dropping privileges. The server cannot access libfaketime state created by root.
-            command = unprivileged(Path::new("env"));
-            command
-                .arg(env_assignment("LD_PRELOAD", &libfaketime()?))
-                .arg(env_assignment("FAKETIME_TIMESTAMP_FILE", file));
-            // Reread the offset on every call, and leave the monotonic clock alone so that timeouts work.
-            command.args(["FAKETIME_NO_CACHE=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]).arg(program);
-        }
+        // Preload after dropping privileges. The server cannot access libfaketime state created by root.
+        let mut command = unprivileged(Path::new("env"));
+        command.arg(env_assignment("LD_PRELOAD", &libfaketime()?)).arg(env_assignment("FAKETIME_TIMESTAMP_FILE", file));
+        // Reread the offset on every call, and leave the monotonic clock alone so that timeouts work.
+        command.args(["FAKETIME_NO_CACHE=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]).arg(program);
         Ok(command)
     }
 }

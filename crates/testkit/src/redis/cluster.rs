@@ -67,17 +67,14 @@ impl RedisCluster {
         }
     }
 
-    /// Blocks until all slots are served and the replicas are in sync. Returns immediately if any
-    /// node is down.
+    /// Blocks until all slots are served and the replicas are in sync. All nodes must be running.
     pub fn wait_until_healthy(&self) -> io::Result<()> {
+        let is_healthy = |node: &RedisServer| {
+            let replication = node.command(&["INFO", "replication"]).unwrap_or_default();
+            is_serving(node) && (replication.contains("role:master") || replication.contains("master_link_status:up"))
+        };
         block_until("the cluster", || {
-            self.nodes.iter().all(|node| {
-                let Ok(info) = node.command(&["CLUSTER", "INFO"]) else { return true };
-                let replication = node.command(&["INFO", "replication"]).unwrap_or_default();
-                let is_master = replication.contains("role:master");
-                info.contains("cluster_state:ok") && (is_master || replication.contains("master_link_status:up"))
-            }) && self.nodes.iter().filter(|node| is_replica(node)).count() >= 3
-                || self.nodes.iter().any(|node| node.command(&["PING"]).is_err())
+            self.nodes.iter().all(is_healthy) && self.nodes.iter().filter(|node| is_replica(node)).count() >= 3
         })
     }
 
@@ -95,18 +92,15 @@ impl RedisCluster {
     /// Blocks until a replica replaces the stopped master at `index`.
     pub fn wait_for_failover(&self, index: usize) -> io::Result<()> {
         self.set_node_timeout(SHORT_NODE_TIMEOUT);
-        block_until("the failover", || !is_replica(&self.nodes[index + 3]) && self.is_serving(index + 3))?;
+        block_until("the failover", || !is_replica(&self.nodes[index + 3]) && is_serving(&self.nodes[index + 3]))?;
         self.set_node_timeout(LONG_NODE_TIMEOUT);
         Ok(())
     }
 
-    fn is_serving(&self, index: usize) -> bool {
-        self.nodes[index].command(&["CLUSTER", "INFO"]).is_ok_and(|info| info.contains("cluster_state:ok"))
-    }
-
-    /// Moves a slot from one master to another, its keys one at a time, as `redis-cli --cluster reshard` does. Blocks.
+    /// Moves a slot and its keys to another master, as `redis-cli --cluster reshard` does. Blocks.
     pub fn move_slot(&self, slot: u16, from: usize, to: usize) -> io::Result<()> {
-        let (slot, source, target) = (slot.to_string(), &self.nodes[from], &self.nodes[to]);
+        let slot = slot.to_string();
+        let (source, target) = (&self.nodes[from], &self.nodes[to]);
         let (source_id, target_id) = (self.id(from)?, self.id(to)?);
         target.command(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &source_id])?;
         source.command(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &target_id])?;
@@ -140,4 +134,8 @@ fn known_nodes(node: &RedisServer) -> usize {
 
 fn is_replica(node: &RedisServer) -> bool {
     node.command(&["INFO", "replication"]).is_ok_and(|info| info.contains("role:slave"))
+}
+
+fn is_serving(node: &RedisServer) -> bool {
+    node.command(&["CLUSTER", "INFO"]).is_ok_and(|info| info.contains("cluster_state:ok"))
 }

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use super::{RedisRelease, RedisServer};
+use super::{RedisRelease, RedisServer, Role};
 use crate::block_until;
 
 /// `down-after-milliseconds` once a test waits for a failover.
@@ -35,8 +35,7 @@ impl RedisSentinels {
             "sentinel monitor main 127.0.0.1 {port} 2\nsentinel down-after-milliseconds main {LONG_DOWN_AFTER}\n\
              sentinel failover-timeout main 3000\nsentinel parallel-syncs main 5\n"
         );
-        let program = release.program()?;
-        let start = |_| RedisServer::start_as(program.clone(), "--sentinel", &sentinel_settings, &[]);
+        let start = |_| RedisServer::prepare(release, Role::Sentinel, &sentinel_settings, &[])?.launch();
         let sentinels = (0..3).map(start).collect::<io::Result<Vec<_>>>()?;
         let group = Self { servers, sentinels };
         block_until("the replicas", || {

@@ -1,17 +1,17 @@
 //! A TLS-terminating proxy.
 
-use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use parking_lot::Mutex;
 use rustls::{HandshakeKind, ServerConfig};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
+use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
+
+use crate::loopback::Server;
 
 /// Terminates TLS on loopback and forwards plaintext to a target. Dropping it closes all its connections.
 ///
@@ -19,27 +19,18 @@ use tokio_rustls::TlsAcceptor;
 /// stops reading, both directions stall.
 #[derive(Debug)]
 pub struct TlsProxy {
-    address: SocketAddr,
     shared: Arc<Shared>,
-    _server: JoinSet<Infallible>,
+    server: Server,
 }
 
 #[derive(Debug)]
 struct Shared {
     target: SocketAddr,
-    acceptor: Acceptor,
+    config: Arc<ServerConfig>,
     handshakes: AtomicU32,
     resumed: AtomicU32,
     last_alpn: Mutex<Option<Vec<u8>>>,
     skip_close_notify: AtomicBool,
-}
-
-struct Acceptor(TlsAcceptor);
-
-impl std::fmt::Debug for Acceptor {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Acceptor")
-    }
 }
 
 impl TlsProxy {
@@ -48,35 +39,38 @@ impl TlsProxy {
     /// # Panics
     /// If binding a loopback port fails.
     pub async fn start(target: SocketAddr, config: ServerConfig) -> Self {
-        let listener =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("binding a loopback port should succeed");
-        let address = listener.local_addr().expect("a bound socket has an address");
         let shared = Arc::new(Shared {
             target,
-            acceptor: Acceptor(TlsAcceptor::from(Arc::new(config))),
+            config: Arc::new(config),
             handshakes: AtomicU32::new(0),
             resumed: AtomicU32::new(0),
             last_alpn: Mutex::default(),
             skip_close_notify: AtomicBool::new(false),
         });
-        let mut server = JoinSet::new();
-        server.spawn(accept(listener, Arc::clone(&shared)));
-        Self { address, shared, _server: server }
+        let server = Server::start({
+            let shared = Arc::clone(&shared);
+            move |stream| {
+                let shared = Arc::clone(&shared);
+                // Tests observe errors on the client side.
+                async move { drop(serve(stream, &shared).await) }
+            }
+        });
+        Self { shared, server: server.await }
     }
 
     /// Returns the listening address.
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.server.address
     }
 
     /// Returns `https://ADDRESS`, for use with `--upstream`.
     pub fn url(&self) -> String {
-        format!("https://{}", self.address)
+        format!("https://{}", self.server.address)
     }
 
     /// Returns `https://localhost:PORT`.
     pub fn local_url(&self) -> String {
-        format!("https://localhost:{}", self.address.port())
+        format!("https://localhost:{}", self.server.address.port())
     }
 
     /// Returns the number of handshakes that succeeded on the server side.
@@ -100,23 +94,9 @@ impl TlsProxy {
     }
 }
 
-async fn accept(listener: TcpListener, shared: Arc<Shared>) -> Infallible {
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            Ok((stream, _)) = listener.accept() => {
-                let shared = Arc::clone(&shared);
-                // Tests observe errors on the client side.
-                connections.spawn(async move { drop(serve(stream, &shared).await) });
-            }
-            Some(_) = connections.join_next() => {}
-        }
-    }
-}
-
 async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let mut client = shared.acceptor.0.accept(stream).await?;
+    let mut client = TlsAcceptor::from(Arc::clone(&shared.config)).accept(stream).await?;
     let tls = client.get_ref().1;
     if tls.handshake_kind() == Some(HandshakeKind::Resumed) {
         shared.resumed.fetch_add(1, Ordering::Relaxed);

@@ -107,10 +107,7 @@ fn response_body(script: Script, content: Content, state: Arc<State>) -> Body {
             Some((Ok(Frame::data(chunk)), (content, index + 1)))
         }
     });
-    let mut trailers = HeaderMap::new();
-    for (name, value) in script.trailers {
-        trailers.append(name, value);
-    }
+    let trailers = HeaderMap::from_iter(script.trailers);
     let last = (!trailers.is_empty()).then(|| Ok(Frame::trailers(trailers)));
     StreamBody::new(chunks.chain(stream::iter(last))).boxed_unsync()
 }

@@ -15,6 +15,7 @@ use super::script::{BodyKind, Refusal, Script, StreamFault};
 use super::socket::SharedSocket;
 use super::state::State;
 use crate::CloseMode;
+use crate::frames::{encode_frame, kind};
 
 /// What to do with the connection after a stream finishes.
 enum ConnectionAction {
@@ -102,10 +103,7 @@ async fn handle(
     if script.http2.fault.is_some() {
         return inject_fault(&socket, &script, &mut respond).await;
     }
-    let mut trailers = HeaderMap::new();
-    for (name, value) in script.trailers {
-        trailers.append(name, value);
-    }
+    let trailers = HeaderMap::from_iter(script.trailers);
     let result =
         if trailers.is_empty() { stream.send_data(Bytes::new(), true) } else { stream.send_trailers(trailers) };
     result.map(|()| ConnectionAction::KeepOpen).map_err(io::Error::other)
@@ -159,7 +157,7 @@ async fn inject_fault(
 
 /// Encodes a graceful GOAWAY with the given last stream ID.
 fn go_away(last: u32) -> Vec<u8> {
-    [&[0, 0, 8, 7, 0, 0, 0, 0, 0][..], &last.to_be_bytes(), &[0; 4]].concat()
+    encode_frame(kind::GOAWAY, 0, 0, &[last.to_be_bytes(), [0; 4]].concat())
 }
 
 /// Reads the full request body and returns it if the script echoes it. No window updates are sent

@@ -12,7 +12,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
 use super::Options;
-use crate::TEST_TIMEOUT;
+use crate::wait::wait_for_count;
 
 /// A request received by the upstream.
 #[derive(Clone, Debug)]
@@ -169,7 +169,7 @@ impl State {
     }
 
     pub(super) async fn wait_for_effects(&self, effects: u32) {
-        wait_for_count(&self.effect_count, effects, "to take effect").await;
+        wait_for_count(&self.effect_count, effects, "effects").await;
     }
 
     pub(super) fn total(&self) -> u32 {
@@ -181,11 +181,11 @@ impl State {
     }
 
     pub(super) async fn wait_for_requests(&self, requests: u32) {
-        wait_for_count(&self.arrived, requests, "to arrive").await;
+        wait_for_count(&self.arrived, requests, "requests").await;
     }
 
     pub(super) async fn wait_for_refusals(&self, requests: u32) {
-        wait_for_count(&self.refused, requests, "to be refused").await;
+        wait_for_count(&self.refused, requests, "refusals").await;
     }
 
     pub(super) fn bodies(&self) -> u32 {
@@ -193,7 +193,7 @@ impl State {
     }
 
     pub(super) async fn wait_for_bodies(&self, requests: u32) {
-        wait_for_count(&self.received, requests, "to be fully received").await;
+        wait_for_count(&self.received, requests, "request bodies").await;
     }
 
     pub(super) fn open_gate(&self, name: &str) {
@@ -224,13 +224,6 @@ impl RecordedRequest {
         let line = serde_json::json!({ "serial": serial, "execution": execution, "scope": scope, "key": key });
         format!("{line}\n")
     }
-}
-
-/// Waits for `counter` to reach `target`. Panics on timeout.
-async fn wait_for_count(counter: &watch::Sender<u32>, target: u32, description: &str) {
-    let mut receiver = counter.subscribe();
-    let reached = tokio::time::timeout(TEST_TIMEOUT, receiver.wait_for(|count| *count >= target)).await;
-    assert!(reached.is_ok(), "waited {TEST_TIMEOUT:?} for {target} requests {description}, saw {}", *counter.borrow());
 }
 
 fn count(requests: usize) -> u32 {

@@ -26,7 +26,9 @@ pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     let (mut offset, mut total) = (0, 0);
     loop {
         let mut input = (body.len() - offset).min(MAX_INPUT);
-        let (before, mut available, mut written) = (offset, chunk.len(), 0);
+        let before = offset;
+        let mut available = chunk.len();
+        let mut written = 0;
         let result = BrotliDecompressStream(
             &mut input,
             &mut offset,
