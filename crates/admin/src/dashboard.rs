@@ -21,7 +21,7 @@ const FILES: [(&str, &str, &str); 10] = [
     ("/dashboard/style.css", "text/css; charset=utf-8", include_str!("dashboard/style.css")),
     ("/dashboard/main.js", JAVASCRIPT, include_str!("dashboard/main.js")),
     ("/dashboard/api.js", JAVASCRIPT, include_str!("dashboard/api.js")),
-    ("/dashboard/text.js", JAVASCRIPT, include_str!("dashboard/text.js")),
+    ("/dashboard/dom.js", JAVASCRIPT, include_str!("dashboard/dom.js")),
     ("/dashboard/chart.js", JAVASCRIPT, include_str!("dashboard/chart.js")),
     ("/dashboard/live.js", JAVASCRIPT, include_str!("dashboard/live.js")),
     ("/dashboard/records.js", JAVASCRIPT, include_str!("dashboard/records.js")),

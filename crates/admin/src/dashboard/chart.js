@@ -1,6 +1,6 @@
 // A line chart as SVG, with its last numbers as text for those who don't see it.
 
-import { make } from "/dashboard/text.js";
+import { make } from "/dashboard/dom.js";
 
 const SVG = "http://www.w3.org/2000/svg";
 const WIDTH = 600;

@@ -2,7 +2,7 @@
 
 import { get } from "/dashboard/api.js";
 import { draw, short } from "/dashboard/chart.js";
-import { age, make, visible } from "/dashboard/text.js";
+import { age, make, visible } from "/dashboard/dom.js";
 
 const find = (id) => document.getElementById(id);
 

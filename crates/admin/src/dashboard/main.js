@@ -4,7 +4,7 @@ import { get, onTokenNeeded } from "/dashboard/api.js";
 import { showLive } from "/dashboard/live.js";
 import { open } from "/dashboard/record.js";
 import { showAttention, startSearch } from "/dashboard/records.js";
-import { age, make } from "/dashboard/text.js";
+import { age, make } from "/dashboard/dom.js";
 
 const EVERY_MS = 5000;
 const find = (id) => document.getElementById(id);

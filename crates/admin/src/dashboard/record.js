@@ -2,7 +2,7 @@
 
 import { get } from "/dashboard/api.js";
 import { changeOne } from "/dashboard/change.js";
-import { make, moment, visible } from "/dashboard/text.js";
+import { make, moment, visible } from "/dashboard/dom.js";
 
 const find = (id) => document.getElementById(id);
 let changed = () => {};

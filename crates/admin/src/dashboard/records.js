@@ -4,7 +4,7 @@ import { get } from "/dashboard/api.js";
 import { changeAll } from "/dashboard/change.js";
 import { showScopes } from "/dashboard/live.js";
 import { onChange, open } from "/dashboard/record.js";
-import { make, moment, visible } from "/dashboard/text.js";
+import { make, moment, visible } from "/dashboard/dom.js";
 
 const find = (id) => document.getElementById(id);
 /** Longer in `processing` than this is stuck, in the eyes of this page. */
