@@ -1,62 +1,56 @@
-// Asking the admin listener: one place for the token, for time limits, and for what a refusal says.
+// The admin API client: authentication, timeouts and error messages.
 
-const PATIENCE_MS = 15_000;
-const KEPT_AS = "oncekey-token";
+import { byId, formValues } from "/dashboard/dom.js";
 
-let askForToken;
-/** The question that is open: whatever is refused meanwhile waits for its answer, too. */
-let asked = null;
+const DEFAULT_TIMEOUT_MS = 15_000;
+const TOKEN_STORAGE_KEY = "oncekey-token";
 
-/** Sets what asks the user for the token; it returns a promise of one. */
-export function onTokenNeeded(ask) {
-  askForToken = ask;
-}
+/** The open token prompt, which all requests that receive a 401 share. */
+let pendingToken = null;
 
-/** A refusal, in the listener's own words. */
-export class Refusal extends Error {
-  constructor(status, detail) {
-    super(detail);
-    this.status = status;
-  }
-}
+export const get = (path) => request("GET", path);
 
-/** GET: the answer's JSON. */
-export const get = async (path) => (await send("GET", path)).json();
-
-/** GET: the answer's text. */
-export const text = async (path) => (await send("GET", path)).text();
-
-/** A change, with a JSON body; the answer's JSON, or null where there is none. One of many records takes its time. */
-export async function change(method, path, body, patience = PATIENCE_MS) {
-  const answer = await send(method, path, body ?? {}, patience);
-  return answer.status === 204 ? null : answer.json();
-}
-
-async function send(method, path, body, patience = PATIENCE_MS, wrong = false) {
+/** Sends a request and returns the parsed response. On a 401, prompts for a token and retries. */
+export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS) {
   const headers = {};
-  const token = sessionStorage.getItem(KEPT_AS);
+  const token = sessionStorage.getItem(TOKEN_STORAGE_KEY);
   if (token) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers["Content-Type"] = "application/json";
-  const answer = await fetch(path, {
-    method, headers, body: body === undefined ? undefined : JSON.stringify(body),
-    cache: "no-store", credentials: "omit", signal: AbortSignal.timeout(patience),
+  const response = await fetch(path, {
+    method,
+    headers,
+    body: JSON.stringify(body),
+    cache: "no-store",
+    credentials: "omit",
+    signal: AbortSignal.timeout(timeoutMs),
   });
-  if (answer.status === 401) {
-    // Another may have been told since this was sent.
-    if (token === sessionStorage.getItem(KEPT_AS)) {
-      asked ??= askForToken(wrong || token !== null).finally(() => { asked = null; });
-      sessionStorage.setItem(KEPT_AS, await asked);
+  if (response.status === 401) {
+    // Skip the prompt if the user entered a new token while this request was in flight.
+    if (token === sessionStorage.getItem(TOKEN_STORAGE_KEY)) {
+      pendingToken ??= promptForToken(token === null ? "" : "Invalid token.").finally(() => { pendingToken = null; });
+      sessionStorage.setItem(TOKEN_STORAGE_KEY, await pendingToken);
     }
-    return send(method, path, body, patience, true);
+    return request(method, path, body, timeoutMs);
   }
-  if (!answer.ok) throw new Refusal(answer.status, await detail(answer));
-  return answer;
+  if (!response.ok) {
+    const problem = await response.json().catch(() => null);
+    throw new Error(problem?.detail ?? `HTTP ${response.status}`);
+  }
+  return response.json();
 }
 
-async function detail(answer) {
-  try {
-    return (await answer.json()).detail ?? `HTTP ${answer.status}`;
-  } catch {
-    return `HTTP ${answer.status}`;
-  }
+function promptForToken(errorMessage) {
+  const dialog = byId("token");
+  const form = byId("token-form");
+  byId("token-error").textContent = errorMessage;
+  dialog.oncancel = (event) => event.preventDefault();
+  if (!dialog.open) dialog.showModal();
+  return new Promise((resolve) => {
+    form.onsubmit = (event) => {
+      event.preventDefault();
+      resolve(formValues(form).token);
+      form.reset();
+      dialog.close();
+    };
+  });
 }

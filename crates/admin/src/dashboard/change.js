@@ -1,130 +1,144 @@
-// Changing records, one or all that match: what will happen is said first, and a reason is asked for.
+// The dialog that resolves or purges one record, or all records that match a filter.
 
-import { change } from "/dashboard/api.js";
-import { short } from "/dashboard/chart.js";
+import { request } from "/dashboard/api.js";
+import { byId, formatNumber, formValues } from "/dashboard/dom.js";
 
-const find = (id) => document.getElementById(id);
+/** Slightly longer than the server's own time limit for a call. */
+const BULK_TIMEOUT_MS = 65_000;
 
-/** How long a part of a change of many may take: a little longer than the listener takes at most. */
-const MANY_MS = 65_000;
-
-/** What the next retry of a changed record gets. */
-const NEXT = {
-  completed: "Its retries get the answer given here, as if it had been the operation's own. Nothing is executed.",
-  failed: "The next retry executes the operation. If it did take effect after all, that is a second time.",
-  purge: "The key is forgotten: the next request with it executes the operation, even if it was executed before.",
+/** The effect of each action, shown before the user confirms it. */
+const EFFECTS = {
+  completed: "Retries will receive this response. The operation will not execute again.",
+  failed: "The next retry will execute the operation. If it already took effect, it will take effect twice.",
+  purge: "The next request with the same key will execute as a new operation, even if this one took effect.",
 };
 
-/** Asks how to change one record, and does it. */
-export function changeOne(record, kinds, done) {
-  const title = kinds[0] === "purge" ? "Delete the record" : "Say how it ended";
-  ask({ title, text: "", kinds, dry: false }, async (form) => {
-    const path = `/api/records/${encodeURIComponent(record.id)}`;
-    if (form.as === "purge") await change("DELETE", path, { reason: form.reason });
-    else await change("POST", `${path}/resolve`, verdict(form));
-    done();
-    return null;
+export function openResolveDialog(id, onChanged) {
+  openDialog({ title: "Resolve unknown outcome", actions: ["completed", "failed"] }, async (values) => {
+    await request("POST", `/api/records/${encodeURIComponent(id)}/resolve`, requestBody(values));
+    onChanged();
   });
 }
 
-/** Asks how to change all records that a filter matches, and does it; a dry run only counts them. */
-export function changeAll(filter, done) {
-  const given = Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== ""));
-  const said = Object.entries(given).map(([name, value]) => `${name} ${value}`).join(", ");
-  if (!said) {
-    ask({ title: "Change all that match", text: "Give the search a filter first: all records at once is nothing to do from a page.", kinds: [], dry: false });
+export function openPurgeDialog(id, onChanged) {
+  openDialog({ title: "Purge record", actions: ["purge"] }, async (values) => {
+    await request("DELETE", `/api/records/${encodeURIComponent(id)}`, requestBody(values));
+    onChanged();
+  });
+}
+
+export function openBulkDialog(searchValues, onChanged) {
+  const title = "Change matching records";
+  const conditions = Object.entries(searchValues).filter(([, value]) => value !== "");
+  if (conditions.length === 0) {
+    openDialog({ title, description: "Enter at least one search filter first.", actions: [] });
     return;
   }
-  const text = `All records with ${said}. Only unknown ones can be told how they ended, and none is deleted while it runs.`;
-  ask({ title: "Change all that match", text, kinds: ["completed", "failed", "purge"], dry: true }, async (form, dry, progress) => {
-    const path = form.as === "purge" ? "/api/records/purge" : "/api/records/resolve";
-    const wanted = form.as === "purge" ? { reason: form.reason } : verdict(form);
-    const part = (dry_run) => change("POST", path, { ...wanted, filter: given, dry_run }, MANY_MS);
-    if (dry) {
-      const { matched, more } = await part(true);
-      return `${more ? "More than " : ""}${short(matched)} match; nothing was changed.`;
+  const filter = Object.fromEntries(conditions);
+  const summary = conditions.map(([name, value]) => `${name} = ${value}`).join(", ");
+  const description = `Filter: ${summary}. Resolving affects only unknown records. Purging skips processing records.`;
+  const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
+  openDialog(options, async (values, dryRun, progress) => {
+    const path = values.as === "purge" ? "/api/records/purge" : "/api/records/resolve";
+    const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, BULK_TIMEOUT_MS);
+    if (dryRun) {
+      const { matched, more } = await sendBatch();
+      return `Found ${more ? "more than " : ""}${recordCount(matched)}. Nothing was changed.`;
     }
-    const said = await parts(() => part(false), progress);
-    done();
-    return said;
+    const message = await runBatches(sendBatch, progress);
+    onChanged();
+    return message;
   });
 }
 
-/** Goes on for as long as a part of the records may be left; says how many were changed, and of how many. */
-async function parts(part, progress) {
-  let [all, done] = [0, 0];
+const recordCount = (count) => `${formatNumber(count)} ${count === 1 ? "record" : "records"}`;
+
+/** Repeats a bulk call until no records remain or the user stops it, and returns a summary. */
+async function runBatches(sendBatch, progress) {
+  let totalMatched = 0;
+  let totalChanged = 0;
   for (;;) {
-    const { matched, changed, more } = await part();
-    // What was left by one part matches in the next one again.
-    [all, done] = [Math.max(all, done + matched), done + changed];
-    if (!more) return `${short(done)} of ${short(all)} were changed.`;
-    if (progress.stopped()) return `Stopped: ${short(done)} were changed, and there are more.`;
-    if (changed === 0) return `${short(done)} were changed, and then nothing more could be: others are changing them too.`;
-    progress.tell(`${short(done)} were changed so far…`);
+    const { matched, changed, more } = await sendBatch();
+    // Records that one batch skipped can match again in the next, so `matched` cannot be summed.
+    totalMatched = Math.max(totalMatched, totalChanged + matched);
+    totalChanged += changed;
+    if (!more) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.`;
+    const count = recordCount(totalChanged);
+    if (progress.stopped) return `Stopped after changing ${count}. More records match.`;
+    if (changed === 0) return `Stopped after changing ${count}. The rest are being modified concurrently.`;
+    progress.report(`Changed ${count} so far…`);
   }
 }
 
-function verdict({ as, reason, status, type, body }) {
+function requestBody({ as, reason, status, type, body }) {
+  if (as === "purge") return { reason };
   if (as === "failed") return { as, reason };
   const headers = type ? [["content-type", type]] : [];
   return { as, reason, response: { status: Number(status), headers, body } };
 }
 
-/**
- * Shows the dialog; `act` gets what was entered, whether it is a dry run, and whom to tell how far it is, and returns what to say, or
- * null to close. Whoever closes the dialog stops what goes on in parts.
- */
-function ask({ title, text, kinds, dry }, act) {
-  const [dialog, form] = [find("change"), find("change-form")];
+/** Opens the dialog. `apply(values, dryRun, progress)` returns a message, or nothing to close it. */
+function openDialog({ title, description = "", actions, allowDryRun = false }, apply) {
+  const form = byId("change-form");
   form.reset();
-  find("change-title").textContent = title;
-  find("change-text").textContent = text;
-  find("change-result").textContent = "";
-  find("change-kind").hidden = kinds.length < 2;
-  find("change-dry").hidden = !dry;
-  find("change-do").hidden = kinds.length === 0;
+  byId("change-title").textContent = title;
+  byId("change-description").textContent = description;
+  byId("change-result").textContent = "";
+  byId("change-action").hidden = actions.length < 2;
+  byId("change-dry-run").hidden = !allowDryRun;
+  byId("change-apply").hidden = actions.length === 0;
   for (const radio of form.querySelectorAll("[name=as]")) {
-    radio.closest("label").hidden = !kinds.includes(radio.value);
-    // Nothing is chosen for anyone where there is a choice.
-    radio.checked = kinds.length === 1 && radio.value === kinds[0];
-    radio.required = kinds.length > 1;
+    radio.closest("label").hidden = !actions.includes(radio.value);
+    // There is no safe default, so preselect an action only if it is the only one.
+    radio.checked = actions.length === 1 && radio.value === actions[0];
+    radio.required = actions.length > 1;
   }
-  const describe = () => {
-    const as = new FormData(form).get("as");
-    find("change-response").hidden = as !== "completed";
-    find("change-next").textContent = NEXT[as] ?? "";
-    find("change-next").hidden = !NEXT[as];
-  };
-  const run = async (dryRun) => {
-    if (!form.reportValidity()) return;
-    const [buttons, stop] = [form.querySelectorAll("button:not(#change-stop)"), find("change-stop")];
-    buttons.forEach((button) => { button.disabled = true; });
-    let stopped = false;
-    const halt = () => { stopped = stop.disabled = true; };
-    stop.onclick = dialog.onclose = halt;
-    stop.disabled = false;
-    const tell = (text) => {
-      stop.hidden = false;
-      find("change-result").textContent = text;
-    };
-    try {
-      const said = await act(Object.fromEntries(new FormData(form)), dryRun, { tell, stopped: () => stopped });
-      if (said === null) dialog.close();
-      else find("change-result").textContent = said;
-    } catch (error) {
-      find("change-result").textContent = error.message;
-    } finally {
-      buttons.forEach((button) => { button.disabled = false; });
-      stop.hidden = true;
-    }
-  };
-  form.onchange = describe;
+  form.onchange = renderEffect;
   form.onsubmit = (event) => {
     event.preventDefault();
-    run(false);
+    if (apply) submit(apply, { dryRun: false });
   };
-  find("change-dry").onclick = () => run(true);
-  find("change-cancel").onclick = () => dialog.close();
-  describe();
-  dialog.showModal();
+  byId("change-dry-run").onclick = () => submit(apply, { dryRun: true });
+  byId("change-cancel").onclick = () => byId("change").close();
+  renderEffect();
+  byId("change").showModal();
+}
+
+function renderEffect() {
+  const action = formValues(byId("change-form")).as;
+  byId("change-response").hidden = action !== "completed";
+  byId("change-effect").textContent = EFFECTS[action] ?? "";
+  byId("change-effect").hidden = !action;
+}
+
+async function submit(apply, { dryRun }) {
+  const form = byId("change-form");
+  if (!form.reportValidity()) return;
+  const dialog = byId("change");
+  const result = byId("change-result");
+  const stopButton = byId("change-stop");
+  const buttons = form.querySelectorAll("button");
+  for (const button of buttons) button.disabled = button !== stopButton;
+  const progress = {
+    stopped: false,
+    report(message) {
+      stopButton.hidden = false;
+      result.textContent = message;
+    },
+  };
+  // Closing the dialog also stops a bulk change after the current batch.
+  stopButton.onclick = dialog.onclose = () => {
+    progress.stopped = true;
+    stopButton.disabled = true;
+  };
+  try {
+    const message = await apply(formValues(form), dryRun, progress);
+    if (message) result.textContent = message;
+    else dialog.close();
+  } catch (error) {
+    result.textContent = error.message;
+  } finally {
+    for (const button of buttons) button.disabled = false;
+    stopButton.hidden = true;
+  }
 }

@@ -1,32 +1,50 @@
-// Making elements from text. Nothing that a client sent is ever read as HTML.
+// DOM and formatting helpers. Content is always inserted as text, never parsed as HTML, because
+// records contain client-supplied data.
 
-/** An element with text or children. */
-export function make(name, content = [], attributes = {}) {
-  const made = document.createElement(name);
-  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-  made.append(...[content].flat().filter((part) => part !== null && part !== undefined));
-  return made;
+export const byId = (id) => document.getElementById(id);
+
+/** Creates an element. `content` is a string, a node or an array of them. Nulls are skipped. */
+export function element(tag, content = [], attributes = {}) {
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+  node.append(...[content].flat().filter((child) => child !== null && child !== undefined));
+  return node;
 }
 
-/** Marks what a reader can't see, so that one text can't pass for another: controls, and what turns the direction. */
-export const visible = (text) =>
-  text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (odd) => `\\u{${odd.codePointAt(0).toString(16)}}`);
-
-/** A point in time with its age. */
-export function moment(rfc3339) {
-  if (!rfc3339) return "–";
-  const at = new Date(rfc3339);
-  return make("time", `${age((Date.now() - at.getTime()) / 1000)} ago`, { datetime: rfc3339, title: at.toLocaleString() });
+export function button(label, onClick, attributes = {}) {
+  const node = element("button", label, { type: "button", ...attributes });
+  node.onclick = onClick;
+  return node;
 }
 
-/** A duration in seconds, in its two largest units. */
-export function age(seconds) {
+export const formValues = (form) => Object.fromEntries(new FormData(form));
+
+/** Escapes control and bidirectional characters, which could make one string look like another. */
+export const escapeInvisible = (text) =>
+  text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
+
+/** Renders an RFC 3339 timestamp as "5 min ago", with the local time as a tooltip. */
+export function relativeTime(timestamp) {
+  if (!timestamp) return "–";
+  const date = new Date(timestamp);
+  const age = formatDuration((Date.now() - date.getTime()) / 1000);
+  return element("time", `${age} ago`, { datetime: timestamp, title: date.toLocaleString() });
+}
+
+/** Formats a duration with its two largest units, such as "2 h 5 min". */
+export function formatDuration(seconds) {
   const units = [["d", 86_400], ["h", 3600], ["min", 60], ["s", 1]];
-  let left = Math.max(0, Math.floor(seconds));
+  let remaining = Math.max(0, Math.floor(seconds));
   const parts = [];
   for (const [unit, size] of units) {
-    if (left >= size) parts.push(`${Math.floor(left / size)} ${unit}`);
-    left %= size;
+    if (remaining >= size) parts.push(`${Math.floor(remaining / size)} ${unit}`);
+    remaining %= size;
   }
   return parts.slice(0, 2).join(" ") || "0 s";
+}
+
+/** Rounds to an integer, or to three significant digits below 100. */
+export function formatNumber(value) {
+  if (value >= 100) return Math.round(value).toLocaleString("en");
+  return value.toLocaleString("en", { maximumSignificantDigits: 3 });
 }

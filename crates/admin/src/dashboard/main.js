@@ -1,82 +1,59 @@
-// The page: asks for the status every few seconds while it is seen, and hands each part what it shows.
+// The entry point. Polls the admin API while the tab is visible.
 
-import { get, onTokenNeeded } from "/dashboard/api.js";
-import { showLive } from "/dashboard/live.js";
-import { open } from "/dashboard/record.js";
-import { showAttention, startSearch } from "/dashboard/records.js";
-import { age, make } from "/dashboard/dom.js";
+import { get } from "/dashboard/api.js";
+import { byId, element, formatDuration } from "/dashboard/dom.js";
+import { renderTraffic } from "/dashboard/live.js";
+import { openRecord } from "/dashboard/record.js";
+import { initSearch, refreshAttention, refreshMismatches, search } from "/dashboard/records.js";
 
-const EVERY_MS = 5000;
-const find = (id) => document.getElementById(id);
+const POLL_INTERVAL_MS = 5000;
 
-onTokenNeeded((wrong) => new Promise((resolve) => {
-  const dialog = find("token");
-  find("token-wrong").textContent = wrong ? "That is not the token." : "";
-  find("token-form").onsubmit = (event) => {
-    event.preventDefault();
-    const token = event.target.elements.token.value;
-    event.target.reset();
-    dialog.close();
-    resolve(token);
-  };
-  dialog.oncancel = (event) => event.preventDefault();
-  if (!dialog.open) dialog.showModal();
-}));
-
-const WORDS = {
-  ready: ["good", "ready"], starting: ["odd", "starting"], draining: ["odd", "draining"],
-  ok: ["good", "answers"], failing: ["bad", "gives no answer"], unseen: ["since", "not asked yet"],
-  at_most_once: ["good", "at most once"], best_effort: ["odd", "best effort"], none: ["bad", "none"],
+/** Other states are shown by name, as warnings. */
+const STATE_STYLES = {
+  ready: { className: "ok" },
+  ok: { className: "ok", label: "healthy" },
+  failing: { className: "error" },
+  unseen: { className: "note", label: "no calls" },
+  at_most_once: { className: "ok" },
 };
 
-function showStatus(status) {
-  for (const part of ["node", "upstream", "store", "class"]) {
-    const { state, since } = status[part];
-    const [look, word] = WORDS[state] ?? ["odd", state.replaceAll("_", " ")];
-    const told = make("span", word, { class: look });
-    const time = make("span", ` for ${age(Date.now() / 1000 - since)}`, { class: "since" });
-    find(`status-${part}`).querySelector("dd").replaceChildren(told, time);
+async function refreshStatus() {
+  const status = await get("/api/status");
+  const setItem = (name, ...content) => byId(`status-${name}`).querySelector("dd").replaceChildren(...content);
+  for (const name of ["node", "upstream", "store", "class"]) {
+    const { state, since } = status[name];
+    const { className = "warning", label = state.replaceAll("_", " ") } = STATE_STYLES[state] ?? {};
+    const duration = element("span", ` for ${formatDuration(Date.now() / 1000 - since)}`, { class: "note" });
+    setItem(name, element("span", label, { class: className }), duration);
   }
-  // What only looks has no buttons to act (style.css); the listener would refuse what they ask for anyway.
+  // The stylesheet hides write actions from read-only users. The server enforces the role.
   document.body.dataset.role = status.role;
-  find("status-role").querySelector("dd").replaceChildren(
-    make("span", status.role === "read_token" ? "may look, not change" : "may look and change", { class: "since" }));
-  find("status-shadow").hidden = status.shadow.length === 0;
-  find("status-shadow").querySelector("dd").textContent = status.shadow.join(", ");
-  const started = new Date(status.started * 1000).toLocaleString();
-  find("about").textContent = `oncekey ${status.version}, this node since ${started}`;
+  setItem("role", status.role === "read_token" ? "read-only" : "read-write");
+  setItem("shadow", status.shadow.join(", "));
+  byId("status-shadow").hidden = status.shadow.length === 0;
+  byId("about").textContent = `oncekey ${status.version}, started ${new Date(status.started * 1000).toLocaleString()}`;
+  renderTraffic(status.samples);
 }
 
-/** Runs a part; what goes wrong is told once, at the top, and doesn't stop the others. */
-async function attempt(part, what) {
-  try {
-    await part();
-    return null;
-  } catch (error) {
-    return `${what}: ${error.message}`;
-  }
-}
-
+/** Refreshes each section independently and reports failures in one banner. */
 async function refresh() {
-  const troubles = [
-    await attempt(async () => {
-      const status = await get("/api/status");
-      showStatus(status);
-      showLive(status);
-    }, "This node doesn't tell its status"),
-    await attempt(showAttention, "The records can't be read"),
-  ].filter(Boolean);
-  find("trouble").hidden = troubles.length === 0;
-  find("trouble").textContent = troubles.join(" ");
+  if (document.hidden) return;
+  const errors = [];
+  const report = (subject) => (error) => errors.push(`Cannot load ${subject}: ${error.message}`);
+  await refreshStatus().catch(report("the node status"));
+  await refreshAttention().catch(report("records"));
+  await refreshMismatches().catch(report("mismatches"));
+  byId("errors").hidden = errors.length === 0;
+  byId("errors").replaceChildren(...errors.map((message) => element("div", message)));
 }
 
-async function run() {
-  if (!document.hidden) await refresh();
-  setTimeout(run, EVERY_MS);
+async function poll() {
+  await refresh();
+  setTimeout(poll, POLL_INTERVAL_MS);
 }
 
-document.addEventListener("visibilitychange", () => document.hidden || refresh());
-startSearch();
-const linked = new URLSearchParams(location.search).get("id");
-if (linked) open(linked);
-run();
+document.addEventListener("visibilitychange", refresh);
+initSearch();
+const linkedId = new URLSearchParams(location.search).get("id");
+if (linkedId) openRecord(linkedId, search);
+poll();

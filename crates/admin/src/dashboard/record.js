@@ -1,86 +1,81 @@
-// One record's story, its answer on request, and the way to change it.
+// The dialog that shows a record's details, history, response and available actions.
 
 import { get } from "/dashboard/api.js";
-import { changeOne } from "/dashboard/change.js";
-import { make, moment, visible } from "/dashboard/dom.js";
+import { openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
+import { button, byId, element, escapeInvisible, relativeTime } from "/dashboard/dom.js";
 
-const find = (id) => document.getElementById(id);
-let changed = () => {};
-
-/** Sets what is called after a record was changed. */
-export function onChange(call) {
-  changed = call;
-}
-
-/** Shows a record; its address can be given to a colleague. */
-export async function open(id) {
-  const dialog = find("record");
+/** Opens a record and puts its ID in the URL, so that the link can be shared. */
+export async function openRecord(id, onChanged) {
+  const dialog = byId("record");
   if (!dialog.open) {
     history.replaceState(null, "", `/?id=${encodeURIComponent(id)}`);
     dialog.onclose = () => history.replaceState(null, "", "/");
     dialog.showModal();
   }
-  const body = find("record-body");
-  body.replaceChildren("Looking…");
+  const reload = () => {
+    openRecord(id, onChanged);
+    onChanged();
+  };
+  const body = byId("record-body");
+  body.replaceChildren("Loading…");
   try {
     const record = await get(`/api/records/${encodeURIComponent(id)}`);
-    body.replaceChildren(facts(record), story(record), answer(record), actions(record));
+    body.replaceChildren(detailList(record), historySection(record), responseSection(record), actionBar(record, reload));
   } catch (error) {
-    body.replaceChildren(make("p", error.message));
+    body.replaceChildren(element("p", error.message));
   }
 }
 
-function facts(record) {
+function detailList(record) {
   const rows = [
-    ["Operation", record.id], ["State", record.state], ["Scope", `${record.scope_source}: ${record.scope}`],
-    ["Key", record.key], ["Namespace", record.namespace], ["Request", `${record.method} ${record.path}`],
-    ["Route", record.route], ["Fingerprint", record.fingerprint],
-    ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString() : "not while it runs"],
+    ["Operation ID", record.id],
+    ["State", record.state],
+    ["Scope", `${record.scope_source}: ${record.scope}`],
+    ["Key", record.key],
+    ["Namespace", record.namespace],
+    ["Request", `${record.method} ${record.path}`],
+    ["Route", record.route],
+    ["Fingerprint", record.fingerprint],
+    ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString() : "Not while processing"],
   ];
-  const list = rows.flatMap(([name, value]) => [make("dt", name), make("dd", visible(value))]);
-  return make("dl", list, { class: "facts" });
+  const items = rows.flatMap(([label, value]) => [element("dt", label), element("dd", escapeInvisible(value))]);
+  return element("dl", items, { class: "details" });
 }
 
-function story(record) {
-  const items = record.history.map(({ at, detail }) => make("li", [visible(detail), at ? " — " : "", at ? moment(at) : ""]));
-  return make("section", [make("h3", "What happened"), make("ol", items, { class: "story" })]);
+function historySection(record) {
+  const items = record.history.map(({ at, detail }) =>
+    element("li", [escapeInvisible(detail), ...(at ? [" — ", relativeTime(at)] : [])]));
+  return element("section", [element("h3", "History"), element("ol", items, { class: "history" })]);
 }
 
-function answer(record) {
+/** Loads the response only on demand, because it may be large or sensitive. */
+function responseSection(record) {
   if (record.response_status === null) return "";
-  const place = make("div");
-  const button = make("button", "Show the recorded answer", { type: "button", id: "show-answer" });
-  button.onclick = async () => {
+  const section = element("div");
+  const load = async () => {
     const { response } = await get(`/api/records/${encodeURIComponent(record.id)}?body=true`);
-    const lines = response.headers.map(([name, value]) => `${name}: ${visible(value)}`);
-    const body = response.body_readable === false ? "(encrypted: no key here opens it, or it is damaged)"
-        : response.body_stored === false ? "(the body was streamed and not kept)"
-      : response.body !== undefined ? visibleBody(response.body) : `(base64) ${response.body_base64}`;
-    place.replaceChildren(make("pre", `${response.status}\n${lines.join("\n")}\n\n${body}`));
+    const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
+    section.replaceChildren(element("pre", [response.status, ...headers, "", formatBody(response)].join("\n")));
   };
-  place.append(button);
-  return place;
+  section.append(button("Show recorded response", load, { id: "show-response" }));
+  return section;
 }
 
-/** As `visible`, but for the line breaks of a body. */
-const visibleBody = (text) => text.split("\n").map(visible).join("\n");
+function formatBody(response) {
+  if (response.body_readable === false) return "(cannot decrypt: the key is not configured or the data is corrupt)";
+  if (response.body_stored === false) return "(the body was streamed and not stored)";
+  if (response.body === undefined) return `(base64) ${response.body_base64}`;
+  return response.body.split("\n").map(escapeInvisible).join("\n");
+}
 
-function actions(record) {
-  const done = () => {
-    open(record.id);
-    changed();
-  };
-  const buttons = [];
-  if (record.state === "unknown") {
-    const resolve = make("button", "Say how it ended…", { type: "button", id: "resolve" });
-    resolve.onclick = () => changeOne(record, ["completed", "failed"], done);
-    buttons.push(resolve);
-  }
-  if (record.state !== "processing") {
-    const purge = make("button", "Delete the record…", { type: "button", id: "purge" });
-    purge.onclick = () => changeOne(record, ["purge"], done);
-    buttons.push(purge);
-  }
-  const no = make("p", "This token may look, not change; changes need admin.token.", { class: "look-only" });
-  return make("div", [make("div", buttons, { class: "actions act" }), buttons.length ? no : null]);
+function actionBar({ id, state }, onChanged) {
+  if (state === "processing") return "";
+  const buttons = [
+    state === "unknown" ? button("Resolve…", () => openResolveDialog(id, onChanged), { id: "resolve" }) : null,
+    button("Purge…", () => openPurgeDialog(id, onChanged), { id: "purge" }),
+  ];
+  return element("div", [
+    element("div", buttons, { class: "actions requires-write" }),
+    element("p", "This token is read-only. Changes require admin.token.", { class: "read-only-notice" }),
+  ]);
 }

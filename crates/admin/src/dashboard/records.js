@@ -1,90 +1,104 @@
-// Lists of records: those that wait for a person, and those that were searched for.
+// The lists: records that need attention, scopes with mismatches, and search results.
 
 import { get } from "/dashboard/api.js";
-import { changeAll } from "/dashboard/change.js";
-import { showScopes } from "/dashboard/live.js";
-import { onChange, open } from "/dashboard/record.js";
-import { make, moment, visible } from "/dashboard/dom.js";
+import { openBulkDialog } from "/dashboard/change.js";
+import { button, byId, element, escapeInvisible, formatNumber, formValues, relativeTime } from "/dashboard/dom.js";
+import { openRecord } from "/dashboard/record.js";
 
-const find = (id) => document.getElementById(id);
-/** Longer in `processing` than this is stuck, in the eyes of this page. */
-const STUCK = "10m";
-const LOOKS = { completed: "good", unknown: "bad", failed: "odd", processing: "" };
+const PAGE_SIZE = 50;
+/** A record that has been processing for longer than this needs attention. */
+const STUCK_AFTER = "10m";
+const STATE_CLASSES = { completed: "ok", unknown: "error", failed: "warning", processing: "" };
 
-const query = (filter) =>
-  new URLSearchParams(Object.entries(filter).filter(([, value]) => value !== "" && value !== null)).toString();
+let searchFilter = {};
+let nextCursor = null;
 
-function row(record, wide) {
-  const link = make("button", record.state, { type: "button", class: LOOKS[record.state], "data-id": record.id });
-  link.onclick = () => open(record.id);
-  const cells = [
-    make("td", link),
-    make("td", visible(record.scope), { title: visible(`${record.scope_source}: ${record.scope}`) }),
-    make("td", visible(record.key), { title: visible(record.key) }),
-    make("td", visible(record.route)),
-    make("td", moment(record.started_at)),
-  ];
+function listRecords(filter) {
+  const params = Object.entries({ ...filter, limit: PAGE_SIZE }).filter(([, value]) => value);
+  return get(`/api/records?${new URLSearchParams(params)}`);
+}
+
+function summaryRow(record) {
+  const key = escapeInvisible(record.key);
+  return element("tr", [
+    element("td", button(record.state, () => openRecord(record.id, search), { class: STATE_CLASSES[record.state] })),
+    element("td", escapeInvisible(record.scope), { title: escapeInvisible(`${record.scope_source}: ${record.scope}`) }),
+    element("td", key, { title: key }),
+    element("td", escapeInvisible(record.route)),
+    element("td", relativeTime(record.started_at)),
+  ]);
+}
+
+function searchRow(record) {
+  const row = summaryRow(record);
   const numbers = [record.response_status ?? "–", record.attempts, record.replays];
-  if (wide) cells.push(...numbers.map((number) => make("td", String(number), { class: "number" })));
-  return make("tr", cells);
+  row.append(...numbers.map((number) => element("td", String(number), { class: "number" })));
+  return row;
 }
 
-/** Unknown first, then what has been processing for long: nothing else needs anyone. */
-export async function showAttention() {
-  const unknown = await get(`/api/records?${query({ state: "unknown", limit: 50 })}`);
-  const stuck = await get(`/api/records?${query({ state: "processing", older_than: STUCK, limit: 50 })}`);
+/** Lists unknown outcomes, followed by long-running operations. */
+export async function refreshAttention() {
+  const unknown = await listRecords({ state: "unknown" });
+  const stuck = await listRecords({ state: "processing", older_than: STUCK_AFTER });
   const records = [...unknown.records, ...stuck.records];
-  find("attention").hidden = records.length === 0;
-  find("attention").tBodies[0].replaceChildren(...records.map((record) => row(record, false)));
-  const more = unknown.next || stuck.next ? " More than are shown." : "";
-  const counted = `${unknown.records.length} unknown, ${stuck.records.length} processing for over ${STUCK}.${more}`;
-  find("attention-none").textContent = records.length ? counted : "Nothing: no outcome is unknown, and nothing has been running for long.";
-  await showScopes(searchScope);
+  byId("attention").hidden = records.length === 0;
+  byId("attention").tBodies[0].replaceChildren(...records.map(summaryRow));
+  const count = (page) => `${page.records.length}${page.next ? "+" : ""}`;
+  byId("attention-summary").textContent = records.length
+    ? `${count(unknown)} unknown, ${count(stuck)} processing for more than ${STUCK_AFTER}.`
+    : "No unknown outcomes or long-running operations.";
 }
 
-let filter = {};
-let next = null;
-
-/** Reads the form, and shows the first page of what matches. */
-async function search() {
-  filter = Object.fromEntries(new FormData(find("search")));
-  next = null;
-  find("records").tBodies[0].replaceChildren();
-  await page();
+export async function refreshMismatches() {
+  const { scopes } = await get("/api/mismatches");
+  byId("scopes-empty").hidden = scopes.length > 0;
+  byId("scopes").replaceChildren(...scopes.map(({ scope, count, over }) => element("li", [
+    button(escapeInvisible(scope), () => searchScope(scope)),
+    ` ${formatNumber(count)}`,
+    over ? ` (overestimated by up to ${formatNumber(over)})` : null,
+  ])));
 }
 
-async function page() {
-  const place = find("records-none");
+/** Shows the first page of records that match the search form. */
+export function search() {
+  searchFilter = formValues(byId("search"));
+  nextCursor = null;
+  byId("records").tBodies[0].replaceChildren();
+  return loadPage();
+}
+
+async function loadPage() {
+  const results = byId("records").tBodies[0];
+  const message = byId("records-message");
   try {
-    const list = await get(`/api/records?${query({ ...filter, limit: 50, cursor: next })}`);
-    find("records").tBodies[0].append(...list.records.map((record) => row(record, true)));
-    next = list.next;
-    place.textContent = "No record matches.";
-    place.hidden = find("records").tBodies[0].rows.length > 0;
+    const page = await listRecords({ ...searchFilter, cursor: nextCursor });
+    results.append(...page.records.map(searchRow));
+    nextCursor = page.next;
+    message.textContent = "No matching records.";
+    message.hidden = results.rows.length > 0;
   } catch (error) {
-    next = null;
-    place.textContent = error.message;
-    place.hidden = false;
+    nextCursor = null;
+    message.textContent = error.message;
+    message.hidden = false;
   }
-  find("more").hidden = next === null;
+  byId("more").hidden = nextCursor === null;
 }
 
 function searchScope(scope) {
-  const form = find("search");
+  const form = byId("search");
   form.reset();
   form.elements.scope.value = scope;
-  find("records-title").focus();
-  return search();
+  byId("records-title").focus();
+  search();
 }
 
-/** Makes the form and its buttons work, and lists the newest records. */
-export function startSearch() {
-  find("search").onsubmit = (event) => {
+/** Attaches the search form's event handlers and lists the newest records. */
+export function initSearch() {
+  byId("search").onsubmit = (event) => {
     event.preventDefault();
     search();
   };
-  find("more").onclick = page;
-  find("bulk").onclick = () => changeAll(Object.fromEntries(new FormData(find("search"))), search);
-  onChange(search);
+  byId("more").onclick = loadPage;
+  byId("bulk").onclick = () => openBulkDialog(formValues(byId("search")), search);
   search();
 }

@@ -1,13 +1,12 @@
-// A person's way through the dashboard, in a real Chromium. Arguments: the dashboard's address, its token, and a folder for
-// screenshots. Fails (exit 1) at the first thing that isn't as it should be.
+// Tests the dashboard in Chromium and exits with status 1 at the first failure. The Rust test in
+// tests/it/gateway/dashboard.rs creates the records and runs this script.
 
 const assert = require("node:assert/strict");
 const { existsSync } = require("node:fs");
 const { chromium } = require("playwright-core");
 
-const [address, token, screenshots] = process.argv.slice(2);
-const { hostile, looking } = JSON.parse(process.env.ONCEKEY_TEST_SCENE);
-const complaints = [];
+const [address, token, readToken, untrustedId, screenshots] = process.argv.slice(2);
+const errors = [];
 
 // Returns the Chromium on PATH, or undefined if the test setup installed Playwright's own build.
 function findChromium() {
@@ -15,157 +14,163 @@ function findChromium() {
   return process.env.PATH.split(":").map((directory) => `${directory}/chromium`).find(existsSync);
 }
 
-async function main() {
-  const browser = await chromium.launch({ executablePath: findChromium() });
+// Opens a page that collects script errors and alerts. An alert means that injected code ran.
+async function newPage(browser) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(60_000);
-  // The page itself must not complain, nor must anything that was sent to it run. That the wrong token and the record that was
-  // deleted are refused, the browser notes by itself.
-  const refused = /^Failed to load resource: .* status of (401|404)/;
-  page.on("console", (message) => message.type() === "error" && !refused.test(message.text()) && complaints.push(message.text()));
-  page.on("pageerror", (error) => complaints.push(error.message));
-  page.on("dialog", (dialog) => complaints.push(`a dialog: ${dialog.message()}`));
+  // The browser logs the responses to an invalid token and to a purged record.
+  const expected = /^Failed to load resource: .* status of (401|404)/;
+  page.on("console", (message) => {
+    if (message.type() === "error" && !expected.test(message.text())) errors.push(message.text());
+  });
+  page.on("pageerror", (error) => errors.push(error.message));
+  page.on("dialog", (dialog) => errors.push(`unexpected alert: ${dialog.message()}`));
+  return page;
+}
 
+async function main() {
+  const browser = await chromium.launch({ executablePath: findChromium() });
+  const page = await newPage(browser);
   await page.goto(address);
-  await enter(page, "wrong");
-  await page.getByText("That is not the token.").waitFor();
-  await enter(page, token);
+  await signIn(page, "wrong");
+  await page.getByText("Invalid token.").waitFor();
+  await signIn(page, token);
 
-  await sees_what_waits(page);
-  await resolves_one(page);
-  await reads_hostile_text(page, browser);
-  await purges_one(page);
-  await changes_many(page);
-  await goes_on_until_it_is_done_or_stopped(page);
-  await fits_a_phone(page);
-  await looks_only(browser);
-  assert.deepEqual(complaints, []);
+  await showsOverview(page);
+  await resolvesRecordByKeyboard(page);
+  await rendersUntrustedContentAsText(page);
+  await purgesRecord(page);
+  await resolvesInBulkAfterDryRun(page);
+  await repeatsBulkCallUntilDoneOrStopped(page);
+  await fitsPhoneScreen(page);
+  await hidesActionsFromReadOnlyUsers(await newPage(browser));
+  assert.deepEqual(errors, []);
   await browser.close();
 }
 
-async function enter(page, text) {
+async function signIn(page, text) {
   await page.getByRole("textbox", { name: "Token" }).fill(text);
   await page.keyboard.press("Enter");
 }
 
-/** Unknown outcomes come first, with where each part stands above them. */
-async function sees_what_waits(page) {
+async function showsOverview(page) {
   await page.locator("#attention tbody tr").first().waitFor();
   const states = await page.locator("#attention tbody tr td:first-child").allTextContents();
   assert.ok(states.length >= 3 && states.every((state) => state === "unknown"), states.join());
-  await page.locator("#status-node .good", { hasText: "ready" }).waitFor();
-  await page.locator("#status-class .good", { hasText: "at most once" }).waitFor();
-  await page.locator("#status-role", { hasText: "may look and change" }).waitFor();
-  await page.locator("#figures", { hasText: "Repeats" }).waitFor();
+  await page.locator("#status-node .ok", { hasText: "ready" }).waitFor();
+  await page.locator("#status-class .ok", { hasText: "at most once" }).waitFor();
+  await page.locator("#status-role", { hasText: "read-write" }).waitFor();
+  assert.ok(await page.locator("#status-shadow").isHidden());
+  await page.locator("#totals", { hasText: "Duplicates" }).waitFor();
   await page.locator("#scopes li", { hasText: "acc-mismatch 1" }).waitFor();
 }
 
-/** By keyboard alone: opens an unknown record, says how it ended, and sees what its retry will get before that. */
-async function resolves_one(page) {
+async function resolvesRecordByKeyboard(page) {
   await page.getByLabel("Scope", { exact: true }).fill("acc-resolve");
   await page.keyboard.press("Enter");
   const link = page.locator("#records tbody button");
   await page.waitForFunction(() => document.querySelectorAll("#records tbody tr").length === 1);
   await link.focus();
   await page.keyboard.press("Enter");
-  await page.locator("#record .facts", { hasText: "acc-resolve" }).waitFor();
+  await page.locator("#record .details", { hasText: "acc-resolve" }).waitFor();
   assert.match(page.url(), /\?id=[0-9a-f-]{36}$/);
   await page.locator("#resolve").focus();
   await page.keyboard.press("Enter");
-  await page.getByLabel("It took effect").focus();
+  await page.getByLabel("Resolve as completed").focus();
   await page.keyboard.press("Space");
-  await page.locator("#change-next", { hasText: "Nothing is executed." }).waitFor();
+  await page.locator("#change-effect", { hasText: "will not execute again" }).waitFor();
+  assert.ok(await page.locator("#change [value=purge]").isHidden());
   await page.getByRole("textbox", { name: "Status" }).fill("201");
-  await page.getByLabel("Body", { exact: true }).fill('{"order_id":"by-hand"}');
-  await page.getByLabel("Reason", { exact: true }).fill("the provider's report says so");
+  await page.getByLabel("Body", { exact: true }).fill('{"order_id":"manual"}');
+  await page.getByLabel("Reason", { exact: true }).fill("confirmed by the provider");
   await page.screenshot({ path: `${screenshots}/resolve.png` });
   await page.keyboard.press("Enter");
-  await page.locator("#record .facts", { hasText: "completed" }).waitFor();
+  await page.locator("#record .details", { hasText: "completed" }).waitFor();
   await page.keyboard.press("Escape");
 }
 
-/** A link to one record shows it; whatever clients and upstreams wrote is text. */
-async function reads_hostile_text(page) {
-  await page.goto(`${address}/?id=${hostile}`);
-  await page.locator("#show-answer").click();
+async function rendersUntrustedContentAsText(page) {
+  await page.goto(`${address}/?id=${untrustedId}`);
+  await page.locator("#show-response").click();
   await page.locator("#record pre", { hasText: "<img src=x onerror=alert(1)>" }).waitFor();
-  await page.locator("#record .facts", { hasText: "<script>alert(1)</script>" }).waitFor();
+  await page.locator("#record .details", { hasText: "<script>alert(1)</script>" }).waitFor();
   assert.equal(await page.locator("#record img, #record script").count(), 0);
   await page.screenshot({ path: `${screenshots}/record.png` });
   await page.getByLabel("Close").click();
   await page.waitForURL((url) => url.search === "");
 }
 
-async function purges_one(page) {
+async function purgesRecord(page) {
   await search(page, "acc-purge");
   await page.locator("#records tbody button").click();
   await page.locator("#purge").click();
-  await page.locator("#change-next", { hasText: "The key is forgotten" }).waitFor();
-  await page.locator("#change-do").click();
+  await page.locator("#change-effect", { hasText: "as a new operation" }).waitFor();
+  await page.locator("#change-apply").click();
   await page.locator("#record-body", { hasText: "There is no record" }).waitFor();
   await page.keyboard.press("Escape");
 }
 
-/** A dry run changes nothing; the change does what it said. */
-async function changes_many(page) {
+async function resolvesInBulkAfterDryRun(page) {
   await search(page, "acc-many");
   await page.locator("#bulk").click();
-  await page.getByLabel("It did not take effect").check();
-  await page.locator("#change-dry").click();
-  await page.locator("#change-result", { hasText: "2 match; nothing was changed." }).waitFor();
+  await page.getByLabel("Resolve as failed").check();
+  await page.locator("#change-dry-run").click();
+  await page.locator("#change-result", { hasText: "Found 2 records. Nothing was changed." }).waitFor();
   await page.screenshot({ path: `${screenshots}/bulk.png` });
-  await page.locator("#change-do").click();
-  await page.locator("#change-result", { hasText: "2 of 2 were changed." }).waitFor();
+  await page.locator("#change-apply").click();
+  await page.locator("#change-result", { hasText: "Changed 2 of 2 records." }).waitFor();
   await page.locator("#change-cancel").click();
 }
 
-/** Too many for one call: the same call is made again until nothing is left, or somebody stops it. What it answers is scripted here. */
-async function goes_on_until_it_is_done_or_stopped(page) {
-  let answers = [];
-  let held = null;
+// Mocks the API, because a real second batch would need more than 10,000 records.
+async function repeatsBulkCallUntilDoneOrStopped(page) {
+  let responses = [];
+  let lastResponseGate = null;
   await page.route("**/api/records/resolve", async (route) => {
-    if (answers.length === 1 && held) await held;
-    const [matched, changed, more] = answers.shift();
-    await route.fulfill({ json: { matched, changed, ids: [], more, retry: "" } });
+    if (responses.length === 1 && lastResponseGate) await lastResponseGate;
+    await route.fulfill({ json: { ...responses.shift(), ids: [], retry: "" } });
   });
-  const change = async () => {
+  const startBulkChange = async () => {
     await page.locator("#bulk").click();
-    await page.getByLabel("It did not take effect").check();
-    await page.locator("#change-do").click();
+    await page.getByLabel("Resolve as failed").check();
+    await page.locator("#change-apply").click();
   };
-  answers = [[10_000, 9_999, true], [10_000, 10_000, true], [7, 6, false]];
-  await change();
-  await page.locator("#change-result", { hasText: "20,005 of 20,006 were changed." }).waitFor();
+  responses = [
+    { matched: 10_000, changed: 9_999, more: true },
+    { matched: 10_000, changed: 10_000, more: true },
+    { matched: 7, changed: 6, more: false },
+  ];
+  await startBulkChange();
+  await page.locator("#change-result", { hasText: "Changed 20,005 of 20,006 records." }).waitFor();
   assert.ok(await page.locator("#change-stop").isHidden());
   await page.locator("#change-cancel").click();
 
   let release;
-  held = new Promise((resolve) => { release = resolve; });
-  answers = [[10_000, 10_000, true], [10_000, 10_000, true]];
-  await change();
-  await page.locator("#change-result", { hasText: "10,000 were changed so far…" }).waitFor();
-  await page.screenshot({ path: `${screenshots}/bulk-goes-on.png` });
+  lastResponseGate = new Promise((resolve) => { release = resolve; });
+  responses = [
+    { matched: 10_000, changed: 10_000, more: true },
+    { matched: 10_000, changed: 10_000, more: true },
+  ];
+  await startBulkChange();
+  await page.locator("#change-result", { hasText: "Changed 10,000 records so far…" }).waitFor();
+  await page.screenshot({ path: `${screenshots}/bulk-progress.png` });
   await page.locator("#change-stop").click();
   release();
-  await page.locator("#change-result", { hasText: "Stopped: 20,000 were changed, and there are more." }).waitFor();
+  await page.locator("#change-result", { hasText: "Stopped after changing 20,000 records." }).waitFor();
   await page.locator("#change-cancel").click();
   await page.unroute("**/api/records/resolve");
 }
 
-/** With the token that may only look there is nothing to act with, and the reason in its place. */
-async function looks_only(browser) {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
-  page.setDefaultTimeout(60_000);
-  page.on("pageerror", (error) => complaints.push(error.message));
-  await page.goto(`${address}/?id=${hostile}`);
-  await enter(page, looking);
-  await page.locator("#status-role", { hasText: "may look, not change" }).waitFor();
-  await page.locator("#record .look-only", { hasText: "changes need admin.token" }).waitFor();
+async function hidesActionsFromReadOnlyUsers(page) {
+  await page.goto(`${address}/?id=${untrustedId}`);
+  await signIn(page, readToken);
+  await page.locator("#status-role", { hasText: "read-only" }).waitFor();
+  await page.locator("#record .read-only-notice", { hasText: "Changes require admin.token" }).waitFor();
   assert.ok(await page.locator("#purge").isHidden());
-  await page.screenshot({ path: `${screenshots}/looks-only.png` });
+  await page.screenshot({ path: `${screenshots}/read-only.png` });
   await page.getByLabel("Close").click();
   assert.ok(await page.locator("#bulk").isHidden());
-  await page.locator("#search .look-only").waitFor();
+  await page.locator("#search .read-only-notice").waitFor();
   await page.close();
 }
 
@@ -175,19 +180,19 @@ async function search(page, scope) {
   await page.locator("#records tbody tr", { hasText: scope }).first().waitFor();
 }
 
-async function fits_a_phone(page) {
+async function fitsPhoneScreen(page) {
   await page.goto(address);
   await page.locator("#chart-rates polyline").first().waitFor({ state: "attached" });
   await page.screenshot({ path: `${screenshots}/dashboard.png`, fullPage: true });
   await page.setViewportSize({ width: 390, height: 844 });
   await page.emulateMedia({ colorScheme: "dark" });
-  const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  assert.ok(wide <= 0, `${wide} pixels too wide`);
+  const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+  assert.ok(overflow <= 0, `${overflow} pixels too wide`);
   await page.evaluate(() => scrollTo(0, 0));
   await page.screenshot({ path: `${screenshots}/phone.png` });
 }
 
 main().catch((error) => {
-  console.error(error, complaints);
+  console.error(error, errors);
   process.exit(1);
 });

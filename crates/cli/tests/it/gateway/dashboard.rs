@@ -6,8 +6,8 @@ use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TestRequest, Test
 
 use super::harness::Gateway;
 
-const TOKEN: &str = "a-token-for-the-dashboard";
-const READ_TOKEN: &str = "a-token-that-only-looks";
+const TOKEN: &str = "read-write-token";
+const READ_TOKEN: &str = "read-only-token";
 const HOSTILE: &str = "<script>alert(1)</script>";
 const HOSTILE_NOTE: &str = "<img src=x onerror=alert(1)>";
 
@@ -32,7 +32,7 @@ async fn dashboard_resolves_and_purges_records() {
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let token = directory.path().join("token");
     std::fs::write(&token, TOKEN).expect("write file");
-    let read_token = directory.path().join("looking");
+    let read_token = directory.path().join("read-token");
     std::fs::write(&read_token, READ_TOKEN).expect("write file");
     let settings =
         format!("[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n", token.display(), read_token.display());
@@ -50,14 +50,13 @@ async fn dashboard_resolves_and_purges_records() {
 
     let mut browser = oncekey_testkit::node().expect("Node.js is installed");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/dashboard.cjs");
-    browser.arg(script).arg(format!("http://{}", gateway.admin)).arg(TOKEN).arg(screenshots());
-    browser.env("ONCEKEY_TEST_SCENE", format!("{{\"hostile\":\"{id}\",\"looking\":\"{READ_TOKEN}\"}}"));
+    browser.arg(script).arg(format!("http://{}", gateway.admin)).args([TOKEN, READ_TOKEN, &id]).arg(screenshots());
     let mut browser = Process::start(&mut browser).expect("start Node.js");
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
     assert!(status.success(), "{:?}", browser.stderr().all());
 
     let resolved = send(&gateway, "acc-resolve", "r", UNKNOWN).await;
-    assert_eq!((resolved.status.as_u16(), &resolved.body[..]), (201, &b"{\"order_id\":\"by-hand\"}"[..]));
+    assert_eq!((resolved.status.as_u16(), &resolved.body[..]), (201, &b"{\"order_id\":\"manual\"}"[..]));
     let before = upstream.total();
     assert_eq!(send(&gateway, "acc-purge", "p", COMPLETED).await.status, 201);
     for key in ["m-1", "m-2"] {
