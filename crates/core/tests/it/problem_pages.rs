@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
-use http::StatusCode;
-use oncekey_core::RecordId;
+use http::{HeaderName, StatusCode};
 use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
+use oncekey_core::{KeyError, RecordId, ScopeError};
 use serde_json::Value;
 
 fn docs_dir() -> PathBuf {
@@ -30,19 +30,35 @@ fn pages_match_codes() {
 fn pages_list_statuses_and_retry_advice() {
     for code in Code::ALL {
         let page = page(code.as_str());
-        let rows =
-            Profile::ALL.map(|profile| format!("| `{}` | {} |\n", profile.name(), code.status(profile).as_u16()));
-        let table = format!("| profile | status |\n|---|---|\n{}", rows.concat());
-        for part in [table, format!("\n`retry`: `{}`.", code.retry().as_str())] {
-            assert!(page.contains(&part), "docs/problems/{}.md must contain:\n{part}", code.as_str());
-        }
+        let [default, ietf, stripe] = Profile::ALL.map(|profile| code.status(profile).as_u16());
+        let status = if default == ietf && default == stripe {
+            default.to_string()
+        } else {
+            format!("{default} (`ietf` profile: {ietf}, `stripe` profile: {stripe})")
+        };
+        let summary = format!("- Status: {status}\n- Retry: `{}`\n", code.retry().as_str());
+        assert!(page.contains(&summary), "docs/problems/{}.md must contain:\n{summary}", code.as_str());
         let title = format!("# `{}`: {}", code.as_str(), code.title());
         let first = page.lines().next().unwrap();
         assert!(first.eq_ignore_ascii_case(&title), "{first}");
-        for heading in ["What a client should do", "What an operator can look at", "Example"] {
+        for heading in ["For clients", "For operators", "Example"] {
             let (_, section) = page.split_once(&format!("\n## {heading}\n\n")).expect(heading);
             assert!(section.lines().next().is_some_and(|line| line.len() > 5), "{}: {heading}", code.as_str());
         }
+    }
+}
+
+/// Builds the problem that the page for `code` uses as its example.
+fn example_problem(code: Code) -> Problem {
+    match code {
+        Code::KeyMissing => Problem::key_missing(&HeaderName::from_static("idempotency-key")),
+        Code::KeyInvalid => Problem::key_invalid(KeyError::TooLong),
+        Code::ScopeMissing => Problem::scope_missing(["header:X-Account-Id"]),
+        Code::ScopeInvalid => Problem::scope_invalid("header:X-Account-Id", ScopeError::TooLong),
+        Code::RequestInvalid => Problem::body_incomplete("the body did not arrive in time"),
+        Code::BodyTooLarge => Problem::body_too_large(1024 * 1024),
+        Code::ResponseNotStored => Problem::response_not_stored(StatusCode::CREATED),
+        _ => Problem::new(code),
     }
 }
 
@@ -62,11 +78,11 @@ fn examples_match_generated_problems() {
             _ => ProblemFormat::default(),
         };
         assert!(head.starts_with(&format!("HTTP/1.1 {} ", style.status(code).as_u16())), "{head}");
-        let mut problem = Problem::with_detail(code, documented["detail"].as_str().expect("detail is a string"));
+        let mut problem = example_problem(code);
+        assert_eq!(head.contains("\nRetry-After: "), problem.is_transient, "{head}");
         problem.operation_id = documented
             .get("operation_id")
             .map(|id| id.as_str().and_then(|id| id.parse::<RecordId>().ok()).expect("valid operation ID"));
-        problem.original_status = (code == Code::ResponseNotStored).then_some(StatusCode::CREATED);
         let actual: Value = serde_json::from_slice(&problem.body(&style)).unwrap();
         assert_eq!(documented, actual);
     }
