@@ -1,59 +1,59 @@
-# What the alerts in rules.yml go by: each parameter stands here and nowhere else. Change the numbers, keep the names, and keep
-# this file when you take over a newer rules.yml. It is loaded beside it:
+# Thresholds for the alerts in rules.yml. Edit the `expr` values, and keep this file when you upgrade
+# rules.yml. Prometheus must load both files:
 #
 #   rule_files: [oncekey/parameters.yml, oncekey/rules.yml]
 groups:
   - name: oncekey_parameters
     rules:
-      # OncekeyKeyReusedJump: this many times the base, which is the same hour of yesterday and of a week ago…
+      # OncekeyKeyReusedJump: allowed multiple of the baseline (the same hour yesterday and a week ago).
       - record: oncekey:alert_parameter
         labels: {name: key_reused_factor}
         expr: 3
-      # … and at least this many in an hour.
+      # OncekeyKeyReusedJump: hourly counts up to this value are ignored.
       - record: oncekey:alert_parameter
         labels: {name: key_reused_least}
         expr: 10
-      # OncekeyProcessingTooOld: seconds. Longer than your longest usual execution.
+      # OncekeyProcessingTooOld: maximum execution time. Set it above your slowest normal operation.
       - record: oncekey:alert_parameter
         labels: {name: processing_seconds}
         expr: 300
-      # OncekeyAcceptedWorkWaits: seconds that an accepted operation may wait for its turn.
+      # OncekeyAcceptedWorkWaits: maximum time that a queued operation may wait.
       - record: oncekey:alert_parameter
         labels: {name: accepted_seconds}
         expr: 600
-      # OncekeyUnknownOutcomes: more unknown records than this.
+      # OncekeyUnknownOutcomes: maximum number of unknown records.
       - record: oncekey:alert_parameter
         labels: {name: unknown_records}
         expr: 0
-      # OncekeyStoreErrors: more failed calls of the store than this in five minutes.
+      # OncekeyStoreErrors: maximum number of failed store calls in five minutes.
       - record: oncekey:alert_parameter
         labels: {name: store_errors}
         expr: 5
-      # OncekeySweepLag: seconds. Longer than `sweep.every`.
+      # OncekeySweepLag: maximum time between expiry and deletion. Set it above `sweep.every`.
       - record: oncekey:alert_parameter
         labels: {name: sweep_lag_seconds}
         expr: 900
-      # OncekeyStoreGrowth: this many times the bytes of a day ago…
+      # OncekeyStoreGrowth: allowed multiple of the store's size 24 hours ago.
       - record: oncekey:alert_parameter
         labels: {name: growth_factor}
         expr: 1.5
-      # … and at least this many bytes.
+      # OncekeyStoreGrowth: stores up to this size are ignored.
       - record: oncekey:alert_parameter
         labels: {name: growth_least_bytes}
         expr: 1073741824
-      # OncekeyFencedWrites: more refused outcomes than this in fifteen minutes.
+      # OncekeyFencedWrites: maximum number of rejected outcomes in 15 minutes.
       - record: oncekey:alert_parameter
         labels: {name: fenced_writes}
         expr: 0
-      # OncekeyManyInProgress: a larger share of keyed requests than this…
+      # OncekeyManyInProgress: maximum fraction of keyed requests with an in-progress response.
       - record: oncekey:alert_parameter
         labels: {name: in_progress_share}
         expr: 0.2
-      # … of at least this many in five minutes.
+      # OncekeyManyInProgress: routes with fewer keyed requests in five minutes are ignored.
       - record: oncekey:alert_parameter
         labels: {name: in_progress_least_requests}
         expr: 20
-      # OncekeyUnguardedRequests: more requests let through without a claim than this in five minutes.
+      # OncekeyUnguardedRequests: maximum number of requests forwarded without a claim in five minutes.
       - record: oncekey:alert_parameter
         labels: {name: unguarded_requests}
         expr: 0

@@ -1,33 +1,33 @@
-# Recording and alert rules for oncekey. Nothing here needs to be changed: what the alerts go by stands in parameters.yml.
+# Recording and alerting rules for oncekey. Set the thresholds in parameters.yml.
 #
-# One oncekey is what shares a `job`: its nodes work on one store, and each of them reports on the whole store (hence `max by (job)`)
-# and on its own requests (hence `sum by (job)`).
+# Give all nodes that share a store the same `job` label. Every node reports gauges for the whole
+# store, so those use `max by (job)`. Request metrics are per node and use `sum by (job)`.
 groups:
   - name: oncekey_ratios
     rules:
-      # Requests with a key on a guarded route.
+      # Keyed requests per second on protected routes.
       - record: oncekey:keyed_requests:rate5m
         expr: sum by (job, route) (rate(oncekey_requests_total{outcome!~"no_key|unguarded|shadow_.*"}[5m]))
-      # The share of them that repeat an earlier one: answered from its record, or waiting for it.
+      # Fraction of keyed requests that were replayed or found their operation still running.
       - record: oncekey:repeats:ratio5m
         expr: >-
           sum by (job, route) (rate(oncekey_requests_total{outcome=~"replayed|waited|in_progress"}[5m]))
           / oncekey:keyed_requests:rate5m
-      # The share that reuses a key for another request (409).
+      # Fraction of keyed requests that reused a key for a different request.
       - record: oncekey:key_reused:ratio5m
         expr: >-
           sum by (job, route) (rate(oncekey_problems_total{code="key-reused"}[5m])) / oncekey:keyed_requests:rate5m
-      # The share that is told to come back (202).
+      # Fraction of keyed requests that received an in-progress response.
       - record: oncekey:in_progress:ratio5m
         expr: >-
           sum by (job, route) (rate(oncekey_problems_total{code="in-progress"}[5m])) / oncekey:keyed_requests:rate5m
-      # How long duplicates wait.
+      # Time that duplicates wait for the original request.
       - record: oncekey:wait_seconds:mean5m
         expr: >-
           sum by (job, route) (rate(oncekey_wait_seconds_sum[5m])) / sum by (job, route) (rate(oncekey_wait_seconds_count[5m]))
       - record: oncekey:wait_seconds:p95_5m
         expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_wait_seconds_bucket[5m])))
-      # What oncekey adds to a request, how long executions take, how long the store takes.
+      # Latency of oncekey, the upstream and the store.
       - record: oncekey:overhead_seconds:p95_5m
         expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_overhead_seconds_bucket[5m])))
       - record: oncekey:execution_seconds:p95_5m
@@ -43,15 +43,15 @@ groups:
         expr: sum by (job) (max by (job, state) (oncekey_records))
       - record: oncekey:store_bytes:max
         expr: max by (job) (oncekey_store_bytes)
-      # How the table grows, in records an hour.
+      # Net change in the number of records per hour.
       - record: oncekey:records:growth1h
         expr: delta(oncekey:records:total[1h])
-      # What sweeping does about it, in records an hour; and its part of what came in: at 1 the table keeps its size.
+      # Records deleted per hour, and their ratio to records created. At 1, the record count is stable.
       - record: oncekey:swept:increase1h
         expr: sum by (job) (increase(oncekey_swept_total[1h]))
       - record: oncekey:sweep_effect:ratio1h
         expr: oncekey:swept:increase1h / (clamp_min(oncekey:swept:increase1h + oncekey:records:growth1h, 0) > 0)
-      # What is promised: 4 exactly once, 3 at most once, 2 until a failover, 1 best effort.
+      # The guarantee level as a number. Higher is stronger.
       - record: oncekey:promise_rank:min
         expr: >-
           min by (job) (sum by (job, instance) (
@@ -64,7 +64,7 @@ groups:
     rules:
       - record: oncekey:key_reused:increase1h
         expr: sum by (job, route) (increase(oncekey_problems_total{code="key-reused"}[1h]))
-      # The same hour of yesterday and of a week ago: their mean, or the one that is known.
+      # The average of the same hour yesterday and a week ago, ignoring missing data.
       - record: oncekey:key_reused:base1h
         expr: >-
           avg by (job, route) (
@@ -78,7 +78,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No alert of oncekey can fire, since its parameters are not loaded.
+          summary: oncekey alerts that use thresholds cannot fire because parameters.yml is not loaded.
           runbook: docs/runbooks/OncekeyParametersMissing.md
 
       - alert: OncekeyKeyReusedJump
@@ -89,7 +89,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "On {{ $labels.route }} clients reuse keys for other requests more than usual: {{ $value | humanize }} in an hour."
+          summary: "Key reuse on {{ $labels.route }} is unusually high: {{ $value | humanize }} requests were rejected in the last hour."
           runbook: docs/runbooks/OncekeyKeyReusedJump.md
 
       - alert: OncekeyProcessingTooOld
@@ -107,7 +107,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "An accepted operation has been waiting for {{ $value | humanizeDuration }}."
+          summary: "A queued operation has been waiting for {{ $value | humanizeDuration }}."
           runbook: docs/runbooks/OncekeyAcceptedWorkWaits.md
 
       - alert: OncekeyUnknownOutcomes
@@ -115,7 +115,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Operations that may or may not have taken effect: {{ $value | humanize }}. Someone has to find out."
+          summary: "Unknown outcomes that need to be resolved: {{ $value | humanize }}."
           runbook: docs/runbooks/OncekeyUnknownOutcomes.md
 
       - alert: OncekeyStoreErrors
@@ -124,7 +124,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} calls of the store failed in five minutes."
+          summary: "{{ $value | humanize }} store calls failed in the last five minutes."
           runbook: docs/runbooks/OncekeyStoreErrors.md
 
       - alert: OncekeyStoreDown
@@ -132,16 +132,16 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} can't reach its store; keyed requests are refused there, or let through unguarded."
+          summary: "{{ $labels.instance }} cannot reach the store. Keyed requests are rejected or forwarded without protection."
           runbook: docs/runbooks/OncekeyStoreDown.md
 
-      # Silent again a day later: what is promised since then is what is promised.
+      # Clears after 24 hours, when the lower level becomes the baseline.
       - alert: OncekeyPromiseClassFallen
         expr: oncekey:promise_rank:min < max_over_time(oncekey:promise_rank:min[1d])
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: oncekey promises less than it did within the last day.
+          summary: The guarantee level has decreased in the last 24 hours.
           runbook: docs/runbooks/OncekeyPromiseClassFallen.md
 
       - alert: OncekeySweepLag
@@ -149,7 +149,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A record that expired {{ $value | humanizeDuration }} ago is still stored."
+          summary: "A record that expired {{ $value | humanizeDuration }} ago has not been deleted."
           runbook: docs/runbooks/OncekeySweepLag.md
 
       - alert: OncekeyStoreGrowth
@@ -168,7 +168,7 @@ groups:
           sum by (job) (increase(oncekey_fenced_writes_total[15m])) > scalar(oncekey:alert_parameter{name="fenced_writes"})
         labels: {severity: warning}
         annotations:
-          summary: "Outcomes that came when their record was someone else's: {{ $value | humanize }}."
+          summary: "Late outcomes rejected in the last 15 minutes: {{ $value | humanize }}."
           runbook: docs/runbooks/OncekeyFencedWrites.md
 
       - alert: OncekeyManyInProgress
@@ -178,7 +178,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "On {{ $labels.route }} {{ $value | humanizePercentage }} of the requests are told to come back."
+          summary: "{{ $value | humanizePercentage }} of keyed requests to {{ $labels.route }} receive an in-progress response."
           runbook: docs/runbooks/OncekeyManyInProgress.md
 
       - alert: OncekeyReloadFailed
@@ -186,7 +186,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused its new configuration and goes on with the old one."
+          summary: "{{ $labels.instance }} failed to reload and is still using its previous configuration."
           runbook: docs/runbooks/OncekeyReloadFailed.md
 
       - alert: OncekeyUnguardedRequests
@@ -195,5 +195,5 @@ groups:
           > scalar(oncekey:alert_parameter{name="unguarded_requests"})
         labels: {severity: critical}
         annotations:
-          summary: "On {{ $labels.route }} {{ $value | humanize }} requests were let through without a claim."
+          summary: "{{ $value | humanize }} requests to {{ $labels.route }} were forwarded without protection in the last five minutes."
           runbook: docs/runbooks/OncekeyUnguardedRequests.md

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: nobody executes what was accepted
+  - name: fires when the queue stalls
     interval: 1m
     input_series:
       - series: 'oncekey_async_oldest_seconds{job="oncekey", instance="a:9464"}'
@@ -15,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
-              summary: "An accepted operation has been waiting for 12m 0s."
+              summary: "A queued operation has been waiting for 12m 0s."
               runbook: docs/runbooks/OncekeyAcceptedWorkWaits.md
-  - name: work that gets its turn
+  - name: ignores short queue delays
     interval: 1m
     input_series:
       - series: 'oncekey_async_oldest_seconds{job="oncekey", instance="a:9464"}'

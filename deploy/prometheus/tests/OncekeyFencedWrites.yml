@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: one outcome that is refused
+  - name: fires on one fenced write
     interval: 1m
     input_series:
       - series: 'oncekey_fenced_writes_total{job="oncekey", instance="a:9464"}'
@@ -15,12 +15,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
-              summary: "Outcomes that came when their record was someone else's: 1."
+              summary: "Late outcomes rejected in the last 15 minutes: 1."
               runbook: docs/runbooks/OncekeyFencedWrites.md
       - eval_time: 40m
         alertname: OncekeyFencedWrites
         exp_alerts: []
-  - name: none
+  - name: stays inactive without fenced writes
     interval: 1m
     input_series:
       - series: 'oncekey_fenced_writes_total{job="oncekey", instance="a:9464"}'

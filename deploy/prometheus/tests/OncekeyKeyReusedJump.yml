@@ -1,8 +1,8 @@
-# Against the same hour of yesterday and of a week ago.
+# The baseline is the same hour yesterday and a week ago.
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 5m
 tests:
-  - name: a jump over the base
+  - name: fires above the baseline
     interval: 5m
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
@@ -16,9 +16,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
-              summary: "On /orders clients reuse keys for other requests more than usual: 120 in an hour."
+              summary: "Key reuse on /orders is unusually high: 120 requests were rejected in the last hour."
               runbook: docs/runbooks/OncekeyKeyReusedJump.md
-  - name: as many as always
+  - name: ignores a steady rate
     interval: 5m
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
@@ -30,7 +30,7 @@ tests:
       - eval_time: 40h
         alertname: OncekeyKeyReusedJump
         exp_alerts: []
-  - name: more than always but few
+  - name: ignores an increase below the minimum count
     interval: 5m
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
@@ -39,7 +39,7 @@ tests:
       - eval_time: 26h
         alertname: OncekeyKeyReusedJump
         exp_alerts: []
-  - name: many and no base yet
+  - name: fires on a high count without a baseline
     interval: 5m
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
@@ -50,5 +50,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
-              summary: "On /orders clients reuse keys for other requests more than usual: 120 in an hour."
+              summary: "Key reuse on /orders is unusually high: 120 requests were rejected in the last hour."
               runbook: docs/runbooks/OncekeyKeyReusedJump.md

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: half of the requests are told to come back
+  - name: fires at 50% of requests
     interval: 1m
     input_series:
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="executed"}'
@@ -19,9 +19,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
-              summary: "On /orders 50% of the requests are told to come back."
+              summary: "50% of keyed requests to /orders receive an in-progress response."
               runbook: docs/runbooks/OncekeyManyInProgress.md
-  - name: a tenth of them
+  - name: ignores 10% of requests
     interval: 1m
     input_series:
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="executed"}'
@@ -34,7 +34,7 @@ tests:
       - eval_time: 20m
         alertname: OncekeyManyInProgress
         exp_alerts: []
-  - name: half of very few
+  - name: ignores routes with little traffic
     interval: 1m
     input_series:
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="executed"}'

@@ -1,8 +1,8 @@
-# No parameters: nothing can fire but this.
+# Deliberately omits parameters.yml.
 rule_files: [../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: without parameters
+  - name: fires without parameters
     interval: 1m
     input_series:
       - series: 'oncekey_store_up{job="oncekey", instance="a:9464"}'
@@ -13,5 +13,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "No alert of oncekey can fire, since its parameters are not loaded."
+              summary: "oncekey alerts that use thresholds cannot fire because parameters.yml is not loaded."
               runbook: docs/runbooks/OncekeyParametersMissing.md

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: an operation that hangs
+  - name: fires when an operation hangs
     interval: 1m
     input_series:
       - series: 'oncekey_processing_oldest_seconds{job="oncekey", instance="a:9464"}'
@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               summary: "An operation has been executing for 7m 0s."
               runbook: docs/runbooks/OncekeyProcessingTooOld.md
-  - name: operations that end
+  - name: ignores short operations
     interval: 1m
     input_series:
       - series: 'oncekey_processing_oldest_seconds{job="oncekey", instance="a:9464"}'

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 5m
 tests:
-  - name: from at_most_once to best_effort
+  - name: fires when the level decreases
     interval: 1m
     input_series:
       - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="at_most_once"}'
@@ -19,12 +19,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey}
             exp_annotations:
-              summary: "oncekey promises less than it did within the last day."
+              summary: "The guarantee level has decreased in the last 24 hours."
               runbook: docs/runbooks/OncekeyPromiseClassFallen.md
       - eval_time: 26h
         alertname: OncekeyPromiseClassFallen
         exp_alerts: []
-  - name: best_effort from the start
+  - name: ignores a constant low level
     interval: 1m
     input_series:
       - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="at_most_once"}'
@@ -37,7 +37,7 @@ tests:
       - eval_time: 15m
         alertname: OncekeyPromiseClassFallen
         exp_alerts: []
-  - name: risen
+  - name: ignores an increase
     interval: 1m
     input_series:
       - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="at_most_once"}'

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: a file that is refused
+  - name: fires after a failed reload
     interval: 1m
     input_series:
       - series: 'oncekey_config_last_reload_successful{job="oncekey", instance="a:9464"}'
@@ -15,12 +15,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey, instance: "a:9464"}
             exp_annotations:
-              summary: "a:9464 refused its new configuration and goes on with the old one."
+              summary: "a:9464 failed to reload and is still using its previous configuration."
               runbook: docs/runbooks/OncekeyReloadFailed.md
       - eval_time: 17m
         alertname: OncekeyReloadFailed
         exp_alerts: []
-  - name: one that is taken
+  - name: ignores a successful reload
     interval: 1m
     input_series:
       - series: 'oncekey_config_last_reload_successful{job="oncekey", instance="a:9464"}'

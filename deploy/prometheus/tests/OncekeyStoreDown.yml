@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: a store that is away
+  - name: fires when the store is unavailable
     interval: 1m
     input_series:
       - series: 'oncekey_store_up{job="oncekey", instance="a:9464"}'
@@ -15,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, instance: "a:9464"}
             exp_annotations:
-              summary: "a:9464 can't reach its store; keyed requests are refused there, or let through unguarded."
+              summary: "a:9464 cannot reach the store. Keyed requests are rejected or forwarded without protection."
               runbook: docs/runbooks/OncekeyStoreDown.md
-  - name: one that is there
+  - name: stays inactive while the store is available
     interval: 1m
     input_series:
       - series: 'oncekey_store_up{job="oncekey", instance="a:9464"}'
@@ -26,7 +26,7 @@ tests:
       - eval_time: 15m
         alertname: OncekeyStoreDown
         exp_alerts: []
-  - name: one lost heartbeat
+  - name: ignores one failed heartbeat
     interval: 1m
     input_series:
       - series: 'oncekey_store_up{job="oncekey", instance="a:9464"}'

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: calls that fail
+  - name: fires on sustained errors
     interval: 1m
     input_series:
       - series: 'oncekey_store_errors_total{job="oncekey", instance="a:9464"}'
@@ -15,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
-              summary: "15 calls of the store failed in five minutes."
+              summary: "15 store calls failed in the last five minutes."
               runbook: docs/runbooks/OncekeyStoreErrors.md
-  - name: one that fails now and then
+  - name: ignores occasional errors
     interval: 1m
     input_series:
       - series: 'oncekey_store_errors_total{job="oncekey", instance="a:9464"}'

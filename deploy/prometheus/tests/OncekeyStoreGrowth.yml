@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 5m
 tests:
-  - name: twice as large as a day ago
+  - name: fires when the size doubles in a day
     interval: 5m
     input_series:
       - series: 'oncekey_store_bytes{job="oncekey", instance="a:9464"}'
@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               summary: "The store has grown to 3.725GiB within a day."
               runbook: docs/runbooks/OncekeyStoreGrowth.md
-  - name: a tenth larger, and a small one that doubles
+  - name: ignores slow growth and small stores
     interval: 5m
     input_series:
       - series: 'oncekey_store_bytes{job="oncekey", instance="a:9464"}'

@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: nothing is swept
+  - name: fires when sweeping stops
     interval: 1m
     input_series:
       - series: 'oncekey_sweep_lag_seconds{job="oncekey", instance="a:9464"}'
@@ -15,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
-              summary: "A record that expired 25m 0s ago is still stored."
+              summary: "A record that expired 25m 0s ago has not been deleted."
               runbook: docs/runbooks/OncekeySweepLag.md
-  - name: swept each minute
+  - name: stays inactive with regular sweeps
     interval: 1m
     input_series:
       - series: 'oncekey_sweep_lag_seconds{job="oncekey", instance="a:9464"}'

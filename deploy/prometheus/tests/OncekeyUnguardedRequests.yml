@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: requests of a guarded route that were let through
+  - name: fires when a route fails open
     interval: 1m
     input_series:
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="unguarded"}'
@@ -15,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, route: /orders}
             exp_annotations:
-              summary: "On /orders 30 requests were let through without a claim."
+              summary: "30 requests to /orders were forwarded without protection in the last five minutes."
               runbook: docs/runbooks/OncekeyUnguardedRequests.md
-  - name: requests that no route guards
+  - name: ignores requests that match no route
     interval: 1m
     input_series:
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="-", outcome="unguarded"}'

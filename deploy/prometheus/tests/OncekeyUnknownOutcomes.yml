@@ -1,7 +1,7 @@
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: two unknown records, seen by two nodes
+  - name: counts each record once across nodes
     interval: 1m
     input_series:
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="unknown"}'
@@ -17,9 +17,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, state: unknown}
             exp_annotations:
-              summary: "Operations that may or may not have taken effect: 2. Someone has to find out."
+              summary: "Unknown outcomes that need to be resolved: 2."
               runbook: docs/runbooks/OncekeyUnknownOutcomes.md
-  - name: none
+  - name: stays inactive without unknown records
     interval: 1m
     input_series:
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="unknown"}'

@@ -1,4 +1,4 @@
-# A healthy oncekey over a day and a half: every alert is silent, and the ratios are what they should be.
+# A healthy deployment triggers no alerts, and the recording rules have the expected values.
 rule_files: [../parameters.yml, ../rules.yml]
 evaluation_interval: 5m
 tests:

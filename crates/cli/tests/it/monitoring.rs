@@ -70,20 +70,18 @@ fn control_unreachable_threshold_fails_alert_test() {
 
 #[test]
 fn every_alert_has_runbook_and_tests() {
-    let (rules, healthy, pages) = (
-        read_file("deploy/prometheus/rules.yml"),
-        read_file("deploy/prometheus/tests/healthy.yml"),
-        read_file("docs/runbooks/README.md"),
-    );
+    let rules = read_file("deploy/prometheus/rules.yml");
+    let healthy = read_file("deploy/prometheus/tests/healthy.yml");
+    let index = read_file("docs/runbooks/README.md");
     let alerts = alerts();
     assert_eq!(alerts.len(), 14);
     for alert in &alerts {
         let page = read_file(&format!("docs/runbooks/{alert}.md"));
         assert!(page.starts_with(&format!("# `{alert}`: ")), "{alert}");
-        for part in ["## Whose trouble it is\n", "## What to do\n"] {
+        for part in ["## Diagnosis\n", "## Resolution\n"] {
             assert!(page.contains(part), "{alert}: {part}");
         }
-        assert!(pages.contains(&format!("[`{alert}`]({alert}.md)")), "{alert} is listed");
+        assert!(index.contains(&format!("[`{alert}`]({alert}.md)")), "{alert} is listed");
         assert!(rules.contains(&format!("runbook: docs/runbooks/{alert}.md")), "{alert} links to its runbook");
         let tests = read_file(&format!("deploy/prometheus/tests/{alert}.yml"));
         let expected =
@@ -107,7 +105,8 @@ fn rules_rank_every_guarantee_level() {
 
 #[test]
 fn each_parameter_is_defined_once_and_used() {
-    let (parameters, rules) = (read_file("deploy/prometheus/parameters.yml"), read_file("deploy/prometheus/rules.yml"));
+    let parameters = read_file("deploy/prometheus/parameters.yml");
+    let rules = read_file("deploy/prometheus/rules.yml");
     let defined = values_after(&parameters, "labels: {name: ");
     let defined: Vec<_> = defined.iter().map(|name| name.trim_end_matches('}')).collect();
     let used: BTreeSet<_> =
