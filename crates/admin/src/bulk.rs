@@ -11,7 +11,6 @@ use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, State};
 use axum::response::Response;
-use http::StatusCode;
 use oncekey_core::RecordId;
 use oncekey_store::{ActionResult, Filter, Operator};
 use serde::Deserialize;
@@ -21,7 +20,7 @@ use tokio::time::Instant;
 use crate::access::Caller;
 use crate::changes::{RecordAction, batches, find_matches};
 use crate::options::AdminState;
-use crate::query;
+use crate::query::FilterJson;
 use crate::records::{body_error, operator};
 use crate::resolution::{ResolveRequest, ResponseJson, TargetState, validate_reason};
 use crate::response::{ApiError, json};
@@ -59,53 +58,6 @@ struct PurgeJson {
     reason: Option<String>,
     #[serde(default)]
     dry_run: bool,
-}
-
-/// Each field has the same meaning as the query parameter of `GET /api/records`.
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct FilterJson {
-    namespace: Option<String>,
-    scope: Option<String>,
-    key: Option<String>,
-    state: Option<String>,
-    route: Option<String>,
-    older_than: Option<String>,
-}
-
-impl FilterJson {
-    /// Validates the filter. A namespace alone is not selective enough, since it may be the only
-    /// one. Empty strings are rejected because they usually come from an unset script variable.
-    fn into_filter(self, all: bool) -> Result<Filter, ApiError> {
-        let members = [
-            ("namespace", self.namespace),
-            ("scope", self.scope),
-            ("key", self.key),
-            ("state", self.state),
-            ("route", self.route),
-            ("older_than", self.older_than),
-        ];
-        let mut filter = Filter::default();
-        let mut narrows = false;
-        for (name, value) in members {
-            let Some(value) = value else { continue };
-            if value.is_empty() {
-                return Err(ApiError::bad_request(format!("`filter.{name}` is empty; omit it to match any value.")));
-            }
-            narrows |= name != "namespace";
-            query::set_filter(&mut filter, name, value)?;
-        }
-        match (narrows, all) {
-            (false, false) => Err(ApiError::bad_request(
-                "An empty `filter` would match every record; set scope, key, state, route or older_than, or \
-                 pass \"all\": true. Nothing was changed.",
-            )),
-            (true, true) => {
-                Err(ApiError::bad_request("\"all\": true and a `filter` contradict each other. Nothing was changed."))
-            }
-            _ => Ok(filter),
-        }
-    }
 }
 
 struct BulkRequest {
@@ -163,7 +115,7 @@ async fn run(admin: &AdminState, bulk: BulkRequest) -> Result<Response, ApiError
     if bulk.dry_run {
         return Ok(json(&progress.view(&bulk.action, &matches.ids, 0)));
     }
-    let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone()).map_err(|_| rng_error())?;
+    let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone()).map_err(ApiError::rng_failed)?;
     for batch in batches(&matches.ids) {
         if Instant::now() >= deadline {
             progress.has_more = true;
@@ -186,10 +138,6 @@ async fn run(admin: &AdminState, bulk: BulkRequest) -> Result<Response, ApiError
     );
     let changed = progress.changed.len();
     Ok(json(&progress.view(&bulk.action, &progress.changed, changed)))
-}
-
-pub(crate) fn rng_error() -> ApiError {
-    ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
 }
 
 struct Progress {

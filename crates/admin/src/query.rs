@@ -3,6 +3,7 @@
 
 use oncekey_core::State;
 use oncekey_store::{Cursor, Filter};
+use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use crate::response::ApiError;
@@ -33,6 +34,62 @@ impl ListQuery {
     }
 }
 
+/// Selects the records that match all given members.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FilterJson {
+    namespace: Option<String>,
+    scope: Option<String>,
+    key: Option<String>,
+    state: Option<String>,
+    route: Option<String>,
+    older_than: Option<String>,
+}
+
+impl FilterJson {
+    /// Validates the filter. A namespace alone is not selective enough, since it may be the only
+    /// one. Empty strings are rejected because they usually come from an unset script variable.
+    pub(crate) fn into_filter(self, all: bool) -> Result<Filter, ApiError> {
+        let members = [
+            ("namespace", self.namespace),
+            ("scope", self.scope),
+            ("key", self.key),
+            ("state", self.state),
+            ("route", self.route),
+            ("older_than", self.older_than),
+        ];
+        let mut filter = Filter::default();
+        let mut narrows = false;
+        for (name, value) in members {
+            let Some(value) = value else { continue };
+            if value.is_empty() {
+                return Err(ApiError::bad_request(format!("`filter.{name}` is empty; omit it to match any value.")));
+            }
+            narrows |= name != "namespace";
+            reject_nul(name, &value)?;
+            set_filter(&mut filter, name, value)?;
+        }
+        match (narrows, all) {
+            (false, false) => Err(ApiError::bad_request(
+                "An empty `filter` would match every record; set scope, key, state, route or older_than, or \
+                 pass \"all\": true. Nothing was changed.",
+            )),
+            (true, true) => {
+                Err(ApiError::bad_request("\"all\": true and a `filter` contradict each other. Nothing was changed."))
+            }
+            _ => Ok(filter),
+        }
+    }
+}
+
+/// Some stores cannot represent NUL and would report it as a store failure.
+fn reject_nul(name: &str, value: &str) -> Result<(), ApiError> {
+    if value.contains('\0') {
+        return Err(ApiError::bad_request(format!("`{name}` must not contain a NUL character.")));
+    }
+    Ok(())
+}
+
 /// Rejects repeated and unknown parameters, and drops those with an empty value.
 pub(crate) fn validate_params(pairs: Vec<(String, String)>, names: &[&str]) -> Result<Vec<(String, String)>, ApiError> {
     let mut params: Vec<(String, String)> = Vec::new();
@@ -44,9 +101,7 @@ pub(crate) fn validate_params(pairs: Vec<(String, String)>, names: &[&str]) -> R
         if !names.contains(&name.as_str()) {
             return Err(unknown_parameter(&name, names));
         }
-        if value.contains('\0') {
-            return Err(ApiError::bad_request(format!("`{name}` must not contain a NUL character.")));
-        }
+        reject_nul(&name, &value)?;
         seen.push(name.clone());
         if !value.is_empty() {
             params.push((name, value));
@@ -56,7 +111,7 @@ pub(crate) fn validate_params(pairs: Vec<(String, String)>, names: &[&str]) -> R
 }
 
 /// Parses `value` into the filter field called `name`.
-pub(crate) fn set_filter(filter: &mut Filter, name: &str, value: String) -> Result<(), ApiError> {
+fn set_filter(filter: &mut Filter, name: &str, value: String) -> Result<(), ApiError> {
     match name {
         "namespace" => filter.namespace = Some(value),
         "scope" => filter.scope = Some(value),

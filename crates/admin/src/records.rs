@@ -14,7 +14,6 @@ use oncekey_store::{ActionResult, AuditFilter, Operator};
 use serde::{Deserialize, Serialize};
 
 use crate::access::Caller;
-use crate::bulk::rng_error;
 use crate::changes::{self, RecordAction};
 use crate::history;
 use crate::options::AdminState;
@@ -100,7 +99,7 @@ async fn apply(
     id: RecordId,
     operator: Operator,
 ) -> Result<Response, ApiError> {
-    let command = action.command(operator.clone()).map_err(|_| rng_error())?;
+    let command = action.command(operator.clone()).map_err(ApiError::rng_failed)?;
     let results = admin.call_store(admin.store().apply(&[id], &command)).await;
     (admin.options.node.invalidate)(id);
     match results?.first() {
@@ -128,7 +127,7 @@ async fn apply(
 /// Describes the caller for the audit log.
 pub(crate) fn operator(caller: &Caller, reason: Option<String>) -> Result<Operator, ApiError> {
     let address = caller.address.map(|address| address.to_string());
-    changes::operator(caller.role.name(), "api", address, reason).map_err(|_| rng_error())
+    changes::operator(caller.role.name(), "api", address, reason).map_err(ApiError::rng_failed)
 }
 
 #[derive(Default, Deserialize)]

@@ -28,6 +28,10 @@ impl ApiError {
         Self::new(StatusCode::BAD_REQUEST, detail)
     }
 
+    pub(crate) fn rng_failed(_: getrandom::Error) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
+    }
+
     pub(crate) fn record_not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "There is no record with this ID, or it has expired.")
     }

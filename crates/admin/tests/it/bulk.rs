@@ -100,6 +100,7 @@ async fn validates_filter_and_requires_explicit_all() {
         (json!({"filter": {"namespace": "default"}}), "\"all\": true"),
         (json!({"filter": null, "all": false}), "\"all\": true"),
         (json!({"filter": {"scope": ""}}), "`filter.scope` is empty"),
+        (json!({"filter": {"scope": "a\0b"}}), "NUL"),
         (json!({"filter": {"scope": "acc-1"}, "all": true}), "contradict"),
         (json!({"filter": {"scope": "acc-1", "kee": "k"}}), "unknown field `kee`"),
         (json!({"filter": {"state": "done"}}), "processing, completed, failed, unknown"),
