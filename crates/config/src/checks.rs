@@ -1,130 +1,106 @@
-//! Cross-setting validation. Invalid combinations are errors and risky ones are warnings. Per-route
-//! checks are in `routes`.
-
-mod routes;
+//! Validates combinations of settings. Invalid ones are errors and risky ones are warnings.
 
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
-use super::address::StoreUrl;
-use super::diagnostic::Diagnostic;
-use super::environment::Environment;
-use super::merged::{Layer, MergedConfig};
-use super::table::{DECLARE_PREFIX, Level, find};
-use super::value::Value;
-use super::values::Values;
-use crate::config::{Config, RouteConfig};
-use crate::scope::ScopeConfig;
+use oncekey_core::ScopeSource;
+use oncekey_core::policy::{GuaranteeLimit, OnStoreError};
+use oncekey_tower::AsyncMode;
 
-/// The `[declare]` settings for Redis. The others are for PostgreSQL.
-const REDIS_SETTINGS: [&str; 3] = ["maxmemory_policy", "appendonly", "appendfsync"];
+use crate::build::policy;
+use crate::diagnostic::Diagnostics;
+use crate::layers::{MergedConfig, RouteSection};
+use crate::settings::{FastMode, RouteSettings, Settings, UnknownPolicy};
+use crate::{Config, Environment, RouteConfig, ScopeConfig, StoreUrl, UpstreamUrl};
 
-/// Returns whether a `[declare]` setting applies to Redis.
+/// Returns whether a `[declare]` setting applies to Redis. The others apply to PostgreSQL.
 pub fn is_redis_setting(name: &str) -> bool {
-    REDIS_SETTINGS.contains(&name)
-}
-
-/// The result of validation.
-#[derive(Debug, Default)]
-pub(crate) struct Diagnostics {
-    /// Problems that make the configuration invalid.
-    pub(crate) errors: Vec<Diagnostic>,
-    /// Problems that do not prevent startup.
-    pub(crate) warnings: Vec<Diagnostic>,
+    matches!(name, "maxmemory_policy" | "appendonly" | "appendfsync")
 }
 
 /// Validates a gateway configuration.
 pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Environment) -> Diagnostics {
-    let mut validator = Validator { config, top: Values::new([&merged.top]), diagnostics: Diagnostics::default() };
+    let mut report = Diagnostics::default();
+    let routes: Vec<_> = merged.routes.iter().map(|section| merged.route_settings(section)).collect();
+    let mut validator = Validator { config, merged, top: merged.top.deserialize(), report: &mut report };
     validator.check_addresses();
+    validator.check_tls();
     validator.check_single_node(environment);
     validator.check_jwt();
-    validator.check_tls();
-    validator.check_durability();
-    validator.check_declared();
+    validator.check_durability(&routes);
     validator.check_cache_tier();
-    let empty = Layer::new();
-    let route_layers = merged.routes.iter().map(|route| &route.overrides);
-    let route_layers: Vec<_> = if merged.routes.is_empty() { vec![&empty] } else { route_layers.collect() };
-    for (overrides, route_config) in route_layers.into_iter().zip(&config.routes) {
-        let values = Values::new([overrides, &merged.defaults]);
-        validator.check_route(&values);
-        validator.check_require(&values, route_config);
+    validator.check_declared();
+    let any_route_probes = routes.iter().any(|route| route.on_unknown.0 == UnknownPolicy::Probe);
+    for (section, route) in merged.routes.iter().zip(&routes) {
+        let mut validator = RouteValidator { config, merged, section, route, report: &mut report };
+        validator.check_async();
+        validator.check_limits();
+        validator.check_guarantee();
+        validator.check_scope();
+        validator.check_on_unknown(any_route_probes);
+        validator.check_statuses();
     }
-    validator.check_unused_probes(merged);
-    // A problem in `[defaults]` is reported once per route that inherits it.
-    let mut diagnostics = validator.diagnostics;
-    for list in [&mut diagnostics.errors, &mut diagnostics.warnings] {
+    // A problem in `[defaults]` is found once per route that inherits it.
+    for list in [&mut report.errors, &mut report.warnings] {
         list.sort();
         list.dedup();
     }
-    diagnostics
+    report
 }
 
 struct Validator<'a> {
     config: &'a Config,
-    top: Values<'a>,
-    diagnostics: Diagnostics,
+    merged: &'a MergedConfig,
+    top: Settings,
+    report: &'a mut Diagnostics,
 }
 
 impl Validator<'_> {
-    fn error(&mut self, values: &Values<'_>, name: &str, text: impl Into<String>) {
-        self.diagnostics.errors.push(diagnostic(values, name, text));
+    fn error(&mut self, name: &str, message: impl Into<String>) {
+        self.report.errors.push(self.merged.diagnostic(name, message));
     }
 
-    fn warn(&mut self, values: &Values<'_>, name: &str, text: impl Into<String>) {
-        self.diagnostics.warnings.push(diagnostic(values, name, text));
-    }
-
-    fn error_top(&mut self, name: &str, text: impl Into<String>) {
-        let diagnostic = diagnostic(&self.top, name, text);
-        self.diagnostics.errors.push(diagnostic);
-    }
-
-    fn warn_top(&mut self, name: &str, text: impl Into<String>) {
-        let diagnostic = diagnostic(&self.top, name, text);
-        self.diagnostics.warnings.push(diagnostic);
+    fn warn(&mut self, name: &str, message: impl Into<String>) {
+        self.report.warnings.push(self.merged.diagnostic(name, message));
     }
 
     fn check_addresses(&mut self) {
-        let (listen, admin, upstream) = (self.config.listen, &self.config.admin, &self.config.upstream.url);
+        let Config { listen, admin, upstream, .. } = self.config;
         if listen.port() != 0 && listen.port() == admin.listen.port() && overlaps(listen.ip(), admin.listen.ip()) {
-            self.error_top("admin.listen", format!("{} conflicts with `listen`", admin.listen));
+            self.error("admin.listen", format!("{} conflicts with `listen`", admin.listen));
         }
-        if is_own_listener(listen, upstream.ip(), &upstream.host, upstream.port) {
-            self.error_top("upstream", "points to the gateway's own `listen` address, which would cause a loop");
+        if is_own_listener(*listen, &upstream.url) {
+            self.error("upstream", "points to the gateway's own `listen` address, which would cause a loop");
         }
         if admin.token.is_none() && admin.read_token.is_none() && !admin.listen.ip().is_loopback() {
-            self.warn_top(
-                "admin.listen",
-                "without `admin.token`, a non-loopback address serves health and metrics only",
-            );
+            self.warn("admin.listen", "without `admin.token`, a non-loopback address serves health and metrics only");
         }
     }
 
     /// Checks for incomplete certificate and key pairs, and for unused files.
     fn check_tls(&mut self) {
-        let is_unset = |validator: &Self, name: &str| validator.top.optional(name).is_none();
+        let top = &self.merged.top;
         for (first, second) in [("tls.cert", "tls.key"), ("upstream_tls.cert", "upstream_tls.key")] {
             for (given, needed) in [(first, second), (second, first)] {
-                if !is_unset(self, given) && is_unset(self, needed) {
-                    self.error_top(given, format!("requires `{needed}`"));
+                if top.contains(given) && !top.contains(needed) {
+                    self.error(given, format!("requires `{needed}`"));
                 }
             }
         }
-        if !is_unset(self, "client_cert.ca") {
+        if top.contains("client_cert.ca") {
             if self.config.tls.is_none() {
                 let text = "client certificates require TLS; set `tls.cert` and `tls.key`";
-                self.error_top("client_cert.ca", text);
+                self.error("client_cert.ca", text);
             } else if !self.config.routes.iter().any(RouteConfig::uses_client_cert) {
                 let text = "client certificates are requested, but no route has `client-cert` in its `scope`";
-                self.warn_top("client_cert.ca", text);
+                self.warn("client_cert.ca", text);
             }
         }
         if self.config.upstream.tls.is_none() {
             let text = format!("`upstream` is {}, but this setting requires https", self.config.upstream.url);
             for name in ["upstream_tls.ca", "upstream_tls.cert", "upstream_tls.key", "upstream_tls.server_name"] {
-                if !is_unset(self, name) {
-                    self.error_top(name, text.as_str());
+                if top.contains(name) {
+                    self.error(name, text.as_str());
                 }
             }
         }
@@ -135,61 +111,54 @@ impl Validator<'_> {
     fn check_single_node(&mut self, environment: &Environment) {
         let store = &self.config.store.url;
         let is_embedded = matches!(store, StoreUrl::Sqlite(_) | StoreUrl::Memory);
-        if is_embedded && environment.contains("KUBERNETES_SERVICE_HOST") && !self.top.flag("single_node") {
+        if is_embedded && environment.contains("KUBERNETES_SERVICE_HOST") && !self.top.single_node {
             let text = format!(
                 "{store} only works on a single host, but KUBERNETES_SERVICE_HOST is set; use a shared store, \
                  or set this to true if all processes run on one host"
             );
-            self.error_top("single_node", text);
+            self.error("single_node", text);
         }
     }
 
     fn check_jwt(&mut self) {
-        let is_set = |name| self.top.optional(name).is_some();
-        let configured = ["jwt.issuer", "jwt.audience"].into_iter().filter(|name| is_set(name)).collect::<Vec<_>>();
-        if self.config.jwt.is_none() {
-            for name in configured {
-                self.warn_top(name, "has no effect without `jwt.jwks`");
+        for (name, claim) in [("jwt.issuer", "issuer"), ("jwt.audience", "audience")] {
+            let is_set = self.merged.top.contains(name);
+            if is_set && self.config.jwt.is_none() {
+                self.warn(name, "has no effect without `jwt.jwks`");
+            } else if !is_set && self.config.jwt.is_some() {
+                self.warn(name, format!("not set, so validly signed tokens are accepted regardless of {claim}"));
             }
-            return;
         }
         let from_token = |source: &ScopeConfig| matches!(source, ScopeConfig::Jwt(_));
-        if !self.config.routes.iter().any(|route_config| route_config.scope.iter().any(from_token)) {
-            self.warn_top("jwt.jwks", "no route's `scope` has a `jwt:` source");
-        }
-        for (name, claim) in [("jwt.issuer", "issuer"), ("jwt.audience", "audience")] {
-            if !configured.contains(&name) {
-                self.warn_top(name, format!("not set, so validly signed tokens are accepted regardless of {claim}"));
-            }
+        if self.config.jwt.is_some() && !self.config.routes.iter().flat_map(|route| &route.scope).any(from_token) {
+            self.warn("jwt.jwks", "no route's `scope` has a `jwt:` source");
         }
     }
 
-    fn check_durability(&mut self) {
+    fn check_durability(&mut self, routes: &[RouteSettings]) {
         if self.config.store.url == StoreUrl::Memory {
-            self.warn_top("store", "memory: loses all records on exit; a retry after a restart executes again");
+            self.warn("store", "memory: loses all records on exit; a retry after a restart executes again");
         }
-        let longest =
-            self.config.routes.iter().map(|route_config| route_config.route.policy.timing.answer_timeout).max();
-        if longest.is_some_and(|longest| self.config.drain.timeout < longest) {
-            self.warn_top("drain", "shorter than `answer_timeout`: shutdown may disconnect waiting clients");
+        if routes.iter().any(|route| self.config.drain.timeout < route.answer_timeout.0) {
+            self.warn("drain", "shorter than `answer_timeout`: shutdown may disconnect waiting clients");
         }
     }
 
     fn check_cache_tier(&mut self) {
         let store = &self.config.store;
         let Some(fast) = &store.fast else {
-            if self.top.keyword("fast_mode") != "cache" {
-                self.error_top("fast_mode", "requires `fast`");
+            if self.top.fast_mode.0 == FastMode::Lock {
+                self.error("fast_mode", "requires `fast`");
             }
             return;
         };
         if !matches!(store.url, StoreUrl::Postgres(_)) {
-            self.error_top("fast", format!("requires a postgres:// store, but the store is {}", store.url));
+            self.error("fast", format!("requires a postgres:// store, but the store is {}", store.url));
         }
         if fast.lock_mode {
             let text = "`lock` is unsafe for payments: claims exist only in Redis, so a failover, flush or eviction \
                  can let a running operation execute again";
-            self.warn_top("fast_mode", text);
+            self.warn("fast_mode", text);
         }
     }
 
@@ -198,40 +167,30 @@ impl Validator<'_> {
         let store = &self.config.store;
         let lock_mode = store.fast.as_ref().is_some_and(|fast| fast.lock_mode);
         if store.wait_replicas > 0 && !lock_mode && !matches!(store.url, StoreUrl::Redis(_)) {
-            self.error_top("wait_replicas", format!("only applies to a Redis store, but the store is {}", store.url));
+            self.error("wait_replicas", format!("only applies to a Redis store, but the store is {}", store.url));
         }
         for name in store.declared.keys() {
-            let text = match (&store.url, is_redis_setting(name)) {
-                (StoreUrl::Redis(_), true) | (StoreUrl::Postgres(_), false) => continue,
-                (StoreUrl::Postgres(_), true) if lock_mode => continue,
-                (StoreUrl::Redis(_) | StoreUrl::Postgres(_), is_redis) => {
-                    let backend = if is_redis { "Redis" } else { "postgres://" };
-                    format!("only applies to a {backend} store, but the store is {}", store.url)
-                }
-                (StoreUrl::Sqlite(_) | StoreUrl::Memory, is_redis) => {
-                    let backend = if is_redis { "Redis" } else { "postgres://" };
-                    format!(
-                        "only applies to a {backend} store, but the store is {}, which needs no declarations",
-                        store.url
-                    )
-                }
+            let is_redis = is_redis_setting(name);
+            let hint = match store.url {
+                StoreUrl::Redis(_) if is_redis => continue,
+                StoreUrl::Postgres(_) if !is_redis || lock_mode => continue,
+                StoreUrl::Redis(_) | StoreUrl::Postgres(_) => "",
+                StoreUrl::Sqlite(_) | StoreUrl::Memory => ", which needs no declarations",
             };
-            self.error_top(&format!("{DECLARE_PREFIX}{name}"), text);
+            let backend = if is_redis { "Redis" } else { "postgres://" };
+            let text = format!("only applies to a {backend} store, but the store is {}{hint}", store.url);
+            self.error(&format!("declare.{name}"), text);
         }
-        let commit = store.declared.get("synchronous_commit");
-        if let (Some(&"synchronous"), Some(commit @ (&"local" | &"off"))) = (store.declared.get("standbys"), commit) {
+        let declare = &self.top.declare;
+        if let (Some("synchronous"), Some(commit @ ("local" | "off"))) = (declare.standbys, declare.synchronous_commit)
+        {
             let text = format!(
                 "\"synchronous\" contradicts `synchronous_commit` = \"{commit}\", which does not wait for standbys; \
                  allowed with it: none, asynchronous"
             );
-            self.error_top("declare.standbys", text);
+            self.error("declare.standbys", text);
         }
     }
-}
-
-fn diagnostic(values: &Values<'_>, name: &str, text: impl Into<String>) -> Diagnostic {
-    let key = if find(Level::Top, name).is_some() { name.to_owned() } else { values.qualified_name(name) };
-    Diagnostic::new(values.source(name), key, text)
 }
 
 /// Returns whether listeners on these addresses would conflict on the same port.
@@ -240,8 +199,163 @@ fn overlaps(first: IpAddr, second: IpAddr) -> bool {
 }
 
 /// Returns whether the upstream is the gateway's own listener, without resolving names.
-fn is_own_listener(listen: SocketAddr, ip: Option<IpAddr>, host: &str, port: u16) -> bool {
-    let local = host.eq_ignore_ascii_case("localhost") || ip.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified());
+fn is_own_listener(listen: SocketAddr, upstream: &UpstreamUrl) -> bool {
+    let ip = upstream.ip();
+    let local =
+        upstream.host.eq_ignore_ascii_case("localhost") || ip.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified());
     let same = ip == Some(listen.ip()) || (local && (listen.ip().is_loopback() || listen.ip().is_unspecified()));
-    listen.port() == port && same
+    listen.port() == upstream.port && same
+}
+
+struct RouteValidator<'a> {
+    config: &'a Config,
+    merged: &'a MergedConfig,
+    section: &'a RouteSection,
+    route: &'a RouteSettings,
+    report: &'a mut Diagnostics,
+}
+
+impl RouteValidator<'_> {
+    fn error(&mut self, name: &str, message: impl Into<String>) {
+        self.report.errors.push(self.merged.route_diagnostic(self.section, name, message));
+    }
+
+    fn warn(&mut self, name: &str, message: impl Into<String>) {
+        self.report.warnings.push(self.merged.route_diagnostic(self.section, name, message));
+    }
+
+    /// Queued requests need a store with a queue, and should be encrypted because they include credentials.
+    fn check_async(&mut self) {
+        if self.route.async_mode.0 == AsyncMode::Never {
+            return;
+        }
+        let store = &self.config.store;
+        if store.fast.as_ref().is_some_and(|fast| fast.lock_mode) {
+            let text =
+                "queued operations are not supported in lock mode (`fast_mode` = \"lock\"); allowed with it: never";
+            self.error("async", text);
+        } else if store.encryption.is_none() {
+            let text = "queued requests are stored unencrypted, including their credentials; set `encryption.keys`";
+            self.warn("async", text);
+        }
+    }
+
+    fn check_limits(&mut self) {
+        let route = self.route;
+        if route.ttl.0 < Duration::from_hours(24) {
+            self.warn("ttl", "under 24h: retries after the record expires execute again");
+        } else if route.ttl.0 > Duration::from_hours(72) {
+            self.warn("ttl", "over 72h: longer retention increases the store's size");
+        }
+        if route.wait.0 > route.answer_timeout.0 {
+            self.warn("wait", "longer than `answer_timeout`: duplicates wait longer than the first request");
+        }
+        for (name, size) in [("max_request", route.max_request.0), ("max_response", route.max_response.0)] {
+            if size > self.config.limits.buffered {
+                let text = "larger than `max_buffered`: bodies above that limit are always rejected as `overloaded`";
+                self.warn(name, text);
+            }
+        }
+    }
+
+    /// Checks the limits that the route's own policy imposes on any store.
+    fn check_guarantee(&mut self) {
+        if self.route.on_store_error.0 == OnStoreError::Open {
+            let text = "with `open`, requests are executed without a record while the store is unavailable, so every \
+                 retry executes again";
+            self.warn("on_store_error", text);
+        }
+        let Some(required) = self.route.require.map(|level| level.0) else { return };
+        let limits = policy(self.route).guarantee_limits();
+        if let Some(GuaranteeLimit { level, setting }) = limits.iter().find(|limit| limit.level < required) {
+            self.error("require", format!("cannot require {required}: {setting} limits the guarantee to {level}"));
+        }
+    }
+
+    fn check_scope(&mut self) {
+        let RouteSettings { scope, key_header, forward_key_as, answer_headers, .. } = self.route;
+        let from_header = scope.iter().any(|source| matches!(source, ScopeConfig::Request(ScopeSource::Header(_))));
+        if from_header && !self.config.listen.ip().is_loopback() {
+            let text = "`header:` scopes are not authenticated and `listen` is not a loopback address; a trusted \
+                 proxy must set or strip the header";
+            self.warn("scope", text);
+        }
+        for source in scope {
+            if matches!(source, ScopeConfig::Jwt(_)) && self.config.jwt.is_none() {
+                self.error("scope", format!("`{source}` requires `jwt.jwks` to verify tokens"));
+            }
+            let credential = match source {
+                ScopeConfig::Request(ScopeSource::Authorization) => "token",
+                ScopeConfig::Request(ScopeSource::Cookie(_)) => "session cookie",
+                ScopeConfig::Request(_) | ScopeConfig::Jwt(_) | ScopeConfig::ClientCertificate => continue,
+            };
+            let text =
+                format!("`{source}` changes with the {credential}: a retry with a new {credential} is a new operation");
+            self.warn("scope", text);
+        }
+        let has_client_ca = self.config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+        if scope.contains(&ScopeConfig::ClientCertificate) && !has_client_ca {
+            self.error("scope", "`client-cert` requires `client_cert.ca`, `tls.cert` and `tls.key`");
+        }
+        if answer_headers.contains_key(key_header) {
+            self.error("answer_headers", "must not include the key header, which every response echoes");
+        }
+        if forward_key_as.contains(key_header) {
+            self.error("forward_key_as", "must not include the key header, which is forwarded unchanged");
+        }
+        if scope.iter().filter_map(ScopeConfig::header).any(|header| forward_key_as.contains(&header)) {
+            self.error("forward_key_as", "must not include the scope header, which is forwarded unchanged");
+        }
+        if scope.iter().any(|source| source.header().as_ref() == Some(key_header)) {
+            self.error("scope", "the key header cannot also be a scope source");
+        }
+    }
+
+    fn check_on_unknown(&mut self, any_route_probes: bool) {
+        if self.route.on_unknown.0 != UnknownPolicy::Hold && self.route.max_attempts.0 == 1 {
+            self.warn("max_attempts", "1 allows no further execution after an unknown outcome");
+        }
+        if self.route.on_unknown.0 == UnknownPolicy::Probe {
+            return self.check_probe();
+        }
+        // Probe settings in `[defaults]` are allowed if at least one route uses them.
+        for name in ["probe_url", "probe_headers", "probe_settle"] {
+            if self.section.overrides.contains(name) || (self.merged.defaults.contains(name) && !any_route_probes) {
+                self.error(name, "requires `on_unknown = \"probe\"`");
+            }
+        }
+    }
+
+    fn check_probe(&mut self) {
+        match &self.route.probe_url {
+            Some(url) if !url.includes_scope() && self.route.scope.iter().any(is_dynamic) => {
+                let text =
+                    "has no {scope} placeholder: scopes that use the same key could receive each other's responses";
+                self.warn("probe_url", text);
+            }
+            Some(_) => {}
+            None => self.error("on_unknown", "\"probe\" needs `probe_url`; allowed without it: hold, retry"),
+        }
+        if self.route.probe_settle.is_some_and(|settle| settle.0 < self.route.upstream_timeout.0) {
+            let text = "shorter than `upstream_timeout`: a 404 may be trusted while the execution is still running";
+            self.warn("probe_settle", text);
+        }
+    }
+
+    fn check_statuses(&mut self) {
+        let RouteSettings { retry_status: retry, unknown_status: unknown, .. } = self.route;
+        if retry.codes().any(|code| code < 300) {
+            self.warn("retry_status", "includes a 2xx status: retries of successful requests execute again");
+        }
+        let both: Vec<_> = retry.codes().filter(|code| unknown.contains(*code)).map(|code| code.to_string()).collect();
+        if !both.is_empty() {
+            let text = format!("{} is also in `unknown_status`, which takes precedence", both.join(", "));
+            self.warn("retry_status", text);
+        }
+    }
+}
+
+/// Returns whether the source can yield more than one scope.
+fn is_dynamic(source: &ScopeConfig) -> bool {
+    !matches!(source, ScopeConfig::Request(ScopeSource::Static(_)))
 }

@@ -1,7 +1,5 @@
 //! The validated configuration.
 
-mod build;
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::address::SecretRef;
-use super::diagnostic::{ConfigSource, Diagnostic};
-use super::environment::Environment;
-use super::kind::Kind;
-use super::merged::{Entry, MergedConfig, parse_entry};
-use super::suggestion::closest;
-use super::table::{Level, SETTINGS, Setting, find};
-use super::value::Value;
+use toml::Value;
+
+use crate::Environment;
+use crate::diagnostic::{ConfigSource, Diagnostic, Diagnostics, closest};
+use crate::layers::{Level, MergedConfig, Setting};
+
+const PREFIX: &str = "ONCEKEY_";
 
 /// A command-line flag that overrides a setting.
 #[derive(Clone, Debug)]
@@ -22,97 +21,95 @@ pub struct Flag {
     pub text: String,
 }
 
-/// Merges environment variables into `merged` and returns all errors.
-pub(crate) fn apply_environment(environment: &Environment, merged: &mut MergedConfig) -> Vec<Diagnostic> {
-    let mut errors = Vec::new();
-    for setting in SETTINGS {
-        let Some(variable) = setting.variable().filter(|variable| environment.contains(variable)) else { continue };
-        let source = ConfigSource::Environment(variable.clone());
-        let text = environment
-            .get(&variable)
-            .and_then(|text| secret_to_reference(setting, &variable, text.unwrap_or_default()));
-        match text.and_then(|text| assign(setting, &text, &source)) {
-            Ok(entry) => {
-                merged.layer_mut(setting).insert(setting.name, entry);
-            }
-            Err(message) => errors.push(Diagnostic::new(&source, setting.name, message)),
-        }
-    }
-    errors
+/// Returns the settings by environment variable. If a name exists both at the top level and in
+/// `[defaults]`, the variable sets the latter, which takes precedence.
+pub(crate) fn variables() -> BTreeMap<String, &'static Setting> {
+    let settings = Level::Top.settings().chain(Level::Defaults.settings());
+    settings.map(|setting| (format!("{PREFIX}{}", setting.name.replace('.', "_").to_uppercase()), setting)).collect()
 }
 
-/// Merges flags into `merged` and returns all errors.
-pub(crate) fn apply_flags(flags: &[Flag], merged: &mut MergedConfig) -> Vec<Diagnostic> {
-    let mut errors = Vec::new();
+/// Merges the environment and then the flags into `merged`.
+pub(crate) fn apply(environment: &Environment, flags: &[Flag], merged: &mut MergedConfig, report: &mut Diagnostics) {
+    let mut assign = |setting: &Setting, value: Result<Value, String>, source| {
+        let layer = if setting.level == Level::Top { &mut merged.top } else { &mut merged.defaults };
+        match value.and_then(|value| setting.validate(&value).map(|()| value)) {
+            Ok(value) => layer.set(setting.name, value, source),
+            Err(message) => report.errors.push(Diagnostic::new(&source, setting.name, message)),
+        }
+    };
+    for (variable, setting) in variables() {
+        if let Some(text) = environment.get(&variable).transpose() {
+            let value = text.and_then(|text| parse_variable(setting, &variable, text));
+            assign(setting, value, ConfigSource::Environment(variable));
+        }
+    }
     for flag in flags {
-        let setting = find(Level::Top, flag.setting).expect("every flag maps to a setting");
-        let source = ConfigSource::Flag(flag.name);
-        match assign(setting, &flag.text, &source) {
-            Ok(entry) => {
-                merged.top.insert(setting.name, entry);
-            }
-            Err(message) => errors.push(Diagnostic::new(&source, setting.name, message)),
-        }
+        let setting = Level::Top.find(flag.setting).expect("every flag maps to a setting");
+        assign(setting, Ok(parse_text(setting, &flag.text)), ConfigSource::Flag(flag.name));
     }
-    errors
-}
-
-fn assign(setting: &Setting, text: &str, source: &ConfigSource) -> Result<Entry, String> {
-    parse_entry(setting, setting.kind.raw_value(text), source).map_err(|error| error.message)
+    check_unknown_variables(environment, merged, report);
 }
 
 /// The variable for a secret setting may contain the secret itself. In that case this returns a
 /// reference to the variable, so that the secret is never printed.
-fn secret_to_reference(setting: &Setting, variable: &str, text: &str) -> Result<String, String> {
-    if !matches!(setting.kind, Kind::Secret) || text.starts_with("file:") {
-        return Ok(text.to_owned());
-    }
-    let self_ref = SecretRef::Environment(variable.to_owned()).to_string();
+fn parse_variable(setting: &Setting, variable: &str, text: &str) -> Result<Value, String> {
+    let is_secret = setting.example.as_str().is_some_and(|example| example.starts_with("env:"));
+    let reference = format!("env:{variable}");
     match text {
+        _ if !is_secret => Ok(parse_text(setting, text)),
         "" => Err("the value is empty".to_owned()),
-        _ if text == self_ref => Err("the variable refers to itself; set it to the secret".to_owned()),
-        _ if text.starts_with("env:") => Ok(text.to_owned()),
-        _ => Ok(self_ref),
+        _ if text == reference => Err("the variable refers to itself; set it to the secret".to_owned()),
+        _ if text.starts_with("env:") || text.starts_with("file:") => Ok(text.into()),
+        _ => Ok(reference.into()),
     }
 }
 
-/// Returns errors and warnings for `ONCEKEY_…` variables that match no setting.
+/// Converts unquoted text to the setting's TOML type. Lists and tables may use TOML syntax.
+/// Otherwise a list is split at commas, and a table of headers is one `NAME: VALUE` line.
+fn parse_text(setting: &Setting, text: &str) -> Value {
+    match (&setting.example, text.parse()) {
+        (Value::String(_), _) => text.into(),
+        (Value::Array(_), Ok(value @ Value::Array(_)))
+        | (Value::Table(_), Ok(value @ (Value::Array(_) | Value::Table(_)))) => value,
+        (Value::Array(_) | Value::Table(_), _) if text.trim().is_empty() => Value::Array(Vec::new()),
+        (Value::Array(_), _) => Value::Array(text.split(',').map(|item| parse_scalar(item.trim())).collect()),
+        (Value::Table(_), _) => vec![text].into(),
+        _ => parse_scalar(text),
+    }
+}
+
+fn parse_scalar(text: &str) -> Value {
+    text.parse().map(Value::Integer).or_else(|_| text.parse().map(Value::Boolean)).unwrap_or_else(|_| text.into())
+}
+
+/// Reports `ONCEKEY_…` variables that match no setting and no `env:` reference.
 ///
 /// A near match is an error, because ignoring a typo would silently drop a setting. Other names are
-/// only warnings: Kubernetes, for example, sets `ONCEKEY_SERVICE_HOST` for a service called
-/// `oncekey`. Variables used in `env:` references are ignored.
-pub(crate) fn check_unknown_variables(
-    environment: &Environment,
-    merged: &MergedConfig,
-) -> (Vec<Diagnostic>, Vec<Diagnostic>) {
-    let known: Vec<String> = SETTINGS.iter().filter_map(Setting::variable).collect();
-    let layers = [&merged.top, &merged.defaults].into_iter().chain(merged.routes.iter().map(|route| &route.overrides));
-    let referenced: Vec<&str> = layers.flat_map(BTreeMap::values).flat_map(referenced_variables).collect();
-    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    for name in environment.names().filter(|name| name.starts_with("ONCEKEY_")) {
-        if known.iter().any(|known| known == name) || referenced.contains(&name) {
+/// only warnings: Kubernetes, for example, sets `ONCEKEY_SERVICE_HOST` for a service called `oncekey`.
+fn check_unknown_variables(environment: &Environment, merged: &MergedConfig, report: &mut Diagnostics) {
+    let known = variables();
+    let layers = merged.routes.iter().map(|route| &route.overrides).chain([&merged.top, &merged.defaults]);
+    let entries: Vec<_> = layers.flat_map(|layer| layer.0.values()).collect();
+    for variable in environment.names() {
+        let Some(name) = variable.strip_prefix(PREFIX) else { continue };
+        if known.contains_key(variable) || entries.iter().any(|entry| refers_to(&entry.value, variable)) {
             continue;
         }
-        let source = ConfigSource::Environment(name.to_owned());
-        match closest(&name["ONCEKEY_".len()..], known.iter().map(|known| &known["ONCEKEY_".len()..])) {
-            Some(suggestion) => {
-                errors.push(Diagnostic::new(
-                    &source,
-                    "",
-                    format!("no such setting; did you mean `ONCEKEY_{suggestion}`?"),
-                ));
-            }
-            None => warnings.push(Diagnostic::new(&source, "", "ignored; no setting has this name")),
+        let source = ConfigSource::Environment(variable.to_owned());
+        if let Some(name) = closest(name, known.keys().filter_map(|known| known.strip_prefix(PREFIX))) {
+            let message = format!("no such setting; did you mean `{PREFIX}{name}`?");
+            report.errors.push(Diagnostic::new(&source, "", message));
+        } else {
+            report.warnings.push(Diagnostic::new(&source, "", "ignored; no setting has this name"));
         }
     }
-    (errors, warnings)
 }
 
-fn referenced_variables(entry: &Entry) -> Vec<&str> {
-    match &entry.value {
-        Value::Secret(secret) => secret.variable().into_iter().collect(),
-        Value::Secrets(secrets) => secrets.iter().filter_map(SecretRef::variable).collect(),
-        Value::ProbeHeaders(headers) => headers.variables().collect(),
-        _ => Vec::new(),
+fn refers_to(value: &Value, variable: &str) -> bool {
+    match value {
+        Value::String(text) => text.strip_prefix("env:") == Some(variable),
+        Value::Array(items) => items.iter().any(|item| refers_to(item, variable)),
+        Value::Table(table) => table.values().any(|item| refers_to(item, variable)),
+        _ => false,
     }
 }

@@ -1,15 +1,12 @@
 //! Decides which reloaded settings take effect and which require a restart.
 
-use std::path::Path;
-
-use super::diagnostic::{ConfigSource, Diagnostic};
-use super::table::{Level, SETTINGS};
-use super::{ConfigError, LoadedConfig, MergedConfig, Purpose, Sources, checks, ensure_no_errors, load};
-use crate::config::Config;
+use crate::layers::{Layer, Level};
+use crate::settings::Settings;
+use crate::{ConfigError, ConfigSource, Diagnostic, LoadedConfig, Sources, build_checked, load};
 
 /// The top-level settings that can be reloaded, in addition to `[defaults]` and the routes. The
 /// others configure state that cannot change while operations are running.
-const RELOADABLE: [&str; 21] = [
+const RELOADABLE: &[&str] = &[
     "upstream",
     "upstream_http",
     "upstream_idle",
@@ -18,6 +15,7 @@ const RELOADABLE: [&str; 21] = [
     "upstream_tls.key",
     "upstream_tls.server_name",
     "profile",
+    "problem_type_base",
     "cache_for",
     "drain",
     "drain_delay",
@@ -47,56 +45,44 @@ pub struct ReloadedConfig {
 /// Fails if the configuration is invalid, if the file has become empty, or if the new values
 /// conflict with settings that keep their old values until a restart.
 pub fn reload(sources: &Sources, running: &LoadedConfig) -> Result<ReloadedConfig, ConfigError> {
-    let new = load(sources)?;
-    if new.file_is_blank && !running.file_is_blank {
+    let mut loaded = load(sources)?;
+    if let Some(path) = &sources.file
+        && loaded.file_is_blank
+        && !running.file_is_blank
+    {
         // An empty file is valid, but it would reset routes and scopes, so retries would execute again.
-        let source = ConfigSource::WholeFile(
-            sources.file.as_deref().map(Path::display).map_or_else(String::new, |path| path.to_string()).into(),
-        );
+        let source = ConfigSource::WholeFile(path.display().to_string().into());
         let message = "the file is now empty; it may be partially written, or a pipe that was already consumed";
-        return Err(ConfigError(vec![Diagnostic::new(&source, "", message)]));
+        return Err(Diagnostic::new(&source, "", message).into());
     }
-    let mut merged = new.merged.clone();
-    let needs_restart = restore_fixed_settings(&mut merged, &running.merged);
-    if needs_restart.is_empty() {
-        return Ok(ReloadedConfig { loaded: new, needs_restart });
+    let needs_restart = restore_fixed_settings(&mut loaded.merged.top, &running.merged.top);
+    if !needs_restart.is_empty() {
+        loaded.config = build_checked(&loaded.merged, sources, &mut loaded.warnings)?;
+        loaded.warnings.sort();
+        loaded.warnings.dedup();
     }
-    let config = Config::build(&merged).map_err(|diagnostic| ConfigError(vec![diagnostic]))?;
-    let diagnostics = match sources.purpose {
-        Purpose::Serve => checks::check(&config, &merged, &sources.environment),
-        Purpose::Operate => checks::Diagnostics::default(),
-    };
-    ensure_no_errors(diagnostics.errors)?;
-    let warnings = merge_warnings(new.warnings, diagnostics.warnings);
-    Ok(ReloadedConfig {
-        loaded: LoadedConfig { config, warnings, merged, file_is_blank: new.file_is_blank },
-        needs_restart,
-    })
+    Ok(ReloadedConfig { loaded, needs_restart })
 }
 
 /// Restores the settings that require a restart and returns the names of those that changed.
-fn restore_fixed_settings(merged: &mut MergedConfig, running: &MergedConfig) -> Vec<&'static str> {
+fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str> {
     let mut needs_restart = Vec::new();
-    for setting in SETTINGS.iter().filter(|setting| setting.level == Level::Top) {
-        let name = setting.name;
-        let (new, old) = (merged.top.get(name), running.top.get(name));
-        if RELOADABLE.contains(&name) || new.map(|new| &new.value) == old.map(|old| &old.value) {
+    for name in Level::Top.settings().map(|setting| setting.name).filter(|name| !RELOADABLE.contains(name)) {
+        if new.get(name).map(|entry| &entry.value) == running.get(name).map(|entry| &entry.value) {
             continue;
         }
-        needs_restart.push(name);
-        match old {
-            Some(old) => merged.top.insert(name, old.clone()),
-            None => merged.top.remove(name),
+        let mut restored = new.clone();
+        match running.get(name) {
+            Some(old) => restored.0.insert(name, old.clone()),
+            None => restored.0.remove(name),
         };
+        // Different spellings, such as "60s" and "1m", can mean the same.
+        if restored.deserialize::<Settings>() != new.deserialize() {
+            *new = restored;
+            needs_restart.push(name);
+        }
     }
     needs_restart
-}
-
-fn merge_warnings(mut warnings: Vec<Diagnostic>, extra: Vec<Diagnostic>) -> Vec<Diagnostic> {
-    warnings.extend(extra);
-    warnings.sort();
-    warnings.dedup();
-    warnings
 }
 
 #[cfg(test)]
@@ -144,7 +130,7 @@ mod tests {
     #[test]
     fn reloadable_settings_exist() {
         for name in RELOADABLE {
-            assert!(SETTINGS.iter().any(|setting| setting.level == Level::Top && setting.name == name), "{name}");
+            assert!(Level::Top.find(name).is_some(), "{name}");
         }
     }
 

@@ -4,7 +4,6 @@ mod all_settings;
 mod combinations;
 mod errors;
 mod precedence;
-mod reference;
 mod round_trip;
 
 use super::{Environment, Flag, LoadedConfig, Purpose, Sources, resolve};
@@ -26,15 +25,4 @@ fn load_error(text: &str) -> String {
 fn warnings(text: &str) -> String {
     let loaded = load_file(text).expect(text);
     loaded.warnings.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
-}
-
-#[test]
-fn stores_accept_all_declarable_values() {
-    let declarable: Vec<_> = crate::declarable().collect();
-    assert!(!declarable.is_empty());
-    for (name, value) in declarable {
-        let by_postgres = oncekey_store_postgres::DeclaredSettings::default().set(name, value).is_ok();
-        let by_redis = oncekey_store_redis::DeclaredSettings::default().declare(name, value).is_ok();
-        assert!(by_postgres != by_redis, "exactly one store must accept {name}");
-    }
 }

@@ -1,152 +1,331 @@
-//! Typed lookup of settings across layers.
+//! Deserializers for the fields in [`crate::settings`].
+//!
+//! Every error ends with the allowed values. Type errors name only the type that was found, because
+//! serde's own messages would repeat the value, which may be a secret.
 
-use std::collections::BTreeMap;
+pub(crate) mod headers;
+pub(crate) mod quantities;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use http::{HeaderMap, HeaderName, Method};
-use oncekey_core::Namespace;
+use http::header::AUTHORIZATION;
+use http::{Method, StatusCode};
 use oncekey_core::fingerprint::Pointer;
 use oncekey_core::policy::StatusSet;
+use oncekey_core::{Namespace, ScopeSource};
+use rustls::pki_types::ServerName;
+use serde::de::{Deserialize, Deserializer, Error as _};
+use toml::Value;
 
-use super::address::{RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
-use super::diagnostic::ConfigSource;
-use super::merged::{Entry, Layer};
-use super::table::{DECLARE_PREFIX, SETTINGS};
-use super::value::Value;
-use crate::jwt::Jwks;
-use crate::scope::ScopeConfig;
+use crate::diagnostic::suggest;
+use crate::{Jwks, ProbeUrl, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
-/// A stack of layers. The first layer that contains a setting provides its value.
-pub(crate) struct Values<'a>(Vec<&'a Layer>);
+pub(crate) const MAX_LIST_ITEMS: usize = 256;
 
-impl<'a> Values<'a> {
-    /// Creates a view of `layers`, highest precedence first.
-    pub(crate) fn new<const N: usize>(layers: [&'a Layer; N]) -> Self {
-        Self(layers.into())
-    }
+const REDIS_URLS: &str = "redis://HOST, rediss://HOST, redis-cluster://HOST,HOST, redis-sentinel://HOST,HOST/MASTER";
 
-    fn entry(&self, name: &str) -> Option<&'a Entry> {
-        self.0.iter().find_map(|layer| layer.get(name))
-    }
-
-    /// Returns a setting's value, if set.
-    pub(crate) fn optional(&self, name: &str) -> Option<&'a Value> {
-        self.entry(name).map(|entry| &entry.value)
-    }
-
-    /// Returns the source of a setting's value.
-    pub(crate) fn source(&self, name: &str) -> &'a ConfigSource {
-        self.entry(name).map_or(&ConfigSource::Default, |entry| &entry.source)
-    }
-
-    /// Returns `route.NAME` or `defaults.NAME`, depending on where the value was set. Built-in
-    /// defaults are attributed to the route.
-    pub(crate) fn qualified_name(&self, name: &str) -> String {
-        let in_route = self.0.first().is_some_and(|layer| layer.contains_key(name));
-        let section = if in_route || *self.source(name) == ConfigSource::Default { "route" } else { "defaults" };
-        format!("{section}.{name}")
-    }
-
-    /// Returns a key set location, if set.
-    pub(crate) fn jwks(&self, name: &str) -> Option<Jwks> {
-        self.optional(name).map(|value| match value {
-            Value::Jwks(jwks) => jwks.clone(),
-            other => unreachable!("`{name}` must be a key set, got {other:?}"),
-        })
-    }
-
-    /// Returns a list of strings, which is empty if unset.
-    pub(crate) fn texts(&self, name: &str) -> Vec<String> {
-        match self.optional(name) {
-            None => Vec::new(),
-            Some(Value::Texts(texts)) => texts.clone(),
-            Some(Value::Text(text)) => vec![text.clone()],
-            Some(other) => unreachable!("`{name}` must be a list of strings, got {other:?}"),
-        }
-    }
-
-    /// Returns a string, if set.
-    pub(crate) fn optional_text(&self, name: &str) -> Option<String> {
-        self.optional(name).map(|value| match value {
-            Value::Text(text) => text.clone(),
-            other => unreachable!("`{name}` must be a string, got {other:?}"),
-        })
-    }
-
-    /// Returns a file path, if set.
-    pub(crate) fn file(&self, name: &str) -> Option<PathBuf> {
-        self.optional_text(name).map(PathBuf::from)
-    }
-
-    /// Returns the `[declare]` settings by name.
-    pub(crate) fn declared(&self) -> BTreeMap<&'static str, &'static str> {
-        let names = SETTINGS.iter().filter_map(|setting| setting.name.strip_prefix(DECLARE_PREFIX));
-        let declared = names.filter_map(|name| match self.optional(&format!("{DECLARE_PREFIX}{name}"))? {
-            Value::Keyword(value) => Some((name, *value)),
-            other => unreachable!("declared settings must be keywords, got {other:?}"),
-        });
-        declared.collect()
-    }
-
-    /// Returns a secret reference, if set.
-    pub(crate) fn secret(&self, name: &str) -> Option<SecretRef> {
-        self.optional(name).map(|value| match value {
-            Value::Secret(secret) => secret.clone(),
-            other => unreachable!("`{name}` must be a secret, got {other:?}"),
-        })
-    }
-
-    /// Returns a list of secret references, which is empty if unset.
-    pub(crate) fn secrets(&self, name: &str) -> Vec<SecretRef> {
-        match self.optional(name) {
-            None => Vec::new(),
-            Some(Value::Secrets(secrets)) => secrets.clone(),
-            Some(other) => unreachable!("`{name}` must be a list of secrets, got {other:?}"),
-        }
-    }
-
-    /// Returns a Redis URL, if set.
-    pub(crate) fn redis(&self, name: &str) -> Option<RedisUrl> {
-        self.optional(name).map(|value| match value {
-            Value::Redis(url) => url.clone(),
-            other => unreachable!("`{name}` must be a Redis URL, got {other:?}"),
-        })
-    }
+/// Deserializes any value with `parse`, and appends `allowed` to its error.
+fn any<'de, D: Deserializer<'de>, T>(
+    de: D,
+    allowed: &str,
+    parse: impl FnOnce(&Value) -> Result<T, String>,
+) -> Result<T, D::Error> {
+    parse(&Value::deserialize(de)?).map_err(|reason| D::Error::custom(format!("{reason}; allowed: {allowed}")))
 }
 
-macro_rules! getters {
-    ($($getter:ident: $variant:ident -> $type:ty;)*) => {
-        impl Values<'_> {
-            $(
-                #[doc = concat!("Returns a setting of type `", stringify!($variant), "`. The setting must have a default.")]
-                pub(crate) fn $getter(&self, name: &str) -> $type {
-                    match self.optional(name) {
-                        Some(Value::$variant(value)) => value.clone(),
-                        other => unreachable!("`{name}` has no default or a different type: {other:?}"),
-                    }
-                }
-            )*
-        }
+/// Like [`any`], for a value that must be a string.
+fn string<'de, D: Deserializer<'de>, T>(
+    de: D,
+    allowed: &str,
+    parse: impl FnOnce(&str) -> Result<T, String>,
+) -> Result<T, D::Error> {
+    any(de, allowed, |value| parse(as_str(value)?))
+}
+
+fn wrong_type(value: &Value, expected: &str) -> String {
+    let found = match value {
+        Value::String(_) => "a string",
+        Value::Integer(_) => "a number",
+        Value::Float(_) => "a float",
+        Value::Boolean(_) => "true or false",
+        Value::Datetime(_) => "a date",
+        Value::Array(_) => "a list",
+        Value::Table(_) => "a table",
     };
+    format!("expected {expected}, not {found}")
 }
 
-getters! {
-    duration: Duration -> Duration;
-    count: Count -> u64;
-    flag: Bool -> bool;
-    keyword: Keyword -> &'static str;
-    namespace: Namespace -> Namespace;
-    address: Address -> SocketAddr;
-    upstream: Upstream -> UpstreamUrl;
-    store: Store -> StoreUrl;
-    header: Header -> HeaderName;
-    text: Text -> String;
-    headers: Headers -> Vec<HeaderName>;
-    pointers: Pointers -> Vec<Pointer>;
-    header_map: HeaderMap -> HeaderMap;
-    scope: Scope -> Vec<ScopeConfig>;
-    statuses: Statuses -> StatusSet;
-    methods: Methods -> Vec<Method>;
+fn as_str(value: &Value) -> Result<&str, String> {
+    value.as_str().ok_or_else(|| wrong_type(value, "a string"))
+}
+
+fn as_integer(value: &Value) -> Result<i64, String> {
+    value.as_integer().ok_or_else(|| wrong_type(value, "a whole number"))
+}
+
+fn as_list(value: &Value) -> Result<&[Value], String> {
+    let items = value.as_array().ok_or_else(|| wrong_type(value, "a list"))?;
+    if items.len() > MAX_LIST_ITEMS {
+        return Err(format!("the list has {} items; the limit is {MAX_LIST_ITEMS}", items.len()));
+    }
+    Ok(items)
+}
+
+/// Parses each item of a list of strings.
+fn list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    as_list(value)?.iter().map(|item| parse(as_str(item)?)).collect()
+}
+
+fn non_empty_list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    let items = list(value, parse)?;
+    if items.is_empty() { Err("the list is empty".to_owned()) } else { Ok(items) }
+}
+
+fn non_empty_string(text: &str) -> Result<String, String> {
+    if text.is_empty() { Err("the string is empty".to_owned()) } else { Ok(text.to_owned()) }
+}
+
+/// An enum whose variants are written as keywords. Unlike a derived `Deserialize`, this works for
+/// the enums of other crates and suggests corrections for typos.
+pub(crate) trait Keyword: Copy + 'static {
+    const VALUES: &[(&str, Self)];
+}
+
+/// Deserializes a [`Keyword`] enum.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) struct OneOf<T>(pub(crate) T);
+
+impl<'de, T: Keyword> Deserialize<'de> for OneOf<T> {
+    fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
+        let words: Vec<_> = T::VALUES.iter().map(|(word, _)| *word).collect();
+        Ok(Self(T::VALUES[keyword_index(de, &words)?].1))
+    }
+}
+
+fn keyword_index<'de, D: Deserializer<'de>>(de: D, words: &[&str]) -> Result<usize, D::Error> {
+    string(de, &words.join(", "), |text| {
+        let index = words.iter().position(|word| *word == text);
+        index.ok_or_else(|| format!("`{text}` is not a valid value{}", suggest(text, words.iter().copied())))
+    })
+}
+
+/// A `[declare]` keyword, if set. It stays a string because the store interprets it.
+pub(crate) type Declared = Option<&'static str>;
+
+fn declared<'de, D: Deserializer<'de>>(de: D, words: &[&'static str]) -> Result<Declared, D::Error> {
+    Ok(Some(words[keyword_index(de, words)?]))
+}
+
+pub(crate) fn on_off<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["on", "off"])
+}
+
+pub(crate) fn synchronous_commit<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["remote_apply", "on", "remote_write", "local", "off"])
+}
+
+pub(crate) fn standbys<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["none", "synchronous", "asynchronous"])
+}
+
+pub(crate) fn maxmemory_policy<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["noeviction", "evicting"])
+}
+
+pub(crate) fn appendonly<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["yes", "no"])
+}
+
+pub(crate) fn appendfsync<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
+    declared(de, &["always", "everysec", "no"])
+}
+
+pub(crate) fn boolean<'de, D: Deserializer<'de>>(de: D) -> Result<bool, D::Error> {
+    any(de, "true, false", |value| value.as_bool().ok_or_else(|| wrong_type(value, "true or false")))
+}
+
+pub(crate) fn socket_address<'de, D: Deserializer<'de>>(de: D) -> Result<SocketAddr, D::Error> {
+    string(de, "IP:PORT, like 127.0.0.1:8080 or [::1]:8080", |text| {
+        text.parse().map_err(|_| match text.rsplit_once(':') {
+            Some(("", port)) if port.parse::<u16>().is_ok() => {
+                format!("`{text}` has no IP address; to listen on all interfaces, use 0.0.0.0:{port}")
+            }
+            Some((host, _)) if host.starts_with(|c: char| c.is_ascii_alphabetic()) => {
+                format!("`{text}` uses a host name instead of an IP address")
+            }
+            _ => format!("`{text}` is not a valid IP address and port"),
+        })
+    })
+}
+
+pub(crate) fn upstream_url<'de, D: Deserializer<'de>>(de: D) -> Result<UpstreamUrl, D::Error> {
+    string(de, "http://HOST[:PORT] or https://HOST[:PORT]", str::parse)
+}
+
+pub(crate) fn store_url<'de, D: Deserializer<'de>>(de: D) -> Result<StoreUrl, D::Error> {
+    string(de, &format!("sqlite:PATH, postgres://HOST/DATABASE, {REDIS_URLS}, memory:"), str::parse)
+}
+
+pub(crate) fn redis_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<RedisUrl>, D::Error> {
+    string(de, REDIS_URLS, str::parse).map(Some)
+}
+
+pub(crate) fn probe_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<ProbeUrl>, D::Error> {
+    let allowed = "http://HOST[:PORT]/PATH or https://…, with the placeholders {key}, {scope} and {operation_id}";
+    string(de, allowed, str::parse).map(Some)
+}
+
+pub(crate) fn namespace<'de, D: Deserializer<'de>>(de: D) -> Result<Namespace, D::Error> {
+    let allowed = "1 to 64 characters out of A-Z a-z 0-9 . _ -";
+    string(de, allowed, |text| text.parse().map_err(|_| "invalid namespace".to_owned()))
+}
+
+pub(crate) fn secret<'de, D: Deserializer<'de>>(de: D) -> Result<Option<SecretRef>, D::Error> {
+    string(de, "env:NAME, file:PATH", str::parse).map(Some)
+}
+
+pub(crate) fn secrets<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<SecretRef>, D::Error> {
+    any(de, "a list of env:NAME, file:PATH", |value| non_empty_list(value, str::parse))
+}
+
+pub(crate) fn jwks<'de, D: Deserializer<'de>>(de: D) -> Result<Option<Jwks>, D::Error> {
+    string(de, "file:PATH, https://HOST/PATH, or http:// on loopback", str::parse).map(Some)
+}
+
+pub(crate) fn issuer<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
+    string(de, "a string", non_empty_string).map(Some)
+}
+
+pub(crate) fn audience<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<String>, D::Error> {
+    any(de, "a string or a list of strings", |value| match value {
+        Value::String(text) => Ok(vec![non_empty_string(text)?]),
+        _ => non_empty_list(value, non_empty_string),
+    })
+}
+
+pub(crate) fn file<'de, D: Deserializer<'de>>(de: D) -> Result<Option<PathBuf>, D::Error> {
+    string(de, "the path of a file", |text| match text {
+        "" => Err("the value is empty".to_owned()),
+        _ if text.contains('\0') => Err("invalid file name".to_owned()),
+        _ => Ok(Some(text.into())),
+    })
+}
+
+pub(crate) fn server_name<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
+    string(de, "a DNS name or an IP address", |text| match ServerName::try_from(text) {
+        Ok(_) => Ok(Some(text.to_owned())),
+        Err(_) => Err(format!("`{text}` is not a valid server name")),
+    })
+}
+
+pub(crate) fn path_prefix<'de, D: Deserializer<'de>>(de: D) -> Result<String, D::Error> {
+    string(de, "a path with a leading `/` and no trailing `/`", |text| {
+        let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic() && !b"?#{}%\\".contains(&byte));
+        let is_valid = is_plain && text.starts_with('/') && !text.ends_with('/') && !text.contains("//");
+        if is_valid { Ok(text.to_owned()) } else { Err(format!("`{text}` is not a valid path prefix")) }
+    })
+}
+
+/// Accepts an absolute URI or an absolute path. `T` is `String` or `Option<String>`.
+pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Result<T, D::Error> {
+    string(de, "a URI or path to which the problem code is appended", |text| {
+        let is_uri_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/?#[]@!$&'()*+,;=%".contains(&byte);
+        let scheme = text.split_once(':').map_or("", |(scheme, _)| scheme);
+        let has_scheme = scheme.starts_with(|first: char| first.is_ascii_alphabetic())
+            && scheme.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte));
+        let is_valid = text.len() <= 1024 && text.bytes().all(is_uri_byte) && (has_scheme || text.starts_with('/'));
+        if is_valid { Ok(text.to_owned().into()) } else { Err("invalid URI".to_owned()) }
+    })
+}
+
+/// Rejects patterns that the router would accept but that would not match as intended.
+pub(crate) fn route_path<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
+    string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
+        if !text.starts_with('/') {
+            Err(format!("`{text}` must start with `/`"))
+        } else if text.contains(['?', '#']) {
+            Err(format!("`{text}` contains a query or fragment; routes match on the path only"))
+        } else if text.split(['{', '}']).step_by(2).any(|literal| literal.contains('*')) {
+            Err(format!("`{text}` contains a literal `*`; use {{*rest}} to match the rest of the path"))
+        } else if text.contains("/:") {
+            Err(format!("`{text}` contains a literal `:name`; use {{name}} to match a segment"))
+        } else {
+            Ok(Some(text.to_owned()))
+        }
+    })
+}
+
+/// Accepts extension methods, unless they look like a misspelling of a common one.
+pub(crate) fn methods<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Method>, D::Error> {
+    const COMMON: [&str; 4] = ["POST", "PUT", "PATCH", "DELETE"];
+    let is_typo = |text: &str| {
+        text != text.to_ascii_uppercase() || COMMON.iter().any(|known| strsim::osa_distance(known, text) == 1)
+    };
+    let parse = |text: &str| match text.parse() {
+        Ok(Method::GET | Method::HEAD | Method::OPTIONS) => {
+            Err(format!("{text} cannot be protected; it always passes through"))
+        }
+        Ok(Method::CONNECT | Method::TRACE) => Err(format!("{text} cannot be protected")),
+        Ok(method) if !is_typo(text) => Ok(method),
+        _ => Err(format!("`{text}` is not a valid method{}", suggest(text, COMMON))),
+    };
+    any(de, "a list of methods in upper case, without GET, HEAD and OPTIONS", |value| non_empty_list(value, parse))
+}
+
+pub(crate) fn scope<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<ScopeConfig>, D::Error> {
+    let parse = |text: &str| match text.parse()? {
+        ScopeConfig::Request(ScopeSource::Header(name)) if name == AUTHORIZATION => {
+            Err(format!("`{text}` would write credentials into records; use the `authorization` source"))
+        }
+        ScopeConfig::Request(ScopeSource::Header(name)) if headers::is_reserved(name.as_str()) => {
+            Err(format!("`{text}` uses a reserved header"))
+        }
+        source => Ok(source),
+    };
+    let allowed = "a list of header:NAME, cookie:NAME, authorization, jwt:CLAIM, client-cert, static:VALUE";
+    any(de, allowed, |value| non_empty_list(value, parse))
+}
+
+pub(crate) fn pointers<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Pointer>, D::Error> {
+    let parse = |text: &str| text.parse().map_err(|error| format!("`{text}` can't be ignored: {error}"));
+    any(de, "a list of JSON pointers (RFC 6901), like \"/meta/trace\"", |value| list(value, parse))
+}
+
+pub(crate) fn retry_after<'de, D: Deserializer<'de>>(de: D) -> Result<Duration, D::Error> {
+    any(de, "whole seconds from 0s to 1d", |value| match quantities::duration_in(value, 0, quantities::DAY)? {
+        duration if duration.subsec_nanos() == 0 => Ok(duration),
+        _ => Err("Retry-After does not support fractional seconds".to_owned()),
+    })
+}
+
+pub(crate) fn in_progress_status<'de, D: Deserializer<'de>>(de: D) -> Result<Option<StatusCode>, D::Error> {
+    any(de, "202, 409, 423, 425", |value| match as_integer(value)? {
+        202 => Ok(Some(StatusCode::ACCEPTED)),
+        409 => Ok(Some(StatusCode::CONFLICT)),
+        423 => Ok(Some(StatusCode::LOCKED)),
+        425 => Ok(Some(StatusCode::TOO_EARLY)),
+        code => Err(format!("{code} is not a valid value")),
+    })
+}
+
+pub(crate) fn statuses<'de, D: Deserializer<'de>>(de: D) -> Result<StatusSet, D::Error> {
+    any(de, "a list of status codes from 200 to 599 and classes \"2xx\" to \"5xx\"", |value| {
+        let mut set = StatusSet::default();
+        for item in as_list(value)? {
+            match item {
+                Value::Integer(code) => match u16::try_from(*code) {
+                    Ok(code @ 200..=599) => set.insert(code),
+                    _ => return Err(format!("{code} is not a valid response status")),
+                },
+                Value::String(class) => match class.as_bytes() {
+                    [digit @ b'2'..=b'5', b'x', b'x'] => set.insert_class(u16::from(digit - b'0')),
+                    _ => return Err(format!("`{class}` is not a status class")),
+                },
+                _ => return Err(wrong_type(item, "a number or a string")),
+            }
+        }
+        Ok(set)
+    })
 }

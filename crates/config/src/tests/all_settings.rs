@@ -1,184 +1,157 @@
-//! Properties checked for every setting in the table, so new settings are covered automatically.
+//! Properties of every setting in `defaults.toml`, so new settings are covered automatically.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use toml::Value;
 
 use super::{load_error, load_with};
-use crate::diagnostic::ConfigSource;
-use crate::kind::Kind;
-use crate::merged::{MergedConfig, built_in};
-use crate::raw::RawValue;
-use crate::table::{Level, SETTINGS, Setting};
-use crate::{Environment, LoadedConfig, Purpose, Sources, resolve};
+use crate::layers::{Level, SETTINGS, Setting};
+use crate::overrides::variables;
+use crate::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, is_redis_setting, resolve};
 
-/// Returns a valid value that differs from the default.
-fn sample(setting: &Setting) -> String {
-    match setting.kind {
-        Kind::Duration(..) => "7m".to_owned(),
-        Kind::Seconds(..) => "7s".to_owned(),
-        Kind::Size(..) => "77777".to_owned(),
-        Kind::Count(..) => "77".to_owned(),
-        Kind::Number(numbers) => numbers[1].to_string(),
-        Kind::Bool => (setting.default == Some("false")).to_string(),
-        Kind::Keyword(words) => words[1].to_owned(),
-        Kind::Text | Kind::Namespace => "other".to_owned(),
-        Kind::Path | Kind::PathPrefix | Kind::TypeBase => "/other".to_owned(),
-        Kind::ResponseHeaders => "{ X-Other = \"other, too\", X-Another = \"other\" }".to_owned(),
-        Kind::ProbeUrl => "http://other/{scope}/{key}".to_owned(),
-        Kind::ProbeHeaders => "{ X-Other = \"other\", X-Another = \"env:OTHER\" }".to_owned(),
-        Kind::Address => "127.0.0.1:7777".to_owned(),
-        Kind::File => "other.pem".to_owned(),
-        Kind::ServerName => "other.example".to_owned(),
-        Kind::Upstream => "http://other:7777".to_owned(),
-        Kind::Store => "sqlite:other.db".to_owned(),
-        Kind::Redis => "redis://other".to_owned(),
-        Kind::Secret => "file:other".to_owned(),
-        Kind::Secrets => "file:other,env:ANOTHER".to_owned(),
-        Kind::KeyHeader => "X-Other".to_owned(),
-        Kind::KeyHeaders | Kind::Headers | Kind::FingerprintHeaders => "x-other,x-another".to_owned(),
-        Kind::Pointers => "/other,/another/0".to_owned(),
-        Kind::Scope => "static:other,header:X-Other".to_owned(),
-        Kind::Texts => "other,another".to_owned(),
-        Kind::Jwks => "https://other/jwks".to_owned(),
-        Kind::Statuses => "409,4xx".to_owned(),
-        Kind::Methods => "PUT".to_owned(),
-    }
-}
-
-/// Loads settings without cross-setting validation.
-fn load_isolated(file: &str, environment: Environment) -> Result<LoadedConfig, String> {
+/// Loads settings without validating combinations.
+fn load_isolated(file: &str, environment: Environment) -> LoadedConfig {
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
-    resolve(Some(("oncekey.toml", file)), &sources).map_err(|error| error.to_string())
+    resolve(Some(("oncekey.toml", file)), &sources).expect(file)
 }
 
-/// Returns a file that sets `setting` to `value`, and the position of the value.
-fn file_with(setting: &Setting, level: Level, value: &str) -> (String, String) {
-    let (head, name) = match level {
-        Level::Top | Level::Everywhere => match setting.name.split_once('.') {
-            Some((section, name)) => (format!("# a comment\n[{section}]\n"), name),
-            None => ("# a comment\n\n".to_owned(), setting.name),
-        },
-        Level::Route => ("# a comment\n[defaults]\n".to_owned(), setting.name),
-        Level::RouteOnly => ("# a comment\n[[route]]\n".to_owned(), setting.name),
-    };
-    let line = format!("{name} = ");
-    (format!("{head}{line}{value}\n"), format!("oncekey.toml:3:{}", line.len() + 1))
+/// Returns the allowed values as listed in errors. No setting accepts a float.
+fn allowed(setting: &Setting) -> String {
+    let error = setting.validate(&Value::Float(1.5)).expect_err(setting.name);
+    error.split_once("; allowed: ").expect(&error).1.to_owned()
 }
 
-/// Returns the levels at which `setting` may appear.
-fn levels(setting: &Setting) -> Vec<Level> {
-    match setting.level {
-        Level::Route => vec![Level::Route, Level::RouteOnly],
-        Level::Everywhere => vec![Level::Top, Level::Route, Level::RouteOnly],
-        level => vec![level],
-    }
+/// Returns the limits of a duration, size or count.
+fn limits(setting: &Setting) -> Option<[String; 2]> {
+    let allowed = allowed(setting);
+    let (min, max) = allowed.split_once(" from ")?.1.split_once(" to ")?;
+    (!setting.example.is_array()).then(|| [min.to_owned(), max.to_owned()])
 }
 
-fn qualified_name(setting: &Setting, level: Level) -> String {
-    match level {
-        Level::Top | Level::Everywhere => setting.name.to_owned(),
-        Level::Route => format!("defaults.{}", setting.name),
-        Level::RouteOnly => format!("route.{}", setting.name),
-    }
+fn to_value(text: &str) -> Value {
+    text.parse().unwrap_or_else(|_| text.into())
 }
 
 #[test]
-fn defaults_and_limits_are_valid() {
-    for setting in SETTINGS {
-        assert_eq!(built_in(setting).is_some(), setting.default.is_some(), "{}", setting.name);
-        match setting.kind {
-            Kind::Duration(min, max) | Kind::Seconds(min, max) | Kind::Size(min, max) => {
-                for limit in [min, max] {
-                    assert!(setting.kind.parse(&RawValue::Text(limit.to_owned())).is_ok(), "{}: {limit}", setting.name);
-                }
-            }
-            _ => {}
+fn variables_are_unique() {
+    let names: BTreeSet<_> =
+        Level::Top.settings().chain(Level::Defaults.settings()).map(|setting| setting.name).collect();
+    assert_eq!(variables().len(), names.len());
+}
+
+#[test]
+fn every_field_is_listed_in_defaults_toml() {
+    for setting in SETTINGS.iter() {
+        let prefix = setting.name.trim_end_matches(|c| c != '.');
+        let unknown = Setting { name: format!("{prefix}unknown").leak(), example: true.into(), ..*setting };
+        // Serde lists the fields: "unknown field `unknown`, expected one of `a`, `b`".
+        let error = unknown.validate(&unknown.example).expect_err(unknown.name);
+        for field in error.split('`').skip(3).step_by(2) {
+            let mut keys = SETTINGS.iter().filter_map(|listed| listed.name.strip_prefix(prefix)?.split('.').next());
+            assert!(keys.any(|key| key == field), "{prefix}{field} is missing");
         }
     }
 }
 
 #[test]
-fn names_and_variables_are_unique() {
-    let mut names = BTreeSet::new();
-    let mut variables = BTreeSet::new();
-    for setting in SETTINGS {
-        assert!(names.insert(setting.name), "{}", setting.name);
-        if let Some(variable) = setting.variable() {
-            assert!(variables.insert(variable.clone()), "{variable}");
-        }
+fn every_setting_is_read_from_the_environment() {
+    for (variable, setting) in variables() {
+        let environment = |text: &str| Environment::from([(variable.as_str(), text)]);
+        let text = setting.example.as_str().map_or_else(|| setting.example.to_string(), str::to_owned);
+        let merged = load_isolated("", environment(&text)).merged;
+        let layer = if setting.level == Level::Top { merged.top } else { merged.defaults };
+        assert_eq!(layer.0[setting.name].value, setting.example, "{variable}");
+        assert_eq!(layer.0[setting.name].source, ConfigSource::Environment(variable.clone()));
+
+        let invalid = if setting.example.is_str() { "" } else { "[1.5]" };
+        let error = load_with("", environment(invalid), Vec::new()).expect_err(&variable);
+        assert!(error.starts_with(&format!("environment {variable}: {}: ", setting.name)), "{error}");
+        assert!(error.ends_with(&allowed(setting)) || text.starts_with("env:"), "{error}");
     }
 }
 
 #[test]
-fn every_setting_loads_from_environment() {
-    for setting in SETTINGS {
-        let Some(variable) = setting.variable() else { continue };
-        let text = sample(setting);
-        let environment = Environment::from([(variable.as_str(), text.as_str())]);
-        let mut loaded = load_isolated("", environment).expect(setting.name);
-        let entry = &loaded.merged.layer_mut(setting)[setting.name];
-        let expected = setting.kind.parse(&setting.kind.raw_value(&text)).expect(setting.name);
-        assert_eq!(entry.value, expected, "{}", setting.name);
-        assert_ne!(Some(&entry.value), built_in(setting).map(|built_in| built_in.value).as_ref(), "{}", setting.name);
-        assert_eq!(entry.source, ConfigSource::Environment(variable), "{}", setting.name);
-    }
-}
-
-#[test]
-fn every_setting_loads_from_file() {
-    for setting in SETTINGS {
-        for level in levels(setting) {
-            let raw = setting.kind.raw_value(&sample(setting));
-            let (text, position) = file_with(setting, level, &raw.to_string());
-            let loaded = load_isolated(&text, Environment::default()).expect(&text);
-            let MergedConfig { top, defaults, routes } = &loaded.merged;
+fn every_setting_is_read_from_the_file() {
+    for (level, heading) in [(Level::Top, ""), (Level::Defaults, "[defaults]"), (Level::Route, "[[route]]")] {
+        for setting @ Setting { name, example, .. } in level.settings() {
+            let position = format!("oncekey.toml:2:{}", name.len() + 4);
+            let merged = load_isolated(&format!("{heading}\n{name} = {example}"), Environment::default()).merged;
             let layer = match level {
-                Level::Top | Level::Everywhere => top,
-                Level::Route => defaults,
-                Level::RouteOnly => &routes[0].overrides,
+                Level::Top => &merged.top,
+                Level::Defaults => &merged.defaults,
+                Level::Route => &merged.routes[0].overrides,
             };
-            assert_eq!(layer[setting.name].raw, raw, "{text}");
-            assert_eq!(layer[setting.name].source.to_string(), position, "{text}");
+            assert_eq!(&layer.0[name].value, example, "{name}");
+            assert_eq!(layer.source(name).to_string(), position, "{name}");
+
+            let error = load_error(&format!("{heading}\n{name} = 1.5"));
+            assert!(error.starts_with(&format!("{position}: {}: ", level.qualify(name))), "{error}");
+            assert!(error.ends_with(&allowed(setting)), "{error}");
         }
     }
 }
 
 #[test]
-fn every_setting_reports_invalid_values() {
-    for setting in SETTINGS {
-        for level in levels(setting) {
-            let (text, position) = file_with(setting, level, "1.5");
-            let error = load_error(&text);
-            assert!(error.starts_with(&format!("{position}: {}: ", qualified_name(setting, level))), "{error}");
-            assert!(error.ends_with(&format!("; allowed: {}", setting.kind.allowed())), "{error}");
-        }
-        if let Some(variable) = setting.variable() {
-            // These kinds accept almost any string, so use an empty one as the invalid value.
-            let is_free_form =
-                matches!(setting.kind, Kind::File | Kind::Namespace | Kind::Secret | Kind::Text | Kind::Texts);
-            let invalid = if is_free_form { "" } else { "b{d" };
-            let error =
-                load_with("", Environment::from([(variable.as_str(), invalid)]), Vec::new()).expect_err(setting.name);
-            assert!(error.starts_with(&format!("environment {variable}: {}: ", setting.name)), "{error}");
-            assert!(error.contains("; allowed: ") || matches!(setting.kind, Kind::Secret), "{error}");
+fn ranges_are_inclusive_and_enforced() {
+    for setting in SETTINGS.iter() {
+        for (limit, step) in limits(setting).into_iter().flatten().zip([-1, 1]) {
+            setting.validate(&to_value(&limit)).expect(setting.name);
+            let (number, unit) = limit.split_at(limit.find(char::is_alphabetic).unwrap_or(limit.len()));
+            let outside = format!("{}{unit}", number.parse::<i64>().unwrap() + step);
+            let error = setting.validate(&to_value(&outside)).expect_err(setting.name);
+            assert!(error.contains(" is out of range; ") || (outside.starts_with('-') && !unit.is_empty()), "{error}");
         }
     }
 }
 
 #[test]
-fn out_of_range_numbers_are_rejected() {
-    for setting in SETTINGS {
-        let invalid: &[&str] = match setting.kind {
-            Kind::Duration("0s", _) | Kind::Seconds(..) => &["\"9999d\""],
-            Kind::Duration(..) => &["\"0s\"", "\"9999d\""],
-            Kind::Size("0B", _) => &["-1", "\"9999GiB\""],
-            Kind::Size(..) => &["0", "\"9999GiB\""],
-            Kind::Count(0, _) => &["-1", "999_999_999"],
-            Kind::Count(..) => &["0", "999_999_999"],
-            _ => continue,
-        };
-        for value in invalid {
-            let (text, _) = file_with(setting, setting.level, value);
-            assert!(load_error(&text).contains(" is out of range; allowed: "), "{text}");
+fn every_quantity_changes_the_config() {
+    let load = |line: &str| {
+        let file = format!("jwt.jwks = 'file:keys'\ndefaults.on_unknown = 'probe'\n{line}");
+        format!("{:?}", load_isolated(&file, Environment::default()).config)
+    };
+    let unchanged = load("");
+    for setting in SETTINGS.iter() {
+        let Some([_, max]) = limits(setting) else { continue };
+        let line = format!("{} = {}", setting.level.qualify(setting.name), to_value(&max));
+        assert_ne!(load(&line), unchanged, "{line}");
+    }
+}
+
+#[test]
+fn declared_values_reach_the_matching_store() {
+    for setting in SETTINGS.iter() {
+        let Some(name) = setting.name.strip_prefix("declare.") else { continue };
+        for word in allowed(setting).split(", ") {
+            let config = load_isolated(&format!("declare.{name} = '{word}'"), Environment::default()).config;
+            let value = config.store.declared[name];
+            assert_eq!(value, word);
+            let postgres = oncekey_store_postgres::DeclaredSettings::default().set(name, value);
+            let redis = oncekey_store_redis::DeclaredSettings::default().declare(name, value);
+            assert_eq!(postgres.is_ok(), !is_redis_setting(name), "{name} = {value}");
+            assert_eq!(redis.is_ok(), is_redis_setting(name), "{name} = {value}");
+        }
+    }
+}
+
+#[test]
+fn reference_lists_every_setting_with_its_default_and_range() {
+    let reference = include_str!("../../../../docs/configuration.md");
+    let rows: BTreeMap<_, _> =
+        reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")).collect();
+    // Reversed, so that a name at two levels maps to its top-level entry, which has the default.
+    let settings: BTreeMap<_, _> = SETTINGS.iter().rev().map(|setting| (setting.name, setting)).collect();
+    assert_eq!(rows.keys().collect::<Vec<_>>(), settings.keys().collect::<Vec<_>>());
+    for (name, setting) in settings {
+        let cells: Vec<_> = rows[name].split(" | ").map(|cell| cell.replace('`', "")).collect();
+        let default = if setting.has_default { setting.example.to_string() } else { "unset".to_owned() };
+        assert_eq!(cells[0], default, "default of {name}");
+        let allowed = allowed(setting);
+        let is_keyword_list = !allowed.replace(", ", "").contains([' ', ':']);
+        if let Some([min, max]) = limits(setting) {
+            assert_eq!(cells[1].trim_start_matches("whole seconds from "), format!("{min} to {max}"), "{name}");
+        } else if is_keyword_list {
+            assert_eq!(cells[1], allowed, "{name}");
         }
     }
 }

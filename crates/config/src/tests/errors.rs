@@ -22,7 +22,7 @@ const CASES: &[(&str, &str)] = &[
     ("[route]\npath = \"/\"", "oncekey.toml:1:2: route: expected an array of tables: [[route]]"),
     ("route = [1]", "oncekey.toml:1:10: route: expected a table: [[route]]"),
     ("defaults = 1", "oncekey.toml:1:12: defaults: expected a table: [defaults]"),
-    ("admin = \"127.0.0.1:1\"", "oncekey.toml:1:9: admin: expected a table, not a string"),
+    ("admin = \"127.0.0.1:1\"", "oncekey.toml:1:9: admin: expected a table; allowed in it: listen, token, read_token"),
     ("[tls]\nkeys = 1", "oncekey.toml:2:1: tls.keys: no such setting; did you mean `key`?"),
     (
         "[encryption]\nkeys = []",
@@ -36,7 +36,10 @@ const CASES: &[(&str, &str)] = &[
         "[declare]\nstandbys = \"sync\"",
         "oncekey.toml:2:12: declare.standbys: `sync` is not a valid value; allowed: none, synchronous, asynchronous",
     ),
-    ("[defaults]\nfingerprint = []", "oncekey.toml:2:15: defaults.fingerprint: expected a table, not a list"),
+    (
+        "[defaults]\nfingerprint = []",
+        "oncekey.toml:2:15: defaults.fingerprint: expected a table; allowed in it: ignore, headers",
+    ),
     (
         "[jwt]\njwks = \"http://issuer.example/jwks\"",
         "oncekey.toml:2:8: jwt.jwks: http:// is only allowed for loopback addresses, because keys replaced in transit could forge any scope; allowed: file:PATH, https://HOST/PATH, or http:// on loopback",
@@ -92,12 +95,9 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "max_buffered = \"1MB/s\"",
-        "oncekey.toml:1:16: max_buffered: `MB/s` is not a size unit; units are B, KB, MB, GB, KiB, MiB and GiB; allowed: a size from 64KiB to 1024GiB",
+        "oncekey.toml:1:16: max_buffered: `1MB/s` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB; allowed: a size from 64KiB to 1024GiB",
     ),
-    (
-        "max_inflight = 99999999999999999999",
-        "oncekey.toml:1:16: max_inflight: expected a whole number, not a number that is too large; allowed: a whole number from 1 to 1000000",
-    ),
+    ("max_inflight = 99999999999999999999", "oncekey.toml:1:16: max_inflight: the number is too large"),
     (
         "auto_migrate = \"true\"",
         "oncekey.toml:1:16: auto_migrate: expected true or false, not a string; allowed: true, false",
@@ -181,7 +181,7 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "namespace = \"a b\"",
-        "oncekey.toml:1:13: namespace: a namespace must be 1 to 64 characters from A-Z a-z 0-9 . _ -; allowed: 1 to 64 characters out of A-Z a-z 0-9 . _ -",
+        "oncekey.toml:1:13: namespace: invalid namespace; allowed: 1 to 64 characters out of A-Z a-z 0-9 . _ -",
     ),
     (
         "[admin]\ntoken = \"s3cret\"",
@@ -361,6 +361,10 @@ fn errors_never_include_secrets() {
         "store = \"postgres://me:s3cret@db:x/x\"",
         "store = \"postgres://me:s3cret@db/x?sslmode=s3cret\"",
         "store = \"s3cret\"",
+        "admin = 's3cret'",
+        "encryption.keys = 's3cret'",
+        "defaults.probe_headers = 'Authorization: s3cret'",
+        "defaults.probe_headers.Authorization = 's3cret'",
         "upstream = \"http://me:s3cret@api\"",
         "upstream = \"https://me:s3cret@api\"",
         "[admin]\ntoken = \"s3cret\"",

@@ -1,7 +1,7 @@
 //! The output of `check-config` parses back to the same configuration.
 
 use super::{load_file, load_with};
-use crate::table::{Level, SETTINGS, Setting};
+use crate::overrides::variables;
 use crate::{Environment, Flag};
 
 /// The example file from the documentation.
@@ -94,12 +94,7 @@ fn example_matches_defaults_plus_one_route() {
     let example = load_file(EXAMPLE).expect("valid config");
     let built_in =
         load_file("[[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n").expect("valid config");
-    let without_token = |config: &crate::config::Config| {
-        let mut config = config.clone();
-        config.admin.token = None;
-        format!("{config:?}")
-    };
-    assert_eq!(without_token(&example.config), without_token(&built_in.config));
+    assert_eq!(format!("{:?}", example.config), format!("{:?}", built_in.config));
     assert!(example.warnings.is_empty());
 }
 
@@ -107,8 +102,7 @@ fn example_matches_defaults_plus_one_route() {
 fn unset_settings_are_printed() {
     let output = load_file("").expect("valid config").to_toml();
     let printed = output.lines().filter(|line| line.contains(" = ") || line.contains(" is not set ")).count();
-    let printable = |setting: &&Setting| setting.level != Level::RouteOnly;
-    assert_eq!(printed, SETTINGS.iter().filter(printable).count(), "{output}");
+    assert_eq!(printed, variables().len(), "{output}");
 }
 
 #[test]
@@ -123,8 +117,10 @@ fn every_line_shows_its_source() {
 
 #[test]
 fn store_password_is_never_printed() {
-    let output =
-        load_file("store = \"postgres://me:s3cret@db,other:5433/x?password=s3cret\"").expect("valid config").to_toml();
+    let text = "store = 'postgres://me:s3cret@db,other:5433/x?password=s3cret'\nfast = 'redis://me:s3cret@cache'";
+    let loaded = load_file(text).expect("valid config");
+    let output = loaded.to_toml();
     assert!(output.contains("store = \"postgres://db:5432,other:5433/x\""), "{output}");
     assert!(!output.contains("s3cret") && !output.contains("me:"), "{output}");
+    assert!(!format!("{loaded:?}").contains("s3cret"));
 }

@@ -1,14 +1,20 @@
-//! URL templates for probes.
+//! URL templates and headers for probes.
 //!
 //! Substituted values are fully percent-encoded, so they cannot change the structure of the URL. A
 //! `.` or `..` segment cannot be escaped, so an operation that would produce one is not probed.
 
 use std::fmt;
-use std::fmt::Write as _;
 use std::str::FromStr;
 
+use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::Identity;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Url;
+
+use crate::{Environment, SecretRef};
+
+/// Everything except the unreserved characters of RFC 3986.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Applies to the template; an expanded URL may be longer.
 const MAX_TEMPLATE_BYTES: usize = 2048;
@@ -35,9 +41,9 @@ impl ProbeUrl {
         for part in &self.parts {
             match part {
                 Part::Literal(literal) => text.push_str(literal),
-                Part::Scope => encode(identity.scope().value(), &mut text),
-                Part::Key => encode(identity.key().as_str(), &mut text),
-                Part::OperationId => encode(&identity.id().to_string(), &mut text),
+                Part::Scope => text.extend(utf8_percent_encode(identity.scope().value(), ESCAPED)),
+                Part::Key => text.extend(utf8_percent_encode(identity.key().as_str(), ESCAPED)),
+                Part::OperationId => text.extend(utf8_percent_encode(&identity.id().to_string(), ESCAPED)),
             }
         }
         parse_verbatim(&text)
@@ -51,17 +57,6 @@ impl ProbeUrl {
     /// Returns whether the URL uses TLS.
     pub fn is_secure(&self) -> bool {
         self.text.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
-    }
-}
-
-/// Percent-encodes everything except the unreserved characters of RFC 3986.
-fn encode(value: &str, text: &mut String) {
-    for byte in value.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            text.push(char::from(byte));
-        } else {
-            let _ = write!(text, "%{byte:02X}"); // writing to a String cannot fail
-        }
     }
 }
 
@@ -124,6 +119,41 @@ fn parse_template(text: &str) -> Result<Vec<Part>, String> {
 impl fmt::Display for ProbeUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
+    }
+}
+
+/// The source of a header value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum HeaderSource {
+    /// A value written in the configuration.
+    Literal(HeaderValue),
+    /// A reference to a secret.
+    Secret(SecretRef),
+}
+
+/// The configured probe headers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProbeHeaders(pub(crate) Vec<(HeaderName, HeaderSource)>);
+
+impl ProbeHeaders {
+    /// Reads the secrets and returns the complete headers. Errors never include secret values.
+    pub(crate) fn resolve(&self, environment: &Environment) -> Result<HeaderMap, String> {
+        let mut headers = HeaderMap::new();
+        for (name, source) in &self.0 {
+            let value = match source {
+                HeaderSource::Literal(value) => value.clone(),
+                HeaderSource::Secret(secret_ref) => {
+                    let secret =
+                        secret_ref.read_header_value(environment).map_err(|reason| format!("`{name}`: {reason}"))?;
+                    let mut value = HeaderValue::from_str(secret.expose())
+                        .map_err(|_| format!("`{name}`: invalid header value"))?;
+                    value.set_sensitive(true);
+                    value
+                }
+            };
+            headers.insert(name.clone(), value);
+        }
+        Ok(headers)
     }
 }
 

@@ -1,0 +1,190 @@
+//! Converts deserialized settings into a [`Config`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use http::HeaderMap;
+use oncekey_core::Recipe;
+use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, Timing};
+use oncekey_core::problem::ProblemFormat;
+use oncekey_tower::{RequestRules, ResponseOptions, Route, Routes};
+
+use crate::layers::MergedConfig;
+use crate::settings::{FastMode, KeyPolicy, RouteSettings, Settings, UnknownPolicy};
+use crate::{
+    AdminConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, FastConfig, JwtConfig, Limits, ProbeConfig,
+    RouteConfig, ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig,
+};
+
+/// Builds the configuration. Fails if the routes conflict.
+pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
+    let top: Settings = merged.top.deserialize();
+    let defaults: RouteSettings = merged.defaults.deserialize();
+    let routes: Vec<_> = merged.routes.iter().map(|section| route(&top, merged.route_settings(section))).collect();
+    check_conflicts(&routes, merged)?;
+    Ok(Config {
+        listen: top.listen,
+        store: store(&top),
+        response_options: response_options(&top, &defaults),
+        retry_after: defaults.retry_after,
+        operations_path: top.operations_path,
+        server: ServerConfig {
+            max_connections: top.max_connections.0 as usize,
+            max_streams: top.max_streams.0,
+            max_header_bytes: top.max_header_bytes.0.try_into().expect("the limit is 1MiB"),
+            max_headers: top.max_headers.0 as usize,
+            head_timeout: top.head_timeout.0,
+            body_timeout: top.body_timeout.0,
+            write_timeout: top.write_timeout.0,
+            idle_timeout: top.idle_timeout.0,
+        },
+        tls: top.tls.cert.zip(top.tls.key).map(|(cert, key)| TlsConfig { cert, key, client_ca: top.client_cert.ca }),
+        upstream: UpstreamConfig {
+            tls: top.upstream.secure.then(|| UpstreamTlsConfig {
+                ca: top.upstream_tls.ca,
+                cert: top.upstream_tls.cert,
+                key: top.upstream_tls.key,
+                server_name: top.upstream_tls.server_name.unwrap_or_else(|| top.upstream.host.clone()),
+            }),
+            url: top.upstream,
+            http: top.upstream_http.0,
+            max_idle: top.upstream_idle.0,
+            connect_timeout: defaults.connect_timeout.0,
+        },
+        admin: AdminConfig { listen: top.admin.listen, token: top.admin.token, read_token: top.admin.read_token },
+        sweep: SweepConfig { interval: top.sweep.every.0, batch: top.sweep.batch.0 },
+        limits: Limits {
+            inflight: top.max_inflight.0 as usize,
+            buffered: top.max_buffered.0,
+            waiters: top.max_waiters_all.0 as usize,
+            records_per_scope: top.max_records_per_scope.0.into(),
+            workers: top.async_workers.0 as usize,
+        },
+        drain: DrainConfig { delay: top.drain_delay.0, timeout: top.drain.0 },
+        jwt: top.jwt.jwks.map(|jwks| JwtConfig {
+            jwks,
+            issuer: top.jwt.issuer,
+            audience: top.jwt.audience,
+            leeway: top.jwt.leeway.0,
+        }),
+        routes,
+    })
+}
+
+fn store(top: &Settings) -> StoreConfig {
+    StoreConfig {
+        url: top.store.clone(),
+        namespace: top.namespace.clone(),
+        fast: top.fast.clone().map(|url| FastConfig { url, lock_mode: top.fast_mode.0 == FastMode::Lock }),
+        lease: top.lease.0,
+        timeout: top.store_timeout.0,
+        connections: top.store_connections.0,
+        wait_replicas: top.wait_replicas.0,
+        declared: declared(top),
+        encryption: (!top.encryption.keys.is_empty()).then(|| EncryptionConfig {
+            key_refs: top.encryption.keys.clone(),
+            keys: None,
+            plaintext: top.encryption.unencrypted.0,
+        }),
+        start_timeout: top.start_timeout.0,
+        auto_migrate: top.auto_migrate,
+        record_retry: top.record_retry.0,
+        cache_for: top.cache_for.0,
+    }
+}
+
+fn declared(top: &Settings) -> BTreeMap<&'static str, &'static str> {
+    let settings = [
+        ("fsync", top.declare.fsync),
+        ("full_page_writes", top.declare.full_page_writes),
+        ("synchronous_commit", top.declare.synchronous_commit),
+        ("standbys", top.declare.standbys),
+        ("maxmemory_policy", top.declare.maxmemory_policy),
+        ("appendonly", top.declare.appendonly),
+        ("appendfsync", top.declare.appendfsync),
+    ];
+    settings.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// The router only validates a whole set, so this adds routes one at a time to find the one to report.
+fn check_conflicts(routes: &[RouteConfig], merged: &MergedConfig) -> Result<(), Diagnostic> {
+    let check = |routes: &[RouteConfig]| Routes::new(routes.iter().map(|config| config.route.clone()).collect());
+    if check(routes).is_ok() {
+        return Ok(());
+    }
+    for (index, section) in merged.routes.iter().enumerate() {
+        let entry = section.overrides.get("path").or_else(|| section.overrides.get("methods"));
+        let source = entry.map_or(&section.source, |entry| &entry.source);
+        check(&routes[..=index]).map_err(|error| Diagnostic::new(source, "route", error.to_string()))?;
+    }
+    Ok(())
+}
+
+fn route(top: &Settings, settings: RouteSettings) -> RouteConfig {
+    let recipe = Recipe::new(&settings.fingerprint.headers).expect("the headers were validated");
+    let route = Route {
+        policy: Arc::new(policy(&settings)),
+        response_options: response_options(top, &settings),
+        methods: settings.methods,
+        path: settings.path,
+        rules: RequestRules {
+            key_required: settings.key.0 == KeyPolicy::Required,
+            key_header: settings.key_header,
+            key_format: settings.key_format.0,
+            scope: Vec::new(),
+            recipe: recipe.with_ignored(settings.fingerprint.ignore),
+            max_request: settings.max_request.0,
+            forward_key_as: settings.forward_key_as,
+        },
+        probe: None,
+        transactions: None,
+        mode: settings.mode.0,
+        async_mode: settings.async_mode.0,
+    };
+    let probe_url = settings.probe_url.filter(|_| settings.on_unknown.0 == UnknownPolicy::Probe);
+    let probe =
+        probe_url.map(|url| ProbeConfig { url, headers: settings.probe_headers, resolved_headers: HeaderMap::new() });
+    RouteConfig { route, scope: settings.scope, probe, require: settings.require.map(|level| level.0) }
+}
+
+pub(crate) fn policy(route: &RouteSettings) -> Policy {
+    Policy {
+        route: route.path.as_deref().unwrap_or("*").into(),
+        timing: Timing {
+            ttl: route.ttl.0,
+            unknown_ttl: route.unknown_ttl.0,
+            wait: route.wait.0,
+            retry_after: route.retry_after,
+            answer_timeout: route.answer_timeout.0,
+            upstream_timeout: route.upstream_timeout.0,
+            connect_timeout: route.connect_timeout.0,
+            record_timeout: route.record_timeout.0,
+        },
+        recording: RecordingPolicy {
+            retry_status: route.retry_status.clone(),
+            unknown_status: route.unknown_status.clone(),
+            max_response: route.max_response.0,
+            stream: route.stream,
+            store_set_cookie: route.store_set_cookie,
+            drop_headers: route.drop_headers.clone(),
+            trust_outcome: route.trust_outcome,
+        },
+        max_waiters: route.max_waiters.0 as usize,
+        on_store_error: route.on_store_error.0,
+        on_unknown: match route.on_unknown.0 {
+            UnknownPolicy::Hold => OnUnknown::Hold,
+            UnknownPolicy::Retry => OnUnknown::Retry,
+            UnknownPolicy::Probe => {
+                OnUnknown::Probe { settle: route.probe_settle.map_or(route.upstream_timeout.0, |settle| settle.0) }
+            }
+        },
+        max_attempts: route.max_attempts.0,
+    }
+}
+
+fn response_options(top: &Settings, route: &RouteSettings) -> ResponseOptions {
+    let mut style = ProblemFormat::new(top.profile.0);
+    style.in_progress = route.in_progress_status.unwrap_or(style.in_progress);
+    style.type_base.clone_from(route.problem_type_base.as_ref().unwrap_or(&top.problem_type_base));
+    ResponseOptions { style, headers: route.answer_headers.clone() }
+}

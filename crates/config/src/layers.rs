@@ -1,0 +1,179 @@
+//! Setting values as written, with their sources, before they are deserialized.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::LazyLock;
+
+use serde::de::DeserializeOwned;
+use toml::Value;
+
+use crate::diagnostic::{ConfigSource, Diagnostic};
+use crate::settings::{RouteSettings, Settings};
+
+/// The settings listed in `defaults.toml`, in order.
+pub(crate) static SETTINGS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
+    let mut settings = Vec::new();
+    let mut level = Level::Top;
+    for line in include_str!("defaults.toml").lines().filter(|line| !line.starts_with("# ")) {
+        if let Some((name, value)) = line.trim_start_matches('#').split_once(" = ") {
+            let example = value.parse().expect("defaults.toml is valid");
+            settings.push(Setting { name, level, example, has_default: !line.starts_with('#') });
+        } else if line == "[defaults]" {
+            level = Level::Defaults;
+        } else if line == "[[route]]" {
+            level = Level::Route;
+        }
+    }
+    settings
+});
+
+/// A part of the configuration file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Level {
+    /// The top level, including sections such as `[admin]`.
+    Top,
+    Defaults,
+    Route,
+}
+
+impl Level {
+    /// Returns the settings allowed at this level. A route can override everything in `[defaults]`.
+    pub(crate) fn settings(self) -> impl Iterator<Item = &'static Setting> {
+        SETTINGS
+            .iter()
+            .filter(move |setting| setting.level == self || (self == Self::Route && setting.level == Self::Defaults))
+    }
+
+    pub(crate) fn find(self, name: &str) -> Option<&'static Setting> {
+        self.settings().find(|setting| setting.name == name)
+    }
+
+    /// Returns the name to use in diagnostics.
+    pub(crate) fn qualify(self, name: &str) -> String {
+        match self {
+            Self::Top => name.to_owned(),
+            Self::Defaults => format!("defaults.{name}"),
+            Self::Route => format!("route.{name}"),
+        }
+    }
+}
+
+pub(crate) struct Setting {
+    /// The dotted name, such as `admin.listen`.
+    pub(crate) name: &'static str,
+    pub(crate) level: Level,
+    /// A valid value. This is the default if `has_default` is true.
+    pub(crate) example: Value,
+    pub(crate) has_default: bool,
+}
+
+impl Setting {
+    /// Deserializes `value` with all other settings at their defaults.
+    ///
+    /// Serde stops at the first error. Validating one value at a time finds every error, including
+    /// those in values that are overridden later.
+    pub(crate) fn validate(&self, value: &Value) -> Result<(), String> {
+        let mut layer = Layer::built_in(if self.level == Level::Top { Level::Top } else { Level::Route });
+        layer.set(self.name, value.clone(), ConfigSource::Default);
+        match self.level {
+            Level::Top => layer.try_deserialize::<Settings>().map(drop),
+            Level::Defaults | Level::Route => layer.try_deserialize::<RouteSettings>().map(drop),
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub(crate) value: Value,
+    pub(crate) source: ConfigSource,
+}
+
+impl fmt::Debug for Entry {
+    /// Omits the value, because a store URL may contain a password.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Entry").field("source", &self.source).finish_non_exhaustive()
+    }
+}
+
+/// Validated values by setting name.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Layer(pub(crate) BTreeMap<&'static str, Entry>);
+
+impl Layer {
+    fn built_in(level: Level) -> Self {
+        let mut layer = Self::default();
+        for setting in level.settings().filter(|setting| setting.has_default) {
+            layer.set(setting.name, setting.example.clone(), ConfigSource::Default);
+        }
+        layer
+    }
+
+    pub(crate) fn set(&mut self, name: &'static str, value: Value, source: ConfigSource) {
+        self.0.insert(name, Entry { value, source });
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Option<&Entry> {
+        self.0.get(name)
+    }
+
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
+    pub(crate) fn source(&self, name: &str) -> &ConfigSource {
+        self.get(name).map_or(&ConfigSource::Default, |entry| &entry.source)
+    }
+
+    pub(crate) fn deserialize<T: DeserializeOwned>(&self) -> T {
+        self.try_deserialize().expect("each value was validated")
+    }
+
+    /// Goes through TOML text, so that the parser turns dotted names into nested tables.
+    fn try_deserialize<T: DeserializeOwned>(&self) -> Result<T, String> {
+        let lines: Vec<_> = self.0.iter().map(|(name, entry)| format!("{name} = {}", entry.value)).collect();
+        toml::from_str(&lines.join("\n")).map_err(|error| error.message().to_owned())
+    }
+}
+
+/// The values from all sources, merged in order of precedence.
+#[derive(Clone, Debug)]
+pub(crate) struct MergedConfig {
+    pub(crate) top: Layer,
+    pub(crate) defaults: Layer,
+    /// Never empty. Without a `[[route]]` table, one implicit route protects every path.
+    pub(crate) routes: Vec<RouteSection>,
+}
+
+/// One `[[route]]` table.
+#[derive(Clone, Debug)]
+pub(crate) struct RouteSection {
+    pub(crate) source: ConfigSource,
+    pub(crate) overrides: Layer,
+}
+
+impl MergedConfig {
+    pub(crate) fn built_in() -> Self {
+        let route = RouteSection { source: ConfigSource::Default, overrides: Layer::default() };
+        Self { top: Layer::built_in(Level::Top), defaults: Layer::built_in(Level::Route), routes: vec![route] }
+    }
+
+    pub(crate) fn route_settings(&self, route: &RouteSection) -> RouteSettings {
+        let mut layer = self.defaults.clone();
+        layer.0.extend(route.overrides.0.clone());
+        layer.deserialize()
+    }
+
+    /// Returns a diagnostic that points at the source of a top-level setting.
+    pub(crate) fn diagnostic(&self, name: &str, message: impl Into<String>) -> Diagnostic {
+        Diagnostic::new(self.top.source(name), name, message)
+    }
+
+    /// Returns a diagnostic that points at the route, or at `[defaults]` if the value was set there.
+    pub(crate) fn route_diagnostic(&self, route: &RouteSection, name: &str, message: impl Into<String>) -> Diagnostic {
+        if route.overrides.contains(name) || *self.defaults.source(name) == ConfigSource::Default {
+            Diagnostic::new(route.overrides.source(name), Level::Route.qualify(name), message)
+        } else {
+            Diagnostic::new(self.defaults.source(name), Level::Defaults.qualify(name), message)
+        }
+    }
+}

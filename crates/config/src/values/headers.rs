@@ -1,0 +1,113 @@
+//! Deserializers for header names and header tables.
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use oncekey_core::Recipe;
+use serde::Deserializer;
+use toml::Value;
+
+use super::{any, as_str, list, string, wrong_type};
+use crate::probe::{HeaderSource, ProbeHeaders};
+
+fn is_framing(name: &str) -> bool {
+    matches!(name, "connection" | "keep-alive" | "proxy-connection" | "upgrade")
+        || matches!(name, "content-length" | "content-type" | "te" | "trailer" | "transfer-encoding")
+}
+
+fn is_credential(name: &str) -> bool {
+    matches!(name, "authorization" | "cookie" | "proxy-authorization")
+}
+
+/// Returns whether a request header is unsuitable for a key or scope. `name` must be in lower case.
+pub(super) fn is_reserved(name: &str) -> bool {
+    is_framing(name) || is_credential(name) || matches!(name, "expect" | "host")
+}
+
+/// Adds the headers that the gateway sets on upstream requests.
+fn is_reserved_upstream(name: &str) -> bool {
+    is_reserved(name)
+        || matches!(name, "accept-encoding" | "via")
+        || name.starts_with("oncekey-")
+        || name.starts_with("x-forwarded-")
+}
+
+fn is_reserved_in_response(name: &str) -> bool {
+    is_framing(name)
+        || name.starts_with("oncekey-")
+        || matches!(name, "cache-control" | "content-encoding" | "date" | "location" | "via" | "www-authenticate")
+        || matches!(name, "idempotency-key" | "idempotent-replayed" | "preference-applied" | "retry-after")
+}
+
+fn parse_name(text: &str) -> Result<HeaderName, String> {
+    text.parse().map_err(|_| format!("`{text}` is not a valid header name"))
+}
+
+fn parse_unreserved(text: &str, is_reserved: fn(&str) -> bool) -> Result<HeaderName, String> {
+    let name = parse_name(text)?;
+    if is_reserved(name.as_str()) { Err(format!("`{text}` is a reserved header")) } else { Ok(name) }
+}
+
+fn parse_value(name: &str, text: &str) -> Result<HeaderValue, String> {
+    let is_visible = !text.is_empty() && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
+    let value = text.parse().ok().filter(|_| is_visible);
+    value.ok_or_else(|| format!("`{name}` needs a value of visible ASCII characters"))
+}
+
+/// Parses each name and value in a table of strings.
+fn table<T>(value: &Value, parse: impl Fn(&str, &str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    let entries = value.as_table().ok_or_else(|| wrong_type(value, "a table"))?.iter();
+    entries.map(|(name, value)| parse(name, as_str(value).map_err(|error| format!("`{name}`: {error}"))?)).collect()
+}
+
+pub(crate) fn key<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderName, D::Error> {
+    string(de, "a header name, except framing and credential headers", |text| parse_unreserved(text, is_reserved))
+}
+
+pub(crate) fn names<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
+    any(de, "a list of header names", |value| list(value, parse_name))
+}
+
+pub(crate) fn forwarded<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
+    let parse = |text: &str| parse_unreserved(text, is_reserved_upstream);
+    any(de, "a list of header names, except framing and credential headers", |value| list(value, parse))
+}
+
+pub(crate) fn fingerprinted<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
+    any(de, "a list of header names, without Authorization", |value| {
+        let names = list(value, parse_name)?;
+        Recipe::new(&names).map_err(|error| error.to_string())?;
+        Ok(names)
+    })
+}
+
+/// Accepts a table, or a list of `"NAME: VALUE"` lines in which names may repeat.
+pub(crate) fn response<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderMap, D::Error> {
+    let parse =
+        |name: &str, text: &str| Ok((parse_unreserved(name, is_reserved_in_response)?, parse_value(name, text)?));
+    let parse_line = |line: &str| {
+        let (name, text) = line.split_once(':').ok_or_else(|| format!("`{line}` has no colon"))?;
+        parse(name, text.trim())
+    };
+    let allowed = "a table of header names and values, or a list of \"NAME: VALUE\", except headers that oncekey sets";
+    let headers = any(de, allowed, |value| match value {
+        Value::Table(_) => table(value, parse),
+        Value::Array(_) => list(value, parse_line),
+        _ => Err(wrong_type(value, "a table or a list")),
+    });
+    headers.map(HeaderMap::from_iter)
+}
+
+/// Accepts credential headers only as secret references.
+pub(crate) fn probe<'de, D: Deserializer<'de>>(de: D) -> Result<ProbeHeaders, D::Error> {
+    let parse = |name: &str, text: &str| {
+        let header =
+            parse_unreserved(name, |name| name == "accept-encoding" || (is_reserved(name) && !is_credential(name)))?;
+        let source = if text.starts_with("env:") || text.starts_with("file:") || is_credential(header.as_str()) {
+            HeaderSource::Secret(text.parse().map_err(|error| format!("`{name}`: {error}"))?)
+        } else {
+            HeaderSource::Literal(parse_value(name, text)?)
+        };
+        Ok((header, source))
+    };
+    let allowed = "a table of header names and values; a value may be env:NAME or file:PATH";
+    any(de, allowed, |value| table(value, parse)).map(ProbeHeaders)
+}
