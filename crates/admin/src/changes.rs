@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use oncekey_core::{RecordId, RecordedResponse, State};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, Cursor, Filter, MAX_ADMIN_BATCH, Operator, Store, StoreError,
+    ActionResult, AdminAction, AdminCommand, Cursor, Filter, MAX_ADMIN_BATCH, Operator, StoreAdmin, StoreError,
 };
 
 use crate::resolution::ResolveRequest;
@@ -137,7 +137,7 @@ pub struct Matches {
 /// Finds up to `limit` records that `action` applies to. See [`oncekey_core::effective_state`] for
 /// `trust_clock`.
 pub async fn find_matches(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     filter: &Filter,
     action: &RecordAction,
     trust_clock: bool,

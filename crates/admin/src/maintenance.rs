@@ -8,7 +8,7 @@ use axum::extract::{Extension, State};
 use axum::response::Response;
 use http::StatusCode;
 use oncekey_core::Timestamp;
-use oncekey_store::{Filter, Store, StoreError, SweepStats};
+use oncekey_store::{Filter, StoreAdmin, StoreError, SweepStats};
 use serde::Serialize;
 
 use crate::access::Caller;
@@ -35,7 +35,7 @@ impl SweepView {
     /// store's time; see [`store_now`].
     ///
     /// If the future is dropped, the store may still finish the batch.
-    pub async fn step(&mut self, store: &dyn Store, now: Timestamp) -> Result<bool, StoreError> {
+    pub async fn step(&mut self, store: &dyn StoreAdmin, now: Timestamp) -> Result<bool, StoreError> {
         let stats = store.sweep(now, SWEEP_BATCH).await?;
         self.deleted += stats.deleted;
         self.marked_unknown += stats.marked_unknown;
@@ -49,7 +49,7 @@ impl SweepView {
 }
 
 /// Reads the store's clock by listing one record. Returns `None` if the store is empty and needs no sweep.
-pub async fn store_now(store: &dyn Store) -> Result<Option<Timestamp>, StoreError> {
+pub async fn store_now(store: &dyn StoreAdmin) -> Result<Option<Timestamp>, StoreError> {
     let page = store.list(&Filter::default(), None, 1).await?;
     Ok(page.records.first().map(|listed| listed.now))
 }

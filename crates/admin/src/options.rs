@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use metrics_exporter_prometheus::PrometheusHandle;
 use oncekey_core::{RecordId, Timestamp};
-use oncekey_store::{Store, StoreError};
+use oncekey_store::{StoreAdmin, StoreError};
 use serde::Serialize;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
@@ -30,7 +30,7 @@ const CALL_TIMEOUT: Duration = Duration::from_mins(1);
 /// Configuration and dependencies of the admin server.
 pub struct AdminOptions {
     /// The record store.
-    pub store: Arc<dyn Store>,
+    pub store: Arc<dyn StoreAdmin>,
     /// Time limit for one store call. A timeout results in a 503 response.
     pub store_timeout: Duration,
     /// The recorder that `/metrics` shows; see [`crate::install_metrics`].
@@ -86,7 +86,7 @@ impl AdminState {
         Self { options, permits: Semaphore::new(MAX_CONCURRENT_CALLS) }
     }
 
-    pub(crate) fn store(&self) -> &dyn Store {
+    pub(crate) fn store(&self) -> &dyn StoreAdmin {
         self.options.store.as_ref()
     }
 

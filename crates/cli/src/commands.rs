@@ -118,15 +118,16 @@ fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliE
 }
 
 async fn sweep(loaded: LoadedConfig, operator: &Operator, json: bool) -> Result<(), CliError> {
-    let store = store_factory::open_for_operator(&loaded.config.store).await?;
+    let store = store_factory::open_admin(&loaded.config.store).await?;
     with_console(json, async |console| operator::sweep(&*store, operator, console).await).await
 }
 
 async fn report(loaded: &LoadedConfig, days: u32, json: bool) -> Result<(), CliError> {
     let config = &loaded.config.store;
     let store = store_factory::open_for_operator(config).await?;
+    let store = store.shadow_stats().map_err(CliError::usage)?;
     let period = (SystemClock.now(), days);
-    with_console(json, async |console| operator::report(&*store, &config.namespace, period, console).await).await
+    with_console(json, async |console| operator::report(&**store, &config.namespace, period, console).await).await
 }
 
 async fn rekey(loaded: LoadedConfig, dry_run: bool, json: bool) -> Result<(), CliError> {
@@ -136,7 +137,7 @@ async fn rekey(loaded: LoadedConfig, dry_run: bool, json: bool) -> Result<(), Cl
 
 /// Without a configuration file the gateway's routes are unknown, so none are reported.
 async fn stats(loaded: &LoadedConfig, from_file: bool, json: bool) -> Result<(), CliError> {
-    let store = store_factory::open_for_operator(&loaded.config.store).await?;
+    let store = store_factory::open_admin(&loaded.config.store).await?;
     let routes = if from_file { loaded.config.routes.as_slice() } else { &[] };
     with_console(json, async |console| operator::stats(&*store, routes, console).await).await
 }

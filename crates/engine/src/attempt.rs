@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use oncekey_core::policy::Policy;
 use oncekey_core::{EffectiveState, OwnerId, RecordId, State, Token, effective_state};
-use oncekey_store::{Clock, Fence, RecordSnapshot, Store, StoreError, TransactionHandle};
+use oncekey_store::{Clock, Fence, RecordSnapshot, StoreError, StoreHandle, TransactionHandle};
 
 use crate::fault;
 
@@ -55,7 +55,7 @@ impl std::fmt::Debug for Attempt {
 
 /// A granted claim and the state needed to revalidate it.
 pub(crate) struct ConfirmedClaim {
-    pub(crate) store: Arc<dyn Store>,
+    pub(crate) store: StoreHandle,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) token: Token,
     pub(crate) owner: OwnerId,

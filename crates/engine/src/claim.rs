@@ -1,11 +1,10 @@
 //! Claim acquisition with a timeout and recovery from lost acknowledgements (protocol rules D1, D2).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use oncekey_core::{Event, RecordId, Token};
-use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, Store, StoreError};
+use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::metered::store_errors;
@@ -50,11 +49,11 @@ impl ClaimPurpose {
 /// An in-flight claim. It is `'static` so that it can finish in the background after a timeout.
 pub(crate) type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
 
-fn send(store: &Arc<dyn Store>, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
-    let (store, claim, purpose) = (Arc::clone(store), claim.clone(), purpose.clone());
+fn send(store: &StoreHandle, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
+    let (store, claim, purpose) = (store.clone(), claim.clone(), purpose.clone());
     Box::pin(async move {
         match purpose {
-            ClaimPurpose::Enqueue(request) => store.enqueue(claim, request).await,
+            ClaimPurpose::Enqueue(request) => store.queue()?.enqueue(claim, request).await,
             ClaimPurpose::Execute | ClaimPurpose::Dequeue(_) => store.claim(claim).await,
         }
     })
@@ -66,7 +65,7 @@ fn send(store: &Arc<dyn Store>, claim: &Claim, purpose: &ClaimPurpose) -> ClaimF
 /// abandoned claim is cleaned up in the background, but only after the store has responded.
 /// Otherwise the claim could be applied after its cleanup.
 pub(crate) async fn acquire_claim(
-    store: &Arc<dyn Store>,
+    store: &StoreHandle,
     recorder: &Recorder,
     mut claim: Claim,
     purpose: ClaimPurpose,

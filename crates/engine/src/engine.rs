@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Fingerprint, OwnerId, RecordId, Timestamp};
-use oncekey_store::{Clock, Store, StoreError};
+use oncekey_store::{Clock, StoreError, StoreHandle};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::{Instrument as _, Span};
@@ -35,8 +35,12 @@ enum FollowResult<A> {
 impl<A: Send + 'static> Engine<A> {
     /// Registers this process with the store and starts the background tasks. Must be called within
     /// a Tokio runtime. On error, no tasks are left running.
-    pub async fn start(store: Arc<dyn Store>, clock: Arc<dyn Clock>, settings: Settings) -> Result<Self, StoreError> {
-        let node = Node::start(store, clock, settings).await?;
+    pub async fn start(
+        store: impl Into<StoreHandle>,
+        clock: Arc<dyn Clock>,
+        settings: Settings,
+    ) -> Result<Self, StoreError> {
+        let node = Node::start(store.into(), clock, settings).await?;
         Ok(Self { node })
     }
 
@@ -71,8 +75,8 @@ impl<A: Send + 'static> Engine<A> {
     }
 
     /// Returns the store, wrapped so that calls appear in this node's metrics.
-    pub fn store(&self) -> Arc<dyn Store> {
-        Arc::clone(&self.node.store)
+    pub fn store(&self) -> StoreHandle {
+        self.node.store.clone()
     }
 
     /// Returns the owner ID of this process.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use metrics::{Gauge, gauge};
 use oncekey_core::State;
-use oncekey_store::{Gauges, Store};
+use oncekey_store::{Gauges, StoreAdmin, StoreHandle};
 use tokio::time::{sleep, timeout};
 
 use crate::recorder::Recorder;
@@ -37,26 +37,34 @@ impl GaugeUpdater {
     }
 
     /// Polls forever. The gauges retain their last values while the store is unavailable.
-    pub(crate) async fn run(&self, store: &dyn Store, recorder: &Recorder) {
+    pub(crate) async fn run(&self, store: &StoreHandle, recorder: &Recorder) {
         loop {
-            let oldest_in_store = match timeout(QUERY_TIMEOUT, store.gauges()).await {
-                Ok(Ok(gauges)) => {
-                    self.publish(&gauges);
-                    gauges.oldest_processing
-                }
-                Ok(Err(error)) => {
-                    tracing::debug!(%error, "cannot read store gauges");
-                    None
-                }
-                Err(_) => {
-                    tracing::debug!("reading store gauges timed out");
-                    None
-                }
+            let oldest_in_store = match store.admin() {
+                Ok(admin) => self.poll(&**admin).await,
+                Err(_) => None,
             };
             // Include local claims, because the store may be unavailable or only sample its records.
             let oldest = oldest_in_store.max(recorder.oldest_claim()).unwrap_or_default();
             self.oldest_processing.set(oldest.as_secs_f64());
             sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Publishes the store's gauges and returns the age of its oldest claim.
+    async fn poll(&self, store: &dyn StoreAdmin) -> Option<Duration> {
+        match timeout(QUERY_TIMEOUT, store.gauges()).await {
+            Ok(Ok(gauges)) => {
+                self.publish(&gauges);
+                gauges.oldest_processing
+            }
+            Ok(Err(error)) => {
+                tracing::debug!(%error, "cannot read store gauges");
+                None
+            }
+            Err(_) => {
+                tracing::debug!("reading store gauges timed out");
+                None
+            }
         }
     }
 

@@ -327,7 +327,7 @@ impl<A: Send + 'static> Leader<A> {
 
     fn confirmed_claim(&self, token: Token, heartbeat_at: Duration) -> Arc<ConfirmedClaim> {
         Arc::new(ConfirmedClaim {
-            store: Arc::clone(&self.node.store),
+            store: self.node.store.clone(),
             clock: Arc::clone(&self.node.clock),
             token,
             owner: self.node.owner,

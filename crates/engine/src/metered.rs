@@ -9,13 +9,14 @@ use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult,
 };
 use tokio::time::Instant;
 
 pub(crate) struct MeteredStore {
-    inner: Arc<dyn Store>,
+    inner: StoreHandle,
     claim: Histogram,
     renew: Histogram,
     complete: Histogram,
@@ -47,7 +48,7 @@ impl Drop for CallTimer<'_> {
 
 impl MeteredStore {
     /// Registers all metrics immediately.
-    pub(crate) fn new(inner: Arc<dyn Store>) -> Self {
+    pub(crate) fn new(inner: StoreHandle) -> Self {
         let seconds = |op| histogram!("oncekey_store_seconds", "op" => op);
         Self {
             inner,
@@ -117,22 +118,6 @@ impl Store for MeteredStore {
         Ok(stats)
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.timed(&self.claim, self.inner.enqueue(claim, request)).await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.timed(&self.lookup, self.inner.reserve_due(limit, reserve_for)).await
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.timed(&self.complete, self.inner.reschedule(id, token, schedule)).await
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.timed(&self.complete, self.inner.discard(id, queue_token)).await
-    }
-
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.timed(&self.untimed, self.inner.count_scope(namespace, scope, limit)).await
     }
@@ -141,45 +126,8 @@ impl Store for MeteredStore {
         self.timed(&self.untimed, self.inner.add_replays(replays)).await
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.save_shadow_counts(owner, counts)).await
-    }
-
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.timed(&self.untimed, self.inner.load_shadow_counts(namespace, since)).await
-    }
-
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.timed(&self.untimed, self.inner.list(filter, cursor, limit)).await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        self.timed(&self.untimed, self.inner.apply(ids, command)).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.log_sweep(stats, operator)).await
-    }
-
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        self.timed(&self.untimed, self.inner.audit_log(filter, cursor, limit)).await
-    }
-
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.timed(&self.untimed, self.inner.reencrypt(id, update)).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.timed(&self.untimed, self.inner.stats()).await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.timed(&self.untimed, self.inner.gauges()).await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        self.timed(&self.untimed, self.inner.resolve(id, resolution)).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -188,5 +136,75 @@ impl Store for MeteredStore {
 
     fn describe(&self) -> String {
         self.inner.describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        self.inner.wrap(self.clone())
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for MeteredStore {
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.list(filter, cursor, limit)).await
+    }
+
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.apply(ids, command)).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.audit_log(filter, cursor, limit)).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.log_sweep(stats, operator)).await
+    }
+
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.reencrypt(id, update)).await
+    }
+
+    async fn stats(&self) -> Result<Stats, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.stats()).await
+    }
+
+    async fn gauges(&self) -> Result<Gauges, StoreError> {
+        self.timed(&self.untimed, self.inner.admin()?.gauges()).await
+    }
+}
+
+#[async_trait]
+impl OperationQueue for MeteredStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.timed(&self.claim, self.inner.queue()?.enqueue(claim, request)).await
+    }
+
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.timed(&self.lookup, self.inner.queue()?.reserve_due(limit, reserve_for)).await
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.timed(&self.complete, self.inner.queue()?.reschedule(id, token, schedule)).await
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.timed(&self.complete, self.inner.queue()?.discard(id, queue_token)).await
+    }
+}
+
+#[async_trait]
+impl ShadowStats for MeteredStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.timed(&self.untimed, self.inner.shadow_stats()?.save_shadow_counts(owner, counts)).await
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.timed(&self.untimed, self.inner.shadow_stats()?.load_shadow_counts(namespace, since)).await
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
 use oncekey_core::{Namespace, OwnerId, Scope, Timestamp};
-use oncekey_store::{Clock, Store, StoreError, SweepStats};
+use oncekey_store::{Clock, Store, StoreError, StoreHandle, SweepStats};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
@@ -31,7 +31,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Node<A> {
     pub(crate) settings: Settings,
-    pub(crate) store: Arc<dyn Store>,
+    pub(crate) store: StoreHandle,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) owner: OwnerId,
     pub(crate) flights: Arc<SingleFlight<A>>,
@@ -67,11 +67,11 @@ struct Background {
 
 impl<A: Send + 'static> Node<A> {
     pub(crate) async fn start(
-        store: Arc<dyn Store>,
+        store: StoreHandle,
         clock: Arc<dyn Clock>,
         settings: Settings,
     ) -> Result<Arc<Self>, StoreError> {
-        let store: Arc<dyn Store> = Arc::new(MeteredStore::new(store));
+        let store = StoreHandle::from(MeteredStore::new(store));
         let up = gauge!("oncekey_store_up");
         gauge!("oncekey_store_clock_ahead").set(0.0);
         let owner = OwnerId::from_bytes(random::bits());
@@ -87,8 +87,8 @@ impl<A: Send + 'static> Node<A> {
         let background = Background { tasks: TaskTracker::new(), stop: CancellationToken::new() };
         let executions = TaskTracker::new();
         let recorder =
-            Recorder::new(Arc::clone(&store), executions.clone(), settings.record_retry, settings.unrecorded_bytes);
-        let (poller, poll_task) = Poller::new(Arc::clone(&store));
+            Recorder::new(store.clone(), executions.clone(), settings.record_retry, settings.unrecorded_bytes);
+        let (poller, poll_task) = Poller::new(store.clone());
         let node = Arc::new(Self {
             flights: SingleFlight::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
             cache: ReplayCache::new(settings.cache_for, settings.cache_bytes),
@@ -96,7 +96,7 @@ impl<A: Send + 'static> Node<A> {
             recorder,
             poller,
             quota: settings.max_records_per_scope.map(Quota::new),
-            shadow: Shadow::new(Arc::clone(&store), settings.record_retry),
+            shadow: Shadow::new(store.clone(), settings.record_retry),
             inflight: ConcurrencyLimiter::new(settings.max_inflight, gauge!("oncekey_inflight")),
             sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
             executions,
@@ -218,7 +218,7 @@ impl<A: Send + 'static> Node<A> {
     }
 
     async fn run_gauge_updater(self: Arc<Self>, updater: GaugeUpdater) {
-        updater.run(&*self.store, &self.recorder).await;
+        updater.run(&self.store, &self.recorder).await;
     }
 
     async fn run_flusher(self: Arc<Self>) {

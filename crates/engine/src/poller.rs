@@ -1,11 +1,10 @@
 //! Polls records owned by other nodes, batching all waiters of this process into one query.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::RecordId;
-use oncekey_store::{RecordSnapshot, Store};
+use oncekey_store::{RecordSnapshot, StoreHandle};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
@@ -31,7 +30,7 @@ pub(crate) struct Poller(mpsc::Sender<PollRequest>);
 
 impl Poller {
     /// Returns the poller and its background task, which the caller must spawn.
-    pub(crate) fn new(store: Arc<dyn Store>) -> (Self, impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn new(store: StoreHandle) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let (sender, receiver) = mpsc::channel(BATCH_SIZE);
         (Self(sender), run(store, receiver))
     }
@@ -46,7 +45,7 @@ impl Poller {
     }
 }
 
-async fn run(store: Arc<dyn Store>, mut requests: mpsc::Receiver<PollRequest>) {
+async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
     let mut batch = Vec::new();
     while requests.recv_many(&mut batch, BATCH_SIZE).await > 0 {
         let watched: Vec<_> = batch.iter().map(|(id, _)| *id).collect();

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use metrics::{Counter, counter};
 use oncekey_core::{Event, RecordId, RecordedResponse, Token};
-use oncekey_store::{Outcome, RecordSnapshot, RetrySchedule, Store, StoreError, WriteResult};
+use oncekey_store::{Outcome, RecordSnapshot, RetrySchedule, Store, StoreError, StoreHandle, WriteResult};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
@@ -22,7 +22,7 @@ const BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from
 const MAX_ABANDON_TASKS: usize = 10_000;
 
 pub(crate) struct Recorder {
-    store: Arc<dyn Store>,
+    store: StoreHandle,
     tasks: TaskTracker,
     retry_for: Duration,
     max_bytes: usize,
@@ -47,7 +47,7 @@ pub(crate) enum RecordStatus {
 }
 
 impl Recorder {
-    pub(crate) fn new(store: Arc<dyn Store>, tasks: TaskTracker, retry_for: Duration, max_bytes: usize) -> Self {
+    pub(crate) fn new(store: StoreHandle, tasks: TaskTracker, retry_for: Duration, max_bytes: usize) -> Self {
         Self {
             store,
             tasks,
@@ -96,7 +96,9 @@ impl Recorder {
     /// Requeues an operation, retrying on errors. Returns `false` if the claim was fenced or the
     /// write was abandoned, which leaves the claim to expire.
     pub(crate) async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> bool {
-        let rescheduled = retry_write(id, self.retry_for, || self.store.reschedule(id, token, schedule)).await;
+        let rescheduled =
+            retry_write(id, self.retry_for, || async { self.store.queue()?.reschedule(id, token, schedule).await })
+                .await;
         rescheduled == Some(true)
     }
 
@@ -143,8 +145,7 @@ impl Recorder {
             tracing::warn!(operation = %id, "too many abandoned claims to release; leaving this one to expire");
             return;
         }
-        let (store, retry_for, abandon_tasks) =
-            (Arc::clone(&self.store), self.retry_for, Arc::clone(&self.abandon_tasks));
+        let (store, retry_for, abandon_tasks) = (self.store.clone(), self.retry_for, Arc::clone(&self.abandon_tasks));
         self.tasks.spawn(async move {
             ready.await;
             match action {
@@ -152,7 +153,8 @@ impl Recorder {
                     _ = write(&*store, id, token, Outcome { event, response: None }, retry_for).await
                 }
                 AbandonAction::Requeue(schedule) => {
-                    _ = retry_write(id, retry_for, || store.reschedule(id, token, schedule)).await
+                    _ = retry_write(id, retry_for, || async { store.queue()?.reschedule(id, token, schedule).await })
+                        .await
                 }
             }
             abandon_tasks.fetch_sub(1, Ordering::AcqRel);

@@ -17,7 +17,7 @@ use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::problem::Code;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Namespace, Recipe, RecordId, Token};
-use oncekey_store::{Store, StoreError};
+use oncekey_store::{StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -138,7 +138,7 @@ pub(crate) struct Shadow {
 impl Shadow {
     /// `retry_for` limits how long releasing an abandoned claim is retried. Must be called within a
     /// Tokio runtime.
-    pub(crate) fn new(store: Arc<dyn Store>, retry_for: Duration) -> Self {
+    pub(crate) fn new(store: StoreHandle, retry_for: Duration) -> Self {
         let tasks = TaskTracker::new();
         Self {
             queues: Mutex::default(),
@@ -162,7 +162,7 @@ impl<A: Send + 'static> Engine<A> {
     /// Prepares the store for shadow counts. Call this before enabling a shadow route. An error
     /// means that the store cannot serve one.
     pub async fn prepare_shadow(&self) -> Result<(), StoreError> {
-        self.node.store.save_shadow_counts(self.node.owner, &[]).await
+        self.node.store.shadow_stats()?.save_shadow_counts(self.node.owner, &[]).await
     }
 
     /// Counts a shadow request whose outcome is already known.
@@ -283,7 +283,8 @@ impl<A: Send + 'static> Node<A> {
         if counts.is_empty() {
             return;
         }
-        match self.store.save_shadow_counts(self.owner, &counts).await {
+        let Ok(stats) = self.store.shadow_stats() else { return };
+        match stats.save_shadow_counts(self.owner, &counts).await {
             Ok(()) => self.shadow.counters.mark_written(&counts, self.clock.now()),
             Err(error) => tracing::debug!(%error, "failed to save shadow counts; will retry"),
         }

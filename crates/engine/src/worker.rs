@@ -85,6 +85,7 @@ impl<A: Send + 'static> Node<A> {
     }
 
     async fn run_workers(self: Arc<Self>, workers: usize, resume: ResumeFn<A>) {
+        let Ok(queue) = self.store.queue() else { return };
         let semaphore = Arc::new(Semaphore::new(workers));
         loop {
             let Ok(first) = Arc::clone(&semaphore).acquire_owned().await else { return };
@@ -96,7 +97,7 @@ impl<A: Send + 'static> Node<A> {
             let requested_at = self.clock.elapsed();
             let limit = u32::try_from(permits.len()).unwrap_or(u32::MAX);
             let reserved =
-                match timeout(self.settings.store_timeout, self.store.reserve_due(limit, self.settings.lease)).await {
+                match timeout(self.settings.store_timeout, queue.reserve_due(limit, self.settings.lease)).await {
                     Ok(Ok(reserved)) => reserved,
                     Ok(Err(error)) => {
                         tracing::warn!(%error, "cannot reserve queued operations");
@@ -148,7 +149,9 @@ impl<A: Send + 'static> Node<A> {
         match &shared {
             // The operation will never run again, so delete its request.
             SharedOutcome::Unknown { recoverable: false } => {
-                if let Err(error) = self.store.discard(id, reserved.queue_token).await {
+                if let Ok(queue) = self.store.queue()
+                    && let Err(error) = queue.discard(id, reserved.queue_token).await
+                {
                     tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
                 }
             }

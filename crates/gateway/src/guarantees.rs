@@ -9,7 +9,7 @@ use oncekey_admin::{publish_declared, publish_guarantee};
 use oncekey_config::RouteConfig;
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
-use oncekey_store::{Guarantee, Store};
+use oncekey_store::{Guarantee, StoreHandle};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Tracks and publishes the current guarantee levels.
 pub(crate) struct GuaranteeMonitor {
-    store: Arc<dyn Store>,
+    store: StoreHandle,
     /// The store's last reported guarantee and the current routes.
     state: Mutex<(Guarantee, Routes)>,
     current: watch::Sender<Guarantees>,
@@ -61,7 +61,7 @@ impl RouteLimits {
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `require` is not met.
-    pub(crate) async fn new(store: Arc<dyn Store>, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
+    pub(crate) async fn new(store: StoreHandle, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
         let guarantee = store.guarantee().await?;
         let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
         let guarantees = Self { store, state: Mutex::new((guarantee, Routes::default())), current };

@@ -88,8 +88,8 @@ pub async fn run(
     background.spawn(oncekey_admin::serve(listeners.admin, admin_router.subscribe(), stop.clone().cancelled_owned()));
     let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
     let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(()) };
-    let guarantees = Arc::new(GuaranteeMonitor::new(Arc::clone(&store), &config.routes).await?);
-    let engine = Engine::start(Arc::clone(&store), Arc::clone(&clock), engine_settings(config));
+    let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), &config.routes).await?);
+    let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config));
     let engine = engine.await?;
     if config.routes.iter().any(RouteConfig::is_shadow) {
         engine.prepare_shadow().await?;
@@ -112,7 +112,7 @@ pub async fn run(
         guarantees: guarantees.subscribe(),
         node: admin_node(&engine, &observers),
         version: VERSION.to_owned(),
-        store: engine.store(),
+        store: engine.store().admin().cloned().map_err(GatewayError::config)?,
     };
     drop(admin_router.send_replace(router(admin)));
     background.spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&guarantees).run()));
@@ -131,7 +131,9 @@ pub async fn run(
     let tls = watch::Sender::new(tls);
     background.spawn(stop.clone().run_until_cancelled_owned(tls::watch_files(tls.subscribe())));
     // Operations queued under an earlier configuration also need workers.
-    if has_async_routes(config) || store.gauges().await.is_ok_and(|gauges| gauges.backlog > 0) {
+    if has_async_routes(config)
+        || store.admin().map_err(GatewayError::config)?.gauges().await.is_ok_and(|gauges| gauges.backlog > 0)
+    {
         factory.spawn_workers(&engine, config.limits.workers, &current);
     }
     readiness.send_replace(Readiness::Ready);

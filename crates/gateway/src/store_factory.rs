@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl, is_redis_setting};
-use oncekey_store::{Clock, MemoryStore, Store, StoreError, SystemClock};
+use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys};
@@ -22,16 +22,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// Opens the gateway's store, migrating its schema if `auto_migrate` is set.
 ///
 /// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
-pub(crate) async fn open_for_gateway(
-    config: &StoreConfig,
-    clock: Arc<dyn Clock>,
-) -> Result<Arc<dyn Store>, GatewayError> {
+pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<StoreHandle, GatewayError> {
     let deadline = Instant::now() + config.start_timeout;
     loop {
         let opened = match &config.url {
             StoreUrl::Memory => {
                 tracing::warn!("store memory: all records are lost when the process exits");
-                return with_encryption(Arc::new(MemoryStore::new(clock)), config).map_err(GatewayError::from);
+                return with_encryption(MemoryStore::new(clock).into(), config).map_err(GatewayError::from);
             }
             StoreUrl::Sqlite(path) => open_sqlite(path, config.auto_migrate, Arc::clone(&clock)).await,
             StoreUrl::Postgres(url) => {
@@ -40,7 +37,7 @@ pub(crate) async fn open_for_gateway(
             }
             StoreUrl::Redis(url) => {
                 let opened = open_redis(redis_options(url, config)?, config.auto_migrate).await;
-                opened.map(|store| store as Arc<dyn Store>)
+                opened.map(StoreHandle::from)
             }
         };
         match opened {
@@ -56,7 +53,7 @@ pub(crate) async fn open_for_gateway(
 }
 
 /// Opens the store for an operator command. It must exist and have the current schema.
-pub async fn open_for_operator(config: &StoreConfig) -> Result<Arc<dyn Store>, GatewayError> {
+pub async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, GatewayError> {
     match &config.url {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
@@ -68,6 +65,11 @@ pub async fn open_for_operator(config: &StoreConfig) -> Result<Arc<dyn Store>, G
         StoreUrl::Sqlite(_) | StoreUrl::Postgres(_) | StoreUrl::Redis(_) => {}
     }
     open_existing(config).await.map_err(GatewayError::from)
+}
+
+/// Like [`open_for_operator`], but returns the administrative interface.
+pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, GatewayError> {
+    open_for_operator(config).await?.admin().cloned().map_err(GatewayError::config)
 }
 
 /// Opens the store for `rekey`. Fails if encryption is not configured.
@@ -83,14 +85,14 @@ pub async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, Gate
 }
 
 /// Opens the store without retrying or migrating.
-pub async fn open_existing(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError> {
+pub async fn open_existing(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
     with_encryption(open_backend(config).await?, config)
 }
 
 /// Wraps `store` if encryption is configured.
-fn with_encryption(store: Arc<dyn Store>, config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError> {
+fn with_encryption(store: StoreHandle, config: &StoreConfig) -> Result<StoreHandle, StoreError> {
     let Some(encryption) = &config.encryption else { return Ok(store) };
-    Ok(Arc::new(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext)))
+    Ok(StoreHandle::from(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext)))
 }
 
 /// Fails if the keys have not been read, so that the store never falls back to plaintext.
@@ -101,9 +103,9 @@ fn require_keys(encryption: &EncryptionConfig) -> Result<Arc<Keys>, StoreError> 
         .ok_or_else(|| StoreError::Misconfigured("the `[encryption]` keys have not been loaded".into()))
 }
 
-async fn open_backend(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError> {
+async fn open_backend(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
     match &config.url {
-        StoreUrl::Memory => Ok(Arc::new(MemoryStore::new(Arc::new(SystemClock)))),
+        StoreUrl::Memory => Ok(StoreHandle::from(MemoryStore::new(Arc::new(SystemClock)))),
         StoreUrl::Sqlite(path) => open_sqlite(path, false, Arc::new(SystemClock)).await,
         StoreUrl::Postgres(url) => {
             let misconfigured = |error: GatewayError| StoreError::Misconfigured(error.to_string().into());
@@ -114,7 +116,7 @@ async fn open_backend(config: &StoreConfig) -> Result<Arc<dyn Store>, StoreError
         StoreUrl::Redis(url) => {
             let options =
                 redis_options(url, config).map_err(|error| StoreError::Misconfigured(error.to_string().into()))?;
-            Ok(open_redis(options, false).await?)
+            Ok(open_redis(options, false).await?.into())
         }
     }
 }
@@ -195,21 +197,21 @@ async fn open_postgres(
     fast: Option<(RedisOptions, bool)>,
     migrate: bool,
     clock: Arc<dyn Clock>,
-) -> Result<Arc<dyn Store>, StoreError> {
+) -> Result<StoreHandle, StoreError> {
     if migrate {
         oncekey_store_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
-    let Some((redis, lock_mode)) = fast else { return Ok(Arc::new(store)) };
+    let Some((redis, lock_mode)) = fast else { return Ok(StoreHandle::from(store)) };
     // Databases that share a Redis need separate key spaces, even if they have the same name.
     let redis = redis.with_subprefix(&store.identity().await?);
     if lock_mode {
-        return Ok(Arc::new(LockModeStore::new(Arc::new(store), open_redis(redis, migrate).await?)));
+        return Ok(StoreHandle::from(LockModeStore::new(Arc::new(store), open_redis(redis, migrate).await?)));
     }
-    Ok(Arc::new(TieredStore::new(Arc::new(store), redis, clock)?))
+    Ok(StoreHandle::from(TieredStore::new(store, redis, clock)?))
 }
 
-async fn open_sqlite(path: &Path, migrate: bool, clock: Arc<dyn Clock>) -> Result<Arc<dyn Store>, StoreError> {
+async fn open_sqlite(path: &Path, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
     let options = SqliteOptions::new(path);
     let opened = spawn_blocking(move || {
         if migrate {
@@ -218,7 +220,7 @@ async fn open_sqlite(path: &Path, migrate: bool, clock: Arc<dyn Clock>) -> Resul
         SqliteStore::open(options, clock)
     });
     match opened.await {
-        Ok(store) => Ok(Arc::new(store?)),
+        Ok(store) => Ok(StoreHandle::from(store?)),
         Err(panicked) => Err(StoreError::NotApplied(panicked.into())),
     }
 }

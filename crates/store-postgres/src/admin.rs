@@ -91,7 +91,7 @@ struct Target {
     resolved: Option<Box<Record>>,
 }
 
-/// See [`oncekey_store::Store::apply`].
+/// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) async fn apply(
     session: &Session,
     ids: &[RecordId],

@@ -14,7 +14,7 @@ use crate::listing::parse_cursor;
 use crate::row::{PgTimestamp, micros};
 use crate::session::Session;
 
-/// See [`oncekey_store::Store::log_sweep`].
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
     const INSERT: &str = "\
         INSERT INTO idempotency_audit (at, action, deleted, lapsed, who, via, origin, reason, call) \
@@ -36,7 +36,7 @@ pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &O
     session.query(INSERT, &params).await.map(drop)
 }
 
-/// See [`oncekey_store::Store::audit_log`].
+/// See [`oncekey_store::StoreAdmin::audit_log`].
 pub(crate) async fn list(
     session: &Session,
     filter: &AuditFilter,

@@ -21,7 +21,7 @@ use crate::row::{few_rows_hint, lock_timeout, now};
 use crate::session::Session;
 use crate::writer::{BatchWrite, ItemResult};
 
-/// See [`oncekey_store::Store::enqueue`].
+/// See [`oncekey_store::OperationQueue::enqueue`].
 pub(crate) struct Enqueue {
     claim: PendingClaim,
     request: QueuedRequest,

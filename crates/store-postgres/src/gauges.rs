@@ -82,7 +82,7 @@ fn backlog_sql(now: &str, first_turn: i64) -> String {
     )
 }
 
-/// See [`oncekey_store::Store::gauges`].
+/// See [`oncekey_store::StoreAdmin::gauges`].
 pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result<Gauges, PgError> {
     let (mut stats, is_exact) = listing::count(session, SAMPLE_PAGES).await?;
     let clock_override = session.server().clock_override();

@@ -54,7 +54,7 @@ const LIST_OPEN: &str = list!(
 /// Maximum rows per query, balancing memory use against round trips.
 const CHUNK: i64 = 500;
 
-/// See [`oncekey_store::Store::list`].
+/// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) async fn list(
     session: &Session,
     filter: &Filter,

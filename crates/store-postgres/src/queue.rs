@@ -126,7 +126,7 @@ impl Queue {
         self.cursor.lock().position()
     }
 
-    /// See [`oncekey_store::Store::reserve_due`].
+    /// See [`oncekey_store::OperationQueue::reserve_due`].
     pub(crate) async fn reserve_due(
         &self,
         limit: u32,
@@ -143,7 +143,7 @@ impl Queue {
                     Ok(ReservedRow::Empty) => {}
                     // One corrupt operation must not block the others.
                     Err(failure) => {
-                        tracing::error!(%failure, "cannot read a queued operation; leaving it in the queue")
+                        tracing::error!(%failure, "cannot read a queued operation; leaving it in the queue");
                     }
                 }
             }
@@ -181,7 +181,7 @@ impl Queue {
             .map(drop)
     }
 
-    /// See [`oncekey_store::Store::reschedule`].
+    /// See [`oncekey_store::OperationQueue::reschedule`].
     pub(crate) async fn reschedule(
         &self,
         id: RecordId,
@@ -200,7 +200,7 @@ impl Queue {
         Ok(!self.session.query_cached(RESCHEDULE, &params).await?.is_empty())
     }
 
-    /// See [`oncekey_store::Store::discard`].
+    /// See [`oncekey_store::OperationQueue::discard`].
     pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
         let (id, token) = (&id.as_bytes()[..], &queue_token.as_bytes()[..]);
         self.session.query_cached(DISCARD, &[(&id, Type::BYTEA), (&token, Type::BYTEA)]).await.map(drop)

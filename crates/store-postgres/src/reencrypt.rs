@@ -8,7 +8,7 @@ use crate::error::PgError;
 use crate::outcomes::columns;
 use crate::session::Session;
 
-/// See [`oncekey_store::Store::reencrypt`]. Locks only one row, so it cannot deadlock.
+/// See [`oncekey_store::StoreAdmin::reencrypt`]. Locks only one row, so it cannot deadlock.
 pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryption) -> Result<bool, PgError> {
     const UPDATE: &str = "UPDATE idempotency_keys SET request_hash = $4, recipe = $5, \
              response_headers = coalesce($6, response_headers), \

@@ -41,7 +41,7 @@ async fn table_exists(session: &Session) -> Result<bool, PgError> {
     Ok(rows.first().map_or(Ok(false), |row| row.try_get(0))?)
 }
 
-/// See [`oncekey_store::Store::save_counts`]. Each owner writes its own rows.
+/// See [`oncekey_store::ShadowStats::save_shadow_counts`]. Each owner writes its own rows.
 pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), PgError> {
     const UPSERT: &str = concat!(
         "WITH gone AS (DELETE FROM oncekey_shadow_counts WHERE day < $1) \
@@ -71,7 +71,7 @@ pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[Sha
     session.query(UPSERT, params).await.map(drop)
 }
 
-/// See [`oncekey_store::Store::load_counts`].
+/// See [`oncekey_store::ShadowStats::load_shadow_counts`].
 pub(crate) async fn load_counts(
     session: &Session,
     namespace: &Namespace,

@@ -9,8 +9,9 @@ use oncekey_core::{Event, Namespace, OwnerId, RecordId, Scope, Timestamp, Token}
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 use tokio::sync::OnceCell;
 
@@ -147,23 +148,6 @@ impl Store for PostgresStore {
         self.claim_with(&claim, || self.changes.claim(PendingClaim::new(claim.clone()))).await
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let claim = Arc::new(claim);
-        self.claim_with(&claim, || self.enqueues.run(Enqueue::new(claim.clone(), request.clone()))).await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.queue.reserve_due(limit, reserve_for).await.map_err(PgError::into_write_error)
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.queue.reschedule(id, token, schedule).await.map_err(PgError::into_write_error)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.queue.discard(id, queue_token).await.map_err(PgError::into_write_error)
-    }
-
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         let event: Event = outcome.event;
         let status = outcome.response.as_ref().map(|response| response.status.as_u16());
@@ -221,30 +205,32 @@ impl Store for PostgresStore {
         replays::add_replays(&self.scans, replays).await.map_err(PgError::into_write_error)
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let prepared = self.shadow_table.get_or_try_init(|| shadow::ensure_table(&self.scans)).await;
-        prepared.map_err(PgError::into_write_error)?;
-        shadow::save_counts(&self.scans, owner, counts).await.map_err(PgError::into_write_error)
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
     }
 
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        shadow::load_counts(&self.scans, namespace, since).await.map_err(PgError::not_applied)
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        let settings = guarantee::read(self.lookup_session()).await.map_err(PgError::not_applied)?;
+        Ok(settings.guarantee(&self.scans.server().options().declared))
     }
 
+    fn describe(&self) -> String {
+        self.location.clone()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::full(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for PostgresStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         listing::list(&self.scans, filter, cursor, limit).await.map_err(PgError::not_applied)
     }
 
     async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
         admin::apply(&self.scans, ids, command).await.map_err(PgError::into_write_error)
-    }
-
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        reencrypt::reencrypt(&self.scans, id, &update).await.map_err(PgError::into_write_error)
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        audit_log::log_sweep(&self.scans, stats, operator).await.map_err(PgError::into_write_error)
     }
 
     async fn audit_log(
@@ -256,6 +242,14 @@ impl Store for PostgresStore {
         audit_log::list(&self.scans, filter, cursor, limit).await.map_err(PgError::not_applied)
     }
 
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        audit_log::log_sweep(&self.scans, stats, operator).await.map_err(PgError::into_write_error)
+    }
+
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        reencrypt::reencrypt(&self.scans, id, &update).await.map_err(PgError::into_write_error)
+    }
+
     async fn stats(&self) -> Result<Stats, StoreError> {
         listing::stats(&self.scans).await.map_err(PgError::not_applied)
     }
@@ -263,13 +257,37 @@ impl Store for PostgresStore {
     async fn gauges(&self) -> Result<Gauges, StoreError> {
         gauges::read(&self.scans, self.queue.position()).await.map_err(PgError::not_applied)
     }
+}
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        let settings = guarantee::read(self.lookup_session()).await.map_err(PgError::not_applied)?;
-        Ok(settings.guarantee(&self.scans.server().options().declared))
+#[async_trait]
+impl OperationQueue for PostgresStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let claim = Arc::new(claim);
+        self.claim_with(&claim, || self.enqueues.run(Enqueue::new(claim.clone(), request.clone()))).await
     }
 
-    fn describe(&self) -> String {
-        self.location.clone()
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.queue.reserve_due(limit, reserve_for).await.map_err(PgError::into_write_error)
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.queue.reschedule(id, token, schedule).await.map_err(PgError::into_write_error)
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.queue.discard(id, queue_token).await.map_err(PgError::into_write_error)
+    }
+}
+
+#[async_trait]
+impl ShadowStats for PostgresStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        let prepared = self.shadow_table.get_or_try_init(|| shadow::ensure_table(&self.scans)).await;
+        prepared.map_err(PgError::into_write_error)?;
+        shadow::save_counts(&self.scans, owner, counts).await.map_err(PgError::into_write_error)
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        shadow::load_counts(&self.scans, namespace, since).await.map_err(PgError::not_applied)
     }
 }

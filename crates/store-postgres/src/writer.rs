@@ -224,7 +224,9 @@ impl<W: BatchWrite> WriterTask<W> {
                     parts.extend([second, part]);
                 }
                 Err(failure) => {
-                    part.into_iter().for_each(|job| _ = job.reply.send(Err(failure.clone().into_write_error())))
+                    for job in part {
+                        _ = job.reply.send(Err(failure.clone().into_write_error()));
+                    }
                 }
             }
         }

@@ -22,7 +22,7 @@ use crate::{audit_log, keys, lookup, notifications};
 /// Attempts to update a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// See [`oncekey_store::Store::apply`].
+/// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) async fn apply(
     servers: &Servers,
     ids: &[RecordId],

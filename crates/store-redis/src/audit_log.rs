@@ -113,7 +113,7 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
     Ok(AuditEntry { at, operator, change })
 }
 
-/// See [`oncekey_store::Store::log_sweep`].
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(servers: &Servers, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
     let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
     let entry = AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change };
@@ -122,7 +122,7 @@ pub(crate) async fn log_sweep(servers: &Servers, stats: SweepStats, operator: &O
     servers.run(Call { at_most_once: true, ..call }).await.map(drop)
 }
 
-/// See [`oncekey_store::Store::audit_log`].
+/// See [`oncekey_store::StoreAdmin::audit_log`].
 pub(crate) async fn list(
     servers: &Servers,
     filter: &AuditFilter,

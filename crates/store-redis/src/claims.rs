@@ -9,7 +9,7 @@ use crate::scripts::{CLAIM, WITHDRAW};
 use crate::servers::{Call, Servers};
 use crate::{keys, lookup, notifications, record};
 
-/// Implements [`oncekey_store::Store::claim`], or [`oncekey_store::Store::enqueue`] if `request` is given.
+/// Implements [`oncekey_store::Store::claim`], or [`oncekey_store::OperationQueue::enqueue`] if `request` is given.
 pub(crate) async fn claim(
     servers: &Servers,
     claim: &Claim,

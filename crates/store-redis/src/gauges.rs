@@ -29,7 +29,7 @@ struct Totals {
     oldest_queued: Option<Duration>,
 }
 
-/// See [`oncekey_store::Store::gauges`].
+/// See [`oncekey_store::StoreAdmin::gauges`].
 pub(crate) async fn gauges(servers: &Servers) -> Result<Gauges, Error> {
     let call = |bucket| {
         let keys = servers.keys();

@@ -13,7 +13,7 @@ const TIEBREAK_LEN: usize = 16;
 
 const BATCH_SIZE: usize = 64;
 
-/// See [`oncekey_store::Store::list`].
+/// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) async fn list(
     servers: &Servers,
     filter: &Filter,

@@ -45,7 +45,7 @@ impl Default for Scheduler {
 }
 
 impl Scheduler {
-    /// See [`oncekey_store::Store::reserve_due`]. Uses cached queue lengths, and refreshes them
+    /// See [`oncekey_store::OperationQueue::reserve_due`]. Uses cached queue lengths, and refreshes them
     /// when they are stale or yield fewer than `limit` operations.
     pub(crate) async fn reserve_due(
         &self,
@@ -184,7 +184,7 @@ fn decode_id(value: Value) -> Result<[u8; 16], Error> {
     value.bytes()?.try_into().map_err(|_| Error::UnexpectedReply)
 }
 
-/// See [`oncekey_store::Store::reschedule`]. Returns `false` if the request was discarded, since no
+/// See [`oncekey_store::OperationQueue::reschedule`]. Returns `false` if the request was discarded, since no
 /// worker could execute it.
 pub(crate) async fn reschedule(
     servers: &Servers,
@@ -204,7 +204,7 @@ pub(crate) async fn reschedule(
     Ok(servers.run(call).await?.is(b"waits"))
 }
 
-/// See [`oncekey_store::Store::discard`].
+/// See [`oncekey_store::OperationQueue::discard`].
 pub(crate) async fn discard(servers: &Servers, id: RecordId, queue_token: Token) -> Result<(), Error> {
     let arguments = [Vec::new(), queue_token.as_bytes().to_vec()];
     servers.run(Call::script(&DISCARD, keys::bucket(id), servers.keys().for_record(id), arguments)).await.map(drop)

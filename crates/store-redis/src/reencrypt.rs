@@ -9,7 +9,7 @@ use crate::record::{self, response_arguments};
 use crate::scripts::REENCRYPT;
 use crate::servers::{Call, Servers};
 
-/// See [`oncekey_store::Store::reencrypt`].
+/// See [`oncekey_store::StoreAdmin::reencrypt`].
 pub(crate) async fn reencrypt(servers: &Servers, id: RecordId, update: &Reencryption) -> Result<bool, Error> {
     let [status, head, has_body, body] = response_arguments(update.response.as_deref());
     let arguments: [&[u8]; 8] = [

@@ -255,7 +255,7 @@ impl Servers {
                     last_error = Error::NoMaster(format!(
                         "sentinel {} does not monitor a master named {master}",
                         sentinel.address
-                    ))
+                    ));
                 }
                 Err(error) => last_error = error,
             }

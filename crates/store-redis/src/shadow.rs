@@ -41,7 +41,7 @@ fn decode_field(field: &[u8]) -> Option<(&str, &str)> {
     Some((std::str::from_utf8(route).ok()?, std::str::from_utf8(kind).ok()?))
 }
 
-/// See [`oncekey_store::Store::save_shadow_counts`].
+/// See [`oncekey_store::ShadowStats::save_shadow_counts`].
 pub(crate) async fn save_shadow_counts(servers: &Servers, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), Error> {
     let Some(first_day) = first_retained_day(counts) else { return Ok(()) };
     let mut days: BTreeMap<(u32, &str), Vec<Vec<u8>>> = BTreeMap::new();
@@ -59,7 +59,7 @@ pub(crate) async fn save_shadow_counts(servers: &Servers, owner: OwnerId, counts
     servers.run_all(calls).await.into_iter().try_for_each(|result| result.map(drop))
 }
 
-/// See [`oncekey_store::Store::load_shadow_counts`].
+/// See [`oncekey_store::ShadowStats::load_shadow_counts`].
 pub(crate) async fn load_shadow_counts(
     servers: &Servers,
     namespace: &Namespace,

@@ -8,8 +8,9 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 
 use crate::config::RedisOptions;
@@ -68,22 +69,6 @@ impl Store for RedisStore {
         Ok(claims::claim(&self.servers, &claim, None).await?)
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        Ok(claims::claim(&self.servers, &claim, Some(&request)).await?)
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        Ok(self.scheduler.reserve_due(&self.servers, limit, reserve_for).await?)
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        Ok(queue::reschedule(&self.servers, id, token, schedule).await?)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        Ok(queue::discard(&self.servers, id, queue_token).await?)
-    }
-
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         Ok(outcomes::record_outcome(&self.servers, id, token, &outcome).await?)
     }
@@ -120,24 +105,31 @@ impl Store for RedisStore {
         Ok(replays::add_replays(&self.servers, replays).await?)
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        Ok(shadow::save_shadow_counts(&self.servers, owner, counts).await?)
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
     }
 
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        Ok(shadow::load_shadow_counts(&self.servers, namespace, since).await?)
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        Ok(guarantee::guarantee(&self.servers).await?)
     }
 
+    fn describe(&self) -> String {
+        self.servers.options().location()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::full(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for RedisStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         Ok(listing::list(&self.servers, filter, cursor, limit).await?)
     }
 
     async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
         Ok(admin::apply(&self.servers, ids, command).await?)
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        Ok(audit_log::log_sweep(&self.servers, stats, operator).await?)
     }
 
     async fn audit_log(
@@ -147,6 +139,10 @@ impl Store for RedisStore {
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
         Ok(audit_log::list(&self.servers, filter, cursor, limit).await?)
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        Ok(audit_log::log_sweep(&self.servers, stats, operator).await?)
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
@@ -160,12 +156,34 @@ impl Store for RedisStore {
     async fn gauges(&self) -> Result<Gauges, StoreError> {
         Ok(gauges::gauges(&self.servers).await?)
     }
+}
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        Ok(guarantee::guarantee(&self.servers).await?)
+#[async_trait]
+impl OperationQueue for RedisStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        Ok(claims::claim(&self.servers, &claim, Some(&request)).await?)
     }
 
-    fn describe(&self) -> String {
-        self.servers.options().location()
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        Ok(self.scheduler.reserve_due(&self.servers, limit, reserve_for).await?)
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        Ok(queue::reschedule(&self.servers, id, token, schedule).await?)
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        Ok(queue::discard(&self.servers, id, queue_token).await?)
+    }
+}
+
+#[async_trait]
+impl ShadowStats for RedisStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        Ok(shadow::save_shadow_counts(&self.servers, owner, counts).await?)
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        Ok(shadow::load_shadow_counts(&self.servers, namespace, since).await?)
     }
 }

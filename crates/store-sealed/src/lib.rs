@@ -5,14 +5,13 @@
 //!
 //! ```
 //! # use std::sync::Arc;
-//! # use oncekey_store::{MemoryStore, Store};
+//! # use oncekey_store::MemoryStore;
 //! use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
 //!
 //! # fn main() -> Result<(), oncekey_store_sealed::KeysError> {
 //! // Each key is 32 random bytes in base64. The first key encrypts and all keys decrypt.
 //! let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="])?;
-//! let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
-//! let store = EncryptedStore::new(store, Arc::new(keys), PlaintextPolicy::Allow);
+//! let store = EncryptedStore::new(MemoryStore::default(), Arc::new(keys), PlaintextPolicy::Allow);
 //! # let _ = store;
 //! # Ok(())
 //! # }

@@ -6,7 +6,7 @@
 
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{RecordId, RecordedResponse};
-use oncekey_store::{Cursor, Filter, RecordSnapshot, Reencryption, Store as _, StoreError};
+use oncekey_store::{Cursor, Filter, RecordSnapshot, Reencryption, StoreAdmin as _, StoreError};
 
 use crate::envelope::key_id;
 use crate::store::EncryptedStore;
@@ -52,7 +52,7 @@ impl EncryptedStore {
         limit: u32,
         dry_run: bool,
     ) -> Result<(RekeyStats, Option<Cursor>), StoreError> {
-        let page = self.inner.list(&Filter::default(), cursor, limit).await?;
+        let page = self.inner.admin()?.list(&Filter::default(), cursor, limit).await?;
         let mut stats = RekeyStats::default();
         for listed in page.records {
             stats.scanned += 1;

@@ -9,8 +9,9 @@ use bytes::Bytes;
 use oncekey_core::{Event, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, MAX_ADMIN_BATCH, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption,
-    ReservedOperation, Resolution, RetrySchedule, ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    Guarantee, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption,
+    ReservedOperation, Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin,
+    StoreError, StoreHandle, SweepStats, WriteResult,
 };
 
 use crate::codec::{EncryptionContext, decrypt_fingerprint, decrypt_request, encrypt_fingerprint, encrypt_request};
@@ -29,14 +30,14 @@ pub enum PlaintextPolicy {
 
 /// Wraps a store and encrypts its data at rest.
 pub struct EncryptedStore {
-    pub(crate) inner: Arc<dyn Store>,
+    pub(crate) inner: StoreHandle,
     pub(crate) cipher: RecordCipher,
 }
 
 impl EncryptedStore {
     /// Wraps `inner`, which must not itself be an encrypted store.
-    pub fn new(inner: Arc<dyn Store>, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
-        Self { inner, cipher: RecordCipher { keys, plaintext } }
+    pub fn new(inner: impl Into<StoreHandle>, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
+        Self { inner: inner.into(), cipher: RecordCipher { keys, plaintext } }
     }
 
     /// Returns the ID of the key used for encryption.
@@ -78,6 +79,16 @@ impl RecordCipher {
         };
         let response = self.encrypt_response(EncryptionContext { id, token, state }, outcome.response.as_deref())?;
         Ok(Outcome { event: outcome.event, response })
+    }
+
+    fn encrypt_resolution(&self, id: RecordId, resolution: &Resolution) -> Result<Resolution, EncryptError> {
+        Ok(match resolution {
+            Resolution::Completed { response, token } => {
+                let context = EncryptionContext { id, token: *token, state: State::Completed };
+                Resolution::Completed { response: Arc::new(context.encrypt(&self.keys, response)?), token: *token }
+            }
+            Resolution::Failed => Resolution::Failed,
+        })
     }
 
     pub(crate) fn encrypt_response(
@@ -190,29 +201,6 @@ impl Store for EncryptedStore {
         self.inner.sweep(now, limit).await
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let request =
-            encrypt_request(&self.cipher.keys, claim.identity.id(), claim.token, &request).map_err(not_applied)?;
-        Ok(match self.inner.enqueue(self.cipher.encrypt_claim(claim).map_err(not_applied)?, request).await? {
-            granted @ ClaimResult::Granted { .. } => granted,
-            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
-        })
-    }
-
-    /// Operations that cannot be decrypted are logged and stay queued until their key is configured.
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        let encrypted = self.inner.reserve_due(limit, reserve_for).await?;
-        Ok(encrypted.into_iter().filter_map(|reserved| self.cipher.decrypt_reserved(reserved)).collect())
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.inner.reschedule(id, token, schedule).await
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.inner.discard(id, queue_token).await
-    }
-
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.inner.count_scope(namespace, scope, limit).await
     }
@@ -221,16 +209,27 @@ impl Store for EncryptedStore {
         self.inner.add_replays(replays).await
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.inner.save_shadow_counts(owner, counts).await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        self.inner.resolve(id, self.cipher.encrypt_resolution(id, &resolution).map_err(not_applied)?).await
     }
 
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.inner.load_shadow_counts(namespace, since).await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.inner.guarantee().await
     }
 
+    fn describe(&self) -> String {
+        self.inner.describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        self.inner.wrap(self.clone())
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for EncryptedStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let mut page = self.inner.list(filter, cursor, limit).await?;
+        let mut page = self.inner.admin()?.list(filter, cursor, limit).await?;
         for listed in &mut page.records {
             let record = &mut listed.record;
             if let Some(encrypted) = record.fingerprint.ciphertext()
@@ -245,24 +244,18 @@ impl Store for EncryptedStore {
     /// A response is encrypted for one record, so resolving as completed uses one transaction per
     /// record, each with its audit entry. After an error, repeating the command resumes it.
     async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        let AdminAction::Resolve(Resolution::Completed { response, token }) = &command.action else {
-            return self.inner.apply(ids, command).await;
+        let AdminAction::Resolve(resolution @ Resolution::Completed { .. }) = &command.action else {
+            return self.inner.admin()?.apply(ids, command).await;
         };
         if ids.len() > MAX_ADMIN_BATCH {
             return Err(StoreError::NotApplied("too many records in one admin command".into()));
         }
         let mut results = Vec::with_capacity(ids.len());
         for &id in ids {
-            let context = EncryptionContext { id, token: *token, state: State::Completed };
-            let response = Arc::new(context.encrypt(&self.cipher.keys, response).map_err(not_applied)?);
-            let action = AdminAction::Resolve(Resolution::Completed { response, token: *token });
-            results.extend(self.inner.apply(&[id], &AdminCommand { action, ..command.clone() }).await?);
+            let action = AdminAction::Resolve(self.cipher.encrypt_resolution(id, resolution).map_err(not_applied)?);
+            results.extend(self.inner.admin()?.apply(&[id], &AdminCommand { action, ..command.clone() }).await?);
         }
         Ok(results)
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.inner.log_sweep(stats, operator).await
     }
 
     async fn audit_log(
@@ -271,7 +264,11 @@ impl Store for EncryptedStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.inner.audit_log(filter, cursor, limit).await
+        self.inner.admin()?.audit_log(filter, cursor, limit).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.inner.admin()?.log_sweep(stats, operator).await
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
@@ -281,22 +278,51 @@ impl Store for EncryptedStore {
             .encrypt_response(EncryptionContext { id, token, state }, update.response.as_deref())
             .map_err(not_applied)?;
         let fingerprint = encrypt_fingerprint(&self.cipher.keys, id, &update.fingerprint).map_err(not_applied)?;
-        self.inner.reencrypt(id, Reencryption { fingerprint, response, ..update }).await
+        self.inner.admin()?.reencrypt(id, Reencryption { fingerprint, response, ..update }).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        self.inner.stats().await
+        self.inner.admin()?.stats().await
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.inner.gauges().await
+        self.inner.admin()?.gauges().await
+    }
+}
+
+#[async_trait]
+impl OperationQueue for EncryptedStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let request =
+            encrypt_request(&self.cipher.keys, claim.identity.id(), claim.token, &request).map_err(not_applied)?;
+        Ok(match self.inner.queue()?.enqueue(self.cipher.encrypt_claim(claim).map_err(not_applied)?, request).await? {
+            granted @ ClaimResult::Granted { .. } => granted,
+            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
+        })
     }
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        self.inner.guarantee().await
+    /// Operations that cannot be decrypted are logged and stay queued until their key is configured.
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        let encrypted = self.inner.queue()?.reserve_due(limit, reserve_for).await?;
+        Ok(encrypted.into_iter().filter_map(|reserved| self.cipher.decrypt_reserved(reserved)).collect())
     }
 
-    fn describe(&self) -> String {
-        self.inner.describe()
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.inner.queue()?.reschedule(id, token, schedule).await
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.inner.queue()?.discard(id, queue_token).await
+    }
+}
+
+#[async_trait]
+impl ShadowStats for EncryptedStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.inner.shadow_stats()?.save_shadow_counts(owner, counts).await
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.inner.shadow_stats()?.load_shadow_counts(namespace, since).await
     }
 }

@@ -13,7 +13,7 @@ use crate::outcomes::{body_size, write_outcome};
 use crate::queue::discard_for_row;
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::apply`].
+/// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) struct ApplyCommand {
     pub(crate) ids: Vec<RecordId>,
     pub(crate) command: AdminCommand,

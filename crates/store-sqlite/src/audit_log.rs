@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::listing::parse_cursor;
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::log_sweep`].
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) struct LogSweep {
     pub(crate) stats: SweepStats,
     pub(crate) operator: Operator,

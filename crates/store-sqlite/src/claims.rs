@@ -12,7 +12,7 @@ use crate::queue;
 use crate::row::{StoredRecord, micros};
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::claim`] and [`enqueue`](oncekey_store::Store::enqueue). An existing
+/// See [`oncekey_store::Store::claim`] and [`enqueue`](oncekey_store::OperationQueue::enqueue). An existing
 /// record includes its response only if that is small, so that large reads do not block the writer.
 pub(crate) struct InsertClaim {
     id: RecordId,

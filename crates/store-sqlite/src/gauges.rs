@@ -20,7 +20,7 @@ const SCAN_LIMIT: i64 = 50_000;
 const SAMPLES: i64 = 200;
 const SAMPLE_SIZE: i64 = 50;
 
-/// See [`oncekey_store::Store::gauges`]. The size includes the write-ahead log.
+/// See [`oncekey_store::StoreAdmin::gauges`]. The size includes the write-ahead log.
 pub(crate) fn gauges(connection: &Connection, database: &std::path::Path, now: Timestamp) -> Result<Gauges, Error> {
     gauges_with_limit(connection, database, now, SCAN_LIMIT)
 }

@@ -36,7 +36,7 @@ const LIST_OPEN: &str = list!(
     "state IN ('processing', 'unknown') AND (?7 IS NULL OR state = ?7 OR state = 'processing')"
 );
 
-/// See [`oncekey_store::Store::list`].
+/// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) fn list(
     connection: &Connection,
     filter: &Filter,

@@ -60,7 +60,7 @@ pub(crate) fn defer(connection: &Connection, id: RecordId, until: Timestamp) -> 
     Ok(connection.prepare_cached(update)?.execute(params![id.as_bytes(), until.as_micros()])? > 0)
 }
 
-/// See [`oncekey_store::Store::discard`].
+/// See [`oncekey_store::OperationQueue::discard`].
 pub(crate) struct Discard {
     pub(crate) id: RecordId,
     pub(crate) queue_token: Token,
@@ -78,7 +78,7 @@ impl Operation for Discard {
     }
 }
 
-/// See [`oncekey_store::Store::reschedule`]. Returns `false` if the request was discarded, since no
+/// See [`oncekey_store::OperationQueue::reschedule`]. Returns `false` if the request was discarded, since no
 /// worker could execute it.
 pub(crate) struct Reschedule {
     pub(crate) id: RecordId,

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::outcomes::{body, body_size};
 use crate::writer::{Operation, Transaction};
 
-/// See [`oncekey_store::Store::reencrypt`].
+/// See [`oncekey_store::StoreAdmin::reencrypt`].
 pub(crate) struct Reencrypt {
     pub(crate) id: RecordId,
     pub(crate) update: Reencryption,

@@ -19,7 +19,7 @@ const DELAYED: &str =
 const READY: &str =
     "SELECT id, token FROM accepted INDEXED BY accepted_turn WHERE turn IS NOT NULL ORDER BY turn LIMIT ?2";
 
-/// The first step of [`oncekey_store::Store::reserve_due`]: hides operations from other workers for
+/// The first step of [`oncekey_store::OperationQueue::reserve_due`]: hides operations from other workers for
 /// `reserve_for`.
 pub(crate) struct ReserveDue {
     pub(crate) limit: u32,

@@ -14,7 +14,7 @@ const CREATE: &str = "CREATE TABLE IF NOT EXISTS shadow_counts ( \
     owner BLOB NOT NULL CHECK (length(owner) = 16), count INTEGER NOT NULL, \
     PRIMARY KEY (day, namespace, route, kind, owner)) STRICT, WITHOUT ROWID";
 
-/// See [`oncekey_store::Store::save_shadow_counts`].
+/// See [`oncekey_store::ShadowStats::save_shadow_counts`].
 pub(crate) struct SaveCounts {
     pub(crate) owner: OwnerId,
     pub(crate) counts: Vec<ShadowCount>,
@@ -46,7 +46,7 @@ impl Operation for SaveCounts {
     }
 }
 
-/// See [`oncekey_store::Store::load_shadow_counts`].
+/// See [`oncekey_store::ShadowStats::load_shadow_counts`].
 pub(crate) fn load_shadow_counts(
     connection: &Connection,
     namespace: &Namespace,

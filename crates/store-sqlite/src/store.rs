@@ -9,8 +9,9 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
@@ -152,6 +153,72 @@ impl Store for SqliteStore {
         self.scans.run(move |connection| scopes::count_scope(connection, &namespace, &scope, limit)).await
     }
 
+    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        if replays.is_empty() {
+            return Ok(());
+        }
+        self.writer.run(AddReplays(replays.to_vec())).await
+    }
+
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
+    }
+
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        Ok(self.writer.run(ReadSettings).await?.guarantee(&self.database.path))
+    }
+
+    fn describe(&self) -> String {
+        format!("sqlite:{}", self.database.path.display())
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::full(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for SqliteStore {
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let (clock, filter) = (self.clock.clone(), filter.clone());
+        self.scans.run(move |connection| listing::list(connection, &filter, cursor, limit, clock.now())).await
+    }
+
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        self.writer.run(ApplyCommand { ids: ids.to_vec(), command: command.clone() }).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        let filter = filter.clone();
+        self.scans.run(move |connection| audit_log::list(connection, &filter, cursor, limit)).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.writer.run(LogSweep { stats, operator: operator.clone() }).await
+    }
+
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.writer.run(Reencrypt { id, update }).await
+    }
+
+    async fn stats(&self) -> Result<Stats, StoreError> {
+        let (clock, path) = (self.clock.clone(), self.database.path.clone());
+        self.scans.run(move |connection| listing::stats(connection, &path, clock.now())).await
+    }
+
+    async fn gauges(&self) -> Result<Gauges, StoreError> {
+        let (clock, path) = (self.clock.clone(), self.database.path.clone());
+        self.scans.run(move |connection| gauges::gauges(connection, &path, clock.now())).await
+    }
+}
+
+#[async_trait]
+impl OperationQueue for SqliteStore {
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         self.insert_claim(claim, Some(request)).await
     }
@@ -171,14 +238,10 @@ impl Store for SqliteStore {
     async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
         self.writer.run(Discard { id, queue_token }).await
     }
+}
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        if replays.is_empty() {
-            return Ok(());
-        }
-        self.writer.run(AddReplays(replays.to_vec())).await
-    }
-
+#[async_trait]
+impl ShadowStats for SqliteStore {
     async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
         self.writer.run(SaveCounts { owner, counts: counts.to_vec() }).await
     }
@@ -186,50 +249,5 @@ impl Store for SqliteStore {
     async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
         let namespace = namespace.clone();
         self.scans.run(move |connection| shadow::load_shadow_counts(connection, &namespace, since)).await
-    }
-
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let (clock, filter) = (self.clock.clone(), filter.clone());
-        self.scans.run(move |connection| listing::list(connection, &filter, cursor, limit, clock.now())).await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        self.writer.run(ApplyCommand { ids: ids.to_vec(), command: command.clone() }).await
-    }
-
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.writer.run(Reencrypt { id, update }).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.writer.run(LogSweep { stats, operator: operator.clone() }).await
-    }
-
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        let filter = filter.clone();
-        self.scans.run(move |connection| audit_log::list(connection, &filter, cursor, limit)).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        let (clock, path) = (self.clock.clone(), self.database.path.clone());
-        self.scans.run(move |connection| listing::stats(connection, &path, clock.now())).await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let (clock, path) = (self.clock.clone(), self.database.path.clone());
-        self.scans.run(move |connection| gauges::gauges(connection, &path, clock.now())).await
-    }
-
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        Ok(self.writer.run(ReadSettings).await?.guarantee(&self.database.path))
-    }
-
-    fn describe(&self) -> String {
-        format!("sqlite:{}", self.database.path.display())
     }
 }

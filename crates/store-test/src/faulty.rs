@@ -9,14 +9,15 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult,
+    Guarantee, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult,
 };
 use parking_lot::Mutex;
 
 use crate::Gate;
 
-/// A [`Store`] method. `apply` is split into `Resolve` and `Purge`.
+/// A store method. `apply` counts as `Resolve` or `Purge`, depending on its action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[expect(missing_docs, reason = "variants are named after `Store` methods")]
 pub enum Op {
@@ -74,14 +75,14 @@ struct Script {
 
 /// A store wrapper that injects faults.
 pub struct FaultyStore {
-    inner: Arc<dyn Store>,
+    inner: StoreHandle,
     scripts: Mutex<HashMap<Op, Script>>,
 }
 
 impl FaultyStore {
     /// Wraps `inner`, initially without faults.
-    pub fn new(inner: Arc<dyn Store>) -> Self {
-        Self { inner, scripts: Mutex::default() }
+    pub fn new(inner: impl Into<StoreHandle>) -> Self {
+        Self { inner: inner.into(), scripts: Mutex::default() }
     }
 
     /// Queues a fault for one call of `op`. Queued faults apply in order.
@@ -191,22 +192,6 @@ impl Store for FaultyStore {
         self.intercept(Op::Sweep, self.inner.sweep(now, limit)).await
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.intercept(Op::Enqueue, self.inner.enqueue(claim, request)).await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.intercept(Op::ReserveDue, self.inner.reserve_due(limit, reserve_for)).await
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.intercept(Op::Reschedule, self.inner.reschedule(id, token, schedule)).await
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.intercept(Op::Discard, self.inner.discard(id, queue_token)).await
-    }
-
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.intercept(Op::CountScope, self.inner.count_scope(namespace, scope, limit)).await
     }
@@ -215,49 +200,8 @@ impl Store for FaultyStore {
         self.intercept(Op::AddReplays, self.inner.add_replays(replays)).await
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.intercept(Op::SaveShadowCounts, self.inner.save_shadow_counts(owner, counts)).await
-    }
-
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.intercept(Op::LoadShadowCounts, self.inner.load_shadow_counts(namespace, since)).await
-    }
-
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.intercept(Op::List, self.inner.list(filter, cursor, limit)).await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        let op = match command.action {
-            AdminAction::Resolve(_) => Op::Resolve,
-            AdminAction::Purge => Op::Purge,
-        };
-        self.intercept(op, self.inner.apply(ids, command)).await
-    }
-
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.intercept(Op::Reencrypt, self.inner.reencrypt(id, update)).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.intercept(Op::LogSweep, self.inner.log_sweep(stats, operator)).await
-    }
-
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        self.intercept(Op::AuditLog, self.inner.audit_log(filter, cursor, limit)).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.intercept(Op::Stats, self.inner.stats()).await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.intercept(Op::Gauges, self.inner.gauges()).await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        self.intercept(Op::Resolve, self.inner.resolve(id, resolution)).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -266,5 +210,79 @@ impl Store for FaultyStore {
 
     fn describe(&self) -> String {
         self.inner.describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        self.inner.wrap(self.clone())
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for FaultyStore {
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        self.intercept(Op::List, self.inner.admin()?.list(filter, cursor, limit)).await
+    }
+
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        let op = match command.action {
+            AdminAction::Resolve(_) => Op::Resolve,
+            AdminAction::Purge => Op::Purge,
+        };
+        self.intercept(op, self.inner.admin()?.apply(ids, command)).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.intercept(Op::AuditLog, self.inner.admin()?.audit_log(filter, cursor, limit)).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.intercept(Op::LogSweep, self.inner.admin()?.log_sweep(stats, operator)).await
+    }
+
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.intercept(Op::Reencrypt, self.inner.admin()?.reencrypt(id, update)).await
+    }
+
+    async fn stats(&self) -> Result<Stats, StoreError> {
+        self.intercept(Op::Stats, self.inner.admin()?.stats()).await
+    }
+
+    async fn gauges(&self) -> Result<Gauges, StoreError> {
+        self.intercept(Op::Gauges, self.inner.admin()?.gauges()).await
+    }
+}
+
+#[async_trait]
+impl OperationQueue for FaultyStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.intercept(Op::Enqueue, self.inner.queue()?.enqueue(claim, request)).await
+    }
+
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.intercept(Op::ReserveDue, self.inner.queue()?.reserve_due(limit, reserve_for)).await
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.intercept(Op::Reschedule, self.inner.queue()?.reschedule(id, token, schedule)).await
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.intercept(Op::Discard, self.inner.queue()?.discard(id, queue_token)).await
+    }
+}
+
+#[async_trait]
+impl ShadowStats for FaultyStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.intercept(Op::SaveShadowCounts, self.inner.shadow_stats()?.save_shadow_counts(owner, counts)).await
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.intercept(Op::LoadShadowCounts, self.inner.shadow_stats()?.load_shadow_counts(namespace, since)).await
     }
 }

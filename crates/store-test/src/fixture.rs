@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Identity, OwnerId, Timestamp};
-use oncekey_store::{Claim, Clock, ManualClock, RecordSnapshot, Store};
+use oncekey_store::{Claim, Clock, ManualClock, OperationQueue, RecordSnapshot, ShadowStats, StoreAdmin, StoreHandle};
 
 use crate::{granted, samples};
 
@@ -18,52 +18,67 @@ pub const LEASE: Duration = Duration::from_secs(30);
 /// An empty store with a manual clock.
 pub struct Fixture {
     /// The store under test.
-    pub store: Arc<dyn Store>,
+    pub store: StoreHandle,
     /// A second handle to the same records, which simulates another process if the store supports that.
-    pub other: Arc<dyn Store>,
+    pub other: StoreHandle,
     /// The clock of both handles.
     pub clock: Arc<ManualClock>,
     /// How long the store may still report an expired claim as running. Zero unless it has a cache.
     pub max_staleness: Duration,
-    /// Whether the store supports queued operations. If not, it must reject them.
-    pub supports_queue: bool,
-    guard: Option<Box<dyn Any + Send>>,
+    _resource: Option<Box<dyn Any + Send>>,
 }
 
 impl Fixture {
     /// Creates a fixture for a single-process store. Both handles are the same.
-    pub fn new(open: impl FnOnce(Arc<dyn Clock>) -> Arc<dyn Store>) -> Self {
+    pub fn new<S: Into<StoreHandle>>(open: impl FnOnce(Arc<dyn Clock>) -> S) -> Self {
         let clock = Arc::new(ManualClock::at(START));
-        let store = open(clock.clone());
-        Self { other: store.clone(), store, clock, max_staleness: Duration::ZERO, supports_queue: true, guard: None }
+        let store: StoreHandle = open(clock.clone()).into();
+        Self { other: store.clone(), store, clock, max_staleness: Duration::ZERO, _resource: None }
     }
 
     /// Creates a fixture for a multi-process store by calling `open` twice. `resource`, such as a
     /// temporary directory, lives as long as the fixture.
-    pub fn shared<P: Any + Send>(resource: P, open: impl Fn(&P, Arc<dyn Clock>) -> Arc<dyn Store>) -> Self {
+    pub fn shared<P: Any + Send, S: Into<StoreHandle>>(resource: P, open: impl Fn(&P, Arc<dyn Clock>) -> S) -> Self {
         let clock = Arc::new(ManualClock::at(START));
-        let (store, other) = (open(&resource, clock.clone()), open(&resource, clock.clone()));
-        Self {
-            store,
-            other,
-            clock,
-            max_staleness: Duration::ZERO,
-            supports_queue: true,
-            guard: Some(Box::new(resource)),
-        }
+        let store = open(&resource, clock.clone()).into();
+        let other = open(&resource, clock.clone()).into();
+        Self { store, other, clock, max_staleness: Duration::ZERO, _resource: Some(Box::new(resource)) }
     }
 
     /// Wraps both handles, for example with a broken store for a negative control.
     #[must_use]
-    pub fn wrapped(self, wrap: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Self {
-        Self {
-            store: wrap(self.store),
-            other: wrap(self.other),
-            max_staleness: self.max_staleness,
-            supports_queue: self.supports_queue,
-            clock: self.clock,
-            guard: self.guard,
-        }
+    pub fn wrapped<S: Into<StoreHandle>>(self, wrap: impl Fn(StoreHandle) -> S) -> Self {
+        Self { store: wrap(self.store).into(), other: wrap(self.other).into(), ..self }
+    }
+
+    /// Returns the [`StoreAdmin`] capability of `store`. Panics if it is missing.
+    pub fn admin(&self) -> &dyn StoreAdmin {
+        &**self.store.admin().expect("store capability")
+    }
+
+    /// Returns the [`StoreAdmin`] capability of `other`. Panics if it is missing.
+    pub fn other_admin(&self) -> &dyn StoreAdmin {
+        &**self.other.admin().expect("store capability")
+    }
+
+    /// Returns the [`OperationQueue`] capability of `store`. Panics if it is missing.
+    pub fn queue(&self) -> &dyn OperationQueue {
+        &**self.store.queue().expect("store capability")
+    }
+
+    /// Returns the [`OperationQueue`] capability of `other`. Panics if it is missing.
+    pub fn other_queue(&self) -> &dyn OperationQueue {
+        &**self.other.queue().expect("store capability")
+    }
+
+    /// Returns the [`ShadowStats`] capability of `store`. Panics if it is missing.
+    pub fn shadow_stats(&self) -> &dyn ShadowStats {
+        &**self.store.shadow_stats().expect("store capability")
+    }
+
+    /// Returns the [`ShadowStats`] capability of `other`. Panics if it is missing.
+    pub fn other_shadow_stats(&self) -> &dyn ShadowStats {
+        &**self.other.shadow_stats().expect("store capability")
     }
 
     /// Returns the clock's time.

@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use oncekey_core::RecordId;
 use oncekey_store::change::{ClaimChange, on_claim};
 use oncekey_store::{
-    BeginResult, Claim, ClaimResult, Outcome, Store, StoreError, Transaction, TransactionAction, TransactionResult,
-    TransactionalStore, WriteResult,
+    BeginResult, Claim, ClaimResult, Outcome, StoreError, StoreHandle, Transaction, TransactionAction,
+    TransactionResult, TransactionalStore, WriteResult,
 };
 use parking_lot::Mutex;
 
@@ -48,7 +48,7 @@ pub enum FinishFault {
 
 /// A transactional store that keeps open transactions and committed rows in memory.
 pub struct ScriptedTransactions {
-    store: Arc<dyn Store>,
+    store: StoreHandle,
     shared: Arc<Shared>,
     begin_faults: Mutex<VecDeque<BeginFault>>,
 }
@@ -77,8 +77,8 @@ impl RowBuffer {
 
 impl ScriptedTransactions {
     /// Creates transactions that write their records to `store`.
-    pub fn new(store: Arc<dyn Store>) -> Self {
-        Self { store, shared: Arc::default(), begin_faults: Mutex::default() }
+    pub fn new(store: impl Into<StoreHandle>) -> Self {
+        Self { store: store.into(), shared: Arc::default(), begin_faults: Mutex::default() }
     }
 
     /// Queues a fault for one `begin` call.
@@ -129,7 +129,7 @@ impl TransactionalStore for ScriptedTransactions {
         }
         // Created now so that an early return releases the record.
         let transaction = ScriptedTransaction {
-            store: Arc::clone(&self.store),
+            store: self.store.clone(),
             shared: Arc::clone(&self.shared),
             buffer: Arc::default(),
             claim,
@@ -171,7 +171,7 @@ impl Rows for ScriptedTransactions {
 }
 
 struct ScriptedTransaction {
-    store: Arc<dyn Store>,
+    store: StoreHandle,
     shared: Arc<Shared>,
     buffer: Arc<RowBuffer>,
     claim: Claim,

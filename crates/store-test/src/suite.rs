@@ -2,9 +2,25 @@
 
 /// Expands to one `#[tokio::test]` per case, with one module per group. `$fixture` is the path of a
 /// function without arguments that returns a [`Fixture`](crate::Fixture).
+///
+/// `suite!(fixture)` runs everything. `suite!(fixture, [store, admin])` runs only the listed parts:
+///
+/// | Part | Requires |
+/// |---|---|
+/// | `store` | `Store` |
+/// | `admin` | `StoreAdmin` |
+/// | `queue` | `OperationQueue` and `StoreAdmin` |
+/// | `shadow_stats` | `ShadowStats` |
+/// | `single_database` | `StoreAdmin`, with claims and outcomes in one database, so that order and counts are exact |
 #[macro_export]
 macro_rules! suite {
     ($fixture:path) => {
+        $crate::suite!($fixture, [store, admin, queue, shadow_stats, single_database]);
+    };
+    ($fixture:path, [$($part:ident),+]) => {
+        $($crate::suite!(@part $part, $fixture);)+
+    };
+    (@part store, $fixture:path) => {
         $crate::suite! {
             @$fixture;
             claims:
@@ -23,9 +39,7 @@ macro_rules! suite {
                 expired_record_is_replaced
                 changed_state_blocks_reclaim
                 changed_token_blocks_reclaim
-                renewed_lease_blocks_reclaim
-                token_of_purged_record_is_fenced
-                reclaim_of_purged_record_is_first_attempt;
+                renewed_lease_blocks_reclaim;
             outcomes:
                 outcomes_follow_transition_table
                 wrong_token_is_fenced
@@ -61,23 +75,13 @@ macro_rules! suite {
                 long_expired_claim_is_deleted
                 sweep_respects_limit
                 concurrent_sweeps_preserve_new_claims;
-            queue:
-                queued_operation_never_expires
-                queued_request_round_trips
-                enqueue_is_idempotent
-                reservation_hides_operation
-                only_one_worker_starts_operation
-                known_outcome_discards_request
-                rescheduled_operation_is_retried
-                failed_operation_can_be_enqueued_again
-                discard_requires_matching_token
-                queued_operation_can_be_purged
-                busy_scope_does_not_starve_others
-                every_operation_starts_once
-                gauges_report_backlog;
+        }
+    };
+    (@part admin, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
             listing:
                 empty_store_lists_nothing
-                newest_claim_comes_first
                 filters_apply
                 state_filter_uses_effective_state
                 pages_are_stable
@@ -94,7 +98,9 @@ macro_rules! suite {
                 command_reports_result_per_record
                 command_rechecks_filter
                 oversized_command_is_rejected
-                concurrent_purges_and_outcomes_are_consistent;
+                concurrent_purges_and_outcomes_are_consistent
+                token_of_purged_record_is_fenced
+                reclaim_of_purged_record_is_first_attempt;
             reencrypt:
                 reencrypt_replaces_only_fingerprint_and_response
                 omitted_response_is_unchanged
@@ -102,7 +108,6 @@ macro_rules! suite {
                 running_record_completes_after_reencrypt
                 concurrent_reencrypt_preserves_outcome;
             audit_log:
-                every_change_is_logged
                 no_op_and_unaudited_commands_are_not_logged
                 repeated_command_is_logged_once
                 audit_log_is_paginated
@@ -112,17 +117,55 @@ macro_rules! suite {
             gauges:
                 replays_accumulate
                 scope_count_matches_exact_scope
-                scope_count_follows_record_lifecycle
                 stats_count_by_state
                 stats_report_size
                 gauges_agree_with_stats
                 gauges_report_oldest_claim
                 gauges_report_sweep_lag
                 weak_guarantee_reports_limits;
+        }
+    };
+    (@part queue, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
+            queue:
+                queued_operation_never_expires
+                queued_request_round_trips
+                enqueue_is_idempotent
+                reservation_hides_operation
+                only_one_worker_starts_operation
+                known_outcome_discards_request
+                rescheduled_operation_is_retried
+                failed_operation_can_be_enqueued_again
+                discard_requires_matching_token
+                queued_operation_can_be_purged
+                busy_scope_does_not_starve_others
+                every_operation_starts_once
+                gauges_report_backlog;
+        }
+    };
+    (@part shadow_stats, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
             shadow:
                 shadow_counts_sum_owner_totals
                 shadow_counts_are_per_day_and_namespace
                 shadow_records_are_isolated;
+        }
+    };
+    (@part single_database, $fixture:path) => {
+        mod single_database {
+            #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
+            use super::*;
+            $crate::suite! {
+                @$fixture;
+                listing:
+                    newest_claim_comes_first;
+                audit_log:
+                    every_change_is_logged;
+                gauges:
+                    scope_count_follows_record_lifecycle;
+            }
         }
     };
     (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {

@@ -12,12 +12,12 @@
 //! ```no_run
 //! use std::sync::Arc;
 //!
-//! use oncekey_store::{Store, SystemClock};
+//! use oncekey_store::{StoreHandle, SystemClock};
 //! use oncekey_store_redis::RedisOptions;
 //! use oncekey_store_tiered::TieredStore;
 //!
-//! # fn open(durable: Arc<dyn Store>) -> Result<(), Box<dyn std::error::Error>> {
-//! let redis = RedisOptions::from_url("redis://cache.internal:6379")?.within("orders-db");
+//! # fn open(durable: StoreHandle) -> Result<(), Box<dyn std::error::Error>> {
+//! let redis = RedisOptions::from_url("redis://cache.internal:6379")?.with_subprefix("orders-db");
 //! let store = TieredStore::new(durable, redis, Arc::new(SystemClock))?;
 //! # Ok(())
 //! # }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use oncekey_core::Timestamp;
-use oncekey_store::{AuditEntry, AuditFilter, Cursor, Filter, ListedRecord, Store, StoreError};
+use oncekey_store::{AuditEntry, AuditFilter, Cursor, Filter, ListedRecord, StoreAdmin, StoreError};
 
 const SEPARATOR: char = '|';
 
@@ -14,7 +14,7 @@ pub(crate) trait Listing: Sync {
     /// Fetches a page from one store, newest first.
     async fn fetch(
         &self,
-        store: &dyn Store,
+        store: &dyn StoreAdmin,
         from: Option<Cursor>,
         limit: u32,
     ) -> Result<(Vec<Self::Item>, Option<Cursor>), StoreError>;
@@ -29,7 +29,7 @@ impl Listing for Filter {
 
     async fn fetch(
         &self,
-        store: &dyn Store,
+        store: &dyn StoreAdmin,
         from: Option<Cursor>,
         limit: u32,
     ) -> Result<(Vec<ListedRecord>, Option<Cursor>), StoreError> {
@@ -48,7 +48,7 @@ impl Listing for AuditFilter {
 
     async fn fetch(
         &self,
-        store: &dyn Store,
+        store: &dyn StoreAdmin,
         from: Option<Cursor>,
         limit: u32,
     ) -> Result<(Vec<AuditEntry>, Option<Cursor>), StoreError> {
@@ -127,7 +127,7 @@ fn split_limit(redis: &[Timestamp], durable: &[Timestamp], limit: u32) -> (u32, 
 /// the page, and once to get exactly that share with a matching cursor.
 pub(crate) async fn page<L: Listing>(
     listing: &L,
-    (redis_store, durable_store): (&dyn Store, &dyn Store),
+    (redis_store, durable_store): (&dyn StoreAdmin, &dyn StoreAdmin),
     cursor: Option<Cursor>,
     limit: u32,
 ) -> Result<(Vec<L::Item>, Option<Cursor>), StoreError> {
@@ -145,7 +145,7 @@ pub(crate) async fn page<L: Listing>(
 /// Returns the timestamps of a tier's next items. The position becomes `End` if there are none.
 async fn peek_times<L: Listing>(
     listing: &L,
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     position: TierCursor,
     limit: u32,
 ) -> Result<(Vec<Timestamp>, TierCursor), StoreError> {
@@ -155,7 +155,7 @@ async fn peek_times<L: Listing>(
 
 async fn read_tier<L: Listing>(
     listing: &L,
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     position: &TierCursor,
     limit: u32,
 ) -> Result<(Vec<L::Item>, TierCursor), StoreError> {

@@ -14,8 +14,9 @@ use oncekey_core::{Namespace, OwnerId, Record, RecordId, Scope, State, Timestamp
 use oncekey_store::change::{self, ClaimChange};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, ExpectedRecord,
-    Filter, Gauges, Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, ShadowCount, Stats, Store,
-    StoreError, SweepStats, WriteResult,
+    Filter, Gauges, Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, Resolution, ResolveResult,
+    ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
+    resolve_as_admin,
 };
 use oncekey_store_redis::RedisStore;
 use parking_lot::Mutex;
@@ -33,9 +34,10 @@ const MAX_RETRIES: u32 = 240;
 /// A store that keeps claims in Redis and outcomes in a durable store.
 ///
 /// If the two disagree, the recorded outcome wins. Losing Redis data can cause duplicate
-/// executions, so do not use this store for payments.
+/// executions, so do not use this store for payments. It has no operation queue.
 pub struct LockModeStore {
-    durable: Arc<dyn Store>,
+    durable: Arc<dyn StoreAdmin>,
+    shadow_stats: Arc<dyn ShadowStats>,
     redis: Arc<RedisStore>,
     /// The unfinished claims of this process.
     active_claims: Mutex<HashMap<Token, Claim>>,
@@ -44,8 +46,14 @@ pub struct LockModeStore {
 
 impl LockModeStore {
     /// Creates a store with claims in `redis` and outcomes in `durable`.
-    pub fn new(durable: Arc<dyn Store>, redis: Arc<RedisStore>) -> Self {
-        Self { durable, redis, active_claims: Mutex::default(), tasks: Mutex::default() }
+    pub fn new(durable: Arc<impl StoreAdmin + ShadowStats>, redis: Arc<RedisStore>) -> Self {
+        Self {
+            durable: durable.clone(),
+            shadow_stats: durable,
+            redis,
+            active_claims: Mutex::default(),
+            tasks: Mutex::default(),
+        }
     }
 
     /// Removes a finished or rejected claim from Redis, retrying in the background. Removal is
@@ -228,28 +236,36 @@ impl Store for LockModeStore {
         Ok((running + results).min(limit))
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.durable.save_shadow_counts(owner, counts).await
-    }
-
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.durable.load_shadow_counts(namespace, since).await
-    }
-
-    /// Reencrypts the record in the tier that holds it. A running retry is skipped, because it
-    /// inherits the durable record's stored fingerprint when it finishes.
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        match self.durable.get_metadata(&[id]).await?.pop() {
-            Some(result) if result.record.token == update.token => self.durable.reencrypt(id, update).await,
-            Some(result) if result.record.times.expires.is_none_or(|expires| result.now < expires) => Ok(false),
-            Some(_) | None => self.redis.reencrypt(id, update).await,
-        }
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         try_join(self.redis.add_replays(replays), self.durable.add_replays(replays)).await.map(drop)
     }
 
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
+    }
+
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        let (running, results) = try_join(self.redis.guarantee(), self.durable.guarantee()).await?;
+        let mut limits =
+            vec!["with `fast_mode` = \"lock\", claims are stored only in Redis; do not use it for payments".to_owned()];
+        limits.extend(running.limits);
+        limits.extend(results.limits);
+        let mut declared = running.declared;
+        declared.extend(results.declared);
+        Ok(Guarantee { level: running.level.min(results.level), limits, declared })
+    }
+
+    fn describe(&self) -> String {
+        format!("{} with claims in {}", self.durable.describe(), self.redis.describe())
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::minimal(self.clone()).with_admin(self.clone()).with_shadow_stats(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for LockModeStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let (mut records, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
         // Hide durable records that a running retry supersedes.
@@ -285,10 +301,6 @@ impl Store for LockModeStore {
         Ok(ids.iter().zip(running).map(|(id, running)| combine(id, running)).collect())
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.durable.log_sweep(stats, operator).await
-    }
-
     async fn audit_log(
         &self,
         filter: &AuditFilter,
@@ -297,6 +309,20 @@ impl Store for LockModeStore {
     ) -> Result<AuditPage, StoreError> {
         let (entries, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
         Ok(AuditPage { entries, next })
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.durable.log_sweep(stats, operator).await
+    }
+
+    /// Reencrypts the record in the tier that holds it. A running retry is skipped, because it
+    /// inherits the durable record's stored fingerprint when it finishes.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        match self.durable.get_metadata(&[id]).await?.pop() {
+            Some(result) if result.record.token == update.token => self.durable.reencrypt(id, update).await,
+            Some(result) if result.record.times.expires.is_none_or(|expires| result.now < expires) => Ok(false),
+            Some(_) | None => self.redis.reencrypt(id, update).await,
+        }
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -314,20 +340,16 @@ impl Store for LockModeStore {
             oldest_queued: None,
         })
     }
+}
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        let (running, results) = try_join(self.redis.guarantee(), self.durable.guarantee()).await?;
-        let mut limits =
-            vec!["with `fast_mode` = \"lock\", claims are stored only in Redis; do not use it for payments".to_owned()];
-        limits.extend(running.limits);
-        limits.extend(results.limits);
-        let mut declared = running.declared;
-        declared.extend(results.declared);
-        Ok(Guarantee { level: running.level.min(results.level), limits, declared })
+#[async_trait]
+impl ShadowStats for LockModeStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.shadow_stats.save_shadow_counts(owner, counts).await
     }
 
-    fn describe(&self) -> String {
-        format!("{} with claims in {}", self.durable.describe(), self.redis.describe())
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.shadow_stats.load_shadow_counts(namespace, since).await
     }
 }
 

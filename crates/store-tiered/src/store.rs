@@ -9,8 +9,9 @@ use futures_util::future::{join_all, select};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation, RetrySchedule,
-    ShadowCount, Stats, Store, StoreError, SweepStats, WriteResult, fault,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
+    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, WriteResult, fault,
 };
 use oncekey_store_redis::{CacheLookup, RedisOptions};
 
@@ -20,7 +21,7 @@ use crate::entry;
 
 /// A durable store with a Redis cache. It has the guarantee level of the durable store.
 pub struct TieredStore {
-    durable: Arc<dyn Store>,
+    durable: StoreHandle,
     cache: CacheTier,
     time: DurableTime,
 }
@@ -30,18 +31,22 @@ impl TieredStore {
     /// `clock` is used only for elapsed time.
     ///
     /// Fails with `Misconfigured` if a file named in the options is unusable.
-    pub fn new(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -> Result<Self, StoreError> {
+    pub fn new(
+        durable: impl Into<StoreHandle>,
+        redis: RedisOptions,
+        clock: Arc<dyn Clock>,
+    ) -> Result<Self, StoreError> {
         Self::with_timeouts(durable, redis, clock, Timeouts::default())
     }
 
     /// Like [`TieredStore::new`], with custom timeouts.
     pub fn with_timeouts(
-        durable: Arc<dyn Store>,
+        durable: impl Into<StoreHandle>,
         redis: RedisOptions,
         clock: Arc<dyn Clock>,
         timeouts: Timeouts,
     ) -> Result<Self, StoreError> {
-        Ok(Self { durable, cache: CacheTier::new(redis, timeouts)?, time: DurableTime::new(clock) })
+        Ok(Self { durable: durable.into(), cache: CacheTier::new(redis, timeouts)?, time: DurableTime::new(clock) })
     }
 
     /// Looks up a record in Redis. An entry with `own_token` is ignored, because only the durable
@@ -211,30 +216,6 @@ impl Store for TieredStore {
         self.durable.sweep(now, limit).await
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let cache_key = cache_key(&claim);
-        self.claim_with(cache_key, self.durable.enqueue(claim, request)).await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.observe_time(self.durable.reserve_due(limit, reserve_for), |reserved| {
-            reserved.first().map(|reserved| reserved.snapshot.now)
-        })
-        .await
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        let rescheduled = self.durable.reschedule(id, token, schedule).await?;
-        if rescheduled {
-            self.cache.notify_completion(id, token);
-        }
-        Ok(rescheduled)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.durable.discard(id, queue_token).await
-    }
-
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.durable.count_scope(namespace, scope, limit).await
     }
@@ -243,46 +224,8 @@ impl Store for TieredStore {
         self.durable.add_replays(replays).await
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.durable.save_shadow_counts(owner, counts).await
-    }
-
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.durable.load_shadow_counts(namespace, since).await
-    }
-
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.durable.list(filter, cursor, limit).await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        self.with_invalidation(ids, self.durable.apply(ids, command)).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.durable.log_sweep(stats, operator).await
-    }
-
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        self.durable.audit_log(filter, cursor, limit).await
-    }
-
-    /// Invalidates the cache entry, whose encryption key may be removed next.
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.with_invalidation(&[id], self.durable.reencrypt(id, update)).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.durable.stats().await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.durable.gauges().await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        self.with_invalidation(&[id], self.durable.resolve(id, resolution)).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -291,5 +234,84 @@ impl Store for TieredStore {
 
     fn describe(&self) -> String {
         format!("{} behind {}", self.durable.describe(), self.cache.redacted_url())
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        self.durable.wrap(self.clone())
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for TieredStore {
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        self.durable.admin()?.list(filter, cursor, limit).await
+    }
+
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+        self.with_invalidation(ids, self.durable.admin()?.apply(ids, command)).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.durable.admin()?.audit_log(filter, cursor, limit).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.durable.admin()?.log_sweep(stats, operator).await
+    }
+
+    /// Invalidates the cache entry, whose encryption key may be removed next.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        self.with_invalidation(&[id], self.durable.admin()?.reencrypt(id, update)).await
+    }
+
+    async fn stats(&self) -> Result<Stats, StoreError> {
+        self.durable.admin()?.stats().await
+    }
+
+    async fn gauges(&self) -> Result<Gauges, StoreError> {
+        self.durable.admin()?.gauges().await
+    }
+}
+
+#[async_trait]
+impl OperationQueue for TieredStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let cache_key = cache_key(&claim);
+        self.claim_with(cache_key, self.durable.queue()?.enqueue(claim, request)).await
+    }
+
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.observe_time(self.durable.queue()?.reserve_due(limit, reserve_for), |reserved| {
+            reserved.first().map(|reserved| reserved.snapshot.now)
+        })
+        .await
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        let rescheduled = self.durable.queue()?.reschedule(id, token, schedule).await?;
+        if rescheduled {
+            self.cache.notify_completion(id, token);
+        }
+        Ok(rescheduled)
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.durable.queue()?.discard(id, queue_token).await
+    }
+}
+
+#[async_trait]
+impl ShadowStats for TieredStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.durable.shadow_stats()?.save_shadow_counts(owner, counts).await
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.durable.shadow_stats()?.load_shadow_counts(namespace, since).await
     }
 }

@@ -1,12 +1,14 @@
-//! Administrative actions and the audit log.
+//! The [`StoreAdmin`] trait: listings, administrative actions, the audit log and statistics.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{RecordId, RecordedResponse, State, Timestamp, Token};
+use async_trait::async_trait;
+use oncekey_core::{Fingerprint, Record, RecordId, RecordedResponse, State, Timestamp, Token};
 
-use crate::{Cursor, Filter};
+use crate::{Store, StoreError, SweepStats, change};
 
 /// The maximum number of records per admin command. It limits how long the transaction blocks other writers.
 pub const MAX_ADMIN_BATCH: usize = 100;
@@ -16,6 +18,174 @@ pub const MAX_AUDIT_ENTRIES: u64 = 100_000;
 
 /// How long audit entries are retained.
 pub const AUDIT_RETENTION: Duration = Duration::from_hours(400 * 24);
+
+/// Inspection and manual changes, used by the admin API, the command line and monitoring.
+#[async_trait]
+pub trait StoreAdmin: Store {
+    /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
+    ///
+    /// Records are returned as stored, but the state filter uses the effective state
+    /// ([`oncekey_core::effective_state`]).
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
+
+    /// Applies a command to distinct records and writes its audit entries in one transaction.
+    ///
+    /// Returns one result per ID, in order. A record that cannot be changed does not affect the
+    /// others. Fails with `NotApplied` for more than [`MAX_ADMIN_BATCH`] IDs.
+    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError>;
+
+    /// Deletes a record unless it is `processing` under a live claim. Writes no audit entry.
+    async fn purge(&self, id: RecordId) -> Result<PurgeResult, StoreError> {
+        match single_result(&self.apply(&[id], &AdminCommand::unaudited(AdminAction::Purge)).await?) {
+            ActionResult::Done => Ok(PurgeResult::Done),
+            ActionResult::Live => Ok(PurgeResult::Live),
+            ActionResult::NotFound
+            | ActionResult::NotUnknown(_)
+            | ActionResult::Encrypted
+            | ActionResult::Unmatched => Ok(PurgeResult::NotFound),
+        }
+    }
+
+    /// Lists up to `limit` audit entries from `cursor`, newest first. Sweeps enforce
+    /// [`MAX_AUDIT_ENTRIES`] and [`AUDIT_RETENTION`].
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError>;
+
+    /// Adds a manual sweep to the audit log.
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError>;
+
+    /// Replaces a record's fingerprint and response with newly encrypted equivalents.
+    ///
+    /// The write requires the expected token and state, which together determine the plaintext.
+    /// Returns `true` once it is durable, and `false` if the record has changed or no longer
+    /// exists.
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError>;
+
+    /// Returns record counts and the storage size, possibly by a full scan. Expired claims count as
+    /// `unknown`, and expired records count until they are swept.
+    async fn stats(&self) -> Result<Stats, StoreError>;
+
+    /// Returns values for monitoring. Every node may call this every few seconds, so the cost must
+    /// not grow with the store. Counts may be estimates.
+    async fn gauges(&self) -> Result<Gauges, StoreError>;
+}
+
+/// Implements [`Store::resolve`] with [`StoreAdmin::apply`].
+pub async fn resolve_as_admin(
+    store: &impl StoreAdmin,
+    id: RecordId,
+    resolution: Resolution,
+) -> Result<ResolveResult, StoreError> {
+    let command = AdminCommand::unaudited(AdminAction::Resolve(resolution));
+    Ok(match single_result(&store.apply(&[id], &command).await?) {
+        ActionResult::Done => ResolveResult::Done,
+        ActionResult::NotUnknown(state) => ResolveResult::NotUnknown(state),
+        ActionResult::NotFound | ActionResult::Live | ActionResult::Encrypted | ActionResult::Unmatched => {
+            ResolveResult::NotFound
+        }
+    })
+}
+
+fn single_result(results: &[ActionResult]) -> ActionResult {
+    results.first().copied().unwrap_or(ActionResult::NotFound)
+}
+
+/// A filter for records. The default matches all records.
+///
+/// `older_than` uses the latest claim, so a bulk purge skips operations that were just retried.
+#[derive(Clone, Debug, Default)]
+pub struct Filter {
+    /// Only this namespace.
+    pub namespace: Option<String>,
+    /// Only this scope value, of any source.
+    pub scope: Option<String>,
+    /// Only this key.
+    pub key: Option<String>,
+    /// Only records with this effective state.
+    pub state: Option<State>,
+    /// Only this route.
+    pub route: Option<String>,
+    /// Only records claimed at least this long ago.
+    pub older_than: Option<Duration>,
+}
+
+impl Filter {
+    /// Returns whether a record matches at `now`. Expired records match no state.
+    pub fn matches(&self, record: &Record, owner_alive: bool, now: Timestamp) -> bool {
+        let accepts = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
+        accepts(&self.namespace, record.identity.namespace().as_str())
+            && accepts(&self.scope, record.identity.scope().value())
+            && accepts(&self.key, record.identity.key().as_str())
+            && accepts(&self.route, &record.origin.route)
+            && self.older_than.is_none_or(|age| record.times.started.after(age) <= now)
+            && self.state.is_none_or(|state| change::current_state(record, owner_alive, now) == Some(state))
+    }
+}
+
+/// An opaque, store-specific pagination cursor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cursor(pub String);
+
+/// A page of records.
+#[derive(Clone, Debug)]
+pub struct Page {
+    /// The records, most recently claimed first.
+    pub records: Vec<ListedRecord>,
+    /// The cursor for the next page, or `None` on the last page.
+    pub next: Option<Cursor>,
+}
+
+/// A record in a listing.
+#[derive(Clone, Debug)]
+pub struct ListedRecord {
+    /// The record as stored.
+    pub record: Record,
+    /// Whether the owner's lease was valid at `now`.
+    pub owner_alive: bool,
+    /// The store's time of the listing.
+    pub now: Timestamp,
+}
+
+/// Newly encrypted contents for a record.
+#[derive(Clone, Debug)]
+pub struct Reencryption {
+    /// The token that the record had when it was read.
+    pub token: Token,
+    /// The state that the record had when it was read.
+    pub state: State,
+    /// The encrypted fingerprint.
+    pub fingerprint: Fingerprint,
+    /// The encrypted response. `None` leaves the response unchanged.
+    pub response: Option<Arc<RecordedResponse>>,
+}
+
+/// Record counts and storage size.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Stats {
+    /// Record counts by state, including states with no records.
+    pub records: BTreeMap<&'static str, u64>,
+    /// The storage size in bytes.
+    pub bytes: u64,
+}
+
+/// A snapshot of a store's monitoring values.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Gauges {
+    /// The values of [`StoreAdmin::stats`], possibly estimated.
+    pub stats: Stats,
+    /// The age of the oldest valid claim found, excluding queued operations.
+    pub oldest_processing: Option<Duration>,
+    /// The time since the oldest unswept record expired.
+    pub oldest_expired: Option<Duration>,
+    /// The number of unfinished queued operations, including running ones.
+    pub backlog: u64,
+    /// The time since the operation at the head of the queue was enqueued or requeued.
+    pub oldest_queued: Option<Duration>,
+}
 
 /// The actual outcome of an `unknown` operation, as determined by an operator or a probe.
 #[derive(Clone, Debug)]

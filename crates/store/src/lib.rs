@@ -4,6 +4,18 @@
 //! `oncekey-core` evaluates fingerprints, states and expiry, using the store's clock. This keeps
 //! stores small and lets one conformance suite (`oncekey-store-test`) test all of them.
 //!
+//! | Trait | Needed for |
+//! |---|---|
+//! | [`Store`] | Executing and replaying requests |
+//! | [`StoreAdmin`] | The admin API, operator commands and store gauges |
+//! | [`OperationQueue`] | Asynchronous routes |
+//! | [`ShadowStats`] | Shadow mode |
+//! | [`TransactionalStore`] | Transactional mode |
+//!
+//! Only the first is required. A [`StoreHandle`] holds a store with any of the next three, called
+//! its *capabilities*. A `TransactionalStore` is supplied separately because it may use the
+//! application's connection pool.
+//!
 //! The crate also provides [`MemoryStore`], a non-durable store for tests and trials, and the
 //! [`Clock`] abstraction.
 
@@ -17,23 +29,25 @@ mod admin;
 mod clock;
 mod error;
 mod fence;
+mod handle;
 mod memory;
 mod store;
 mod transaction;
 
 pub use admin::{
     AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage,
-    AuditSubject, MAX_ADMIN_BATCH, MAX_AUDIT_ENTRIES, Operator, PurgeResult, Resolution, ResolveResult,
+    AuditSubject, Cursor, Filter, Gauges, ListedRecord, MAX_ADMIN_BATCH, MAX_AUDIT_ENTRIES, Operator, Page,
+    PurgeResult, Reencryption, Resolution, ResolveResult, Stats, StoreAdmin, resolve_as_admin,
 };
 pub use clock::{Clock, ManualClock, SystemClock};
 pub use error::StoreError;
 pub use fence::Fence;
+pub use handle::{CapabilityError, StoreHandle};
 pub use memory::MemoryStore;
-pub use queue::{QueuedRequest, ReservedOperation, RetrySchedule};
-pub use shadow::ShadowCount;
+pub use queue::{OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule};
+pub use shadow::{ShadowCount, ShadowStats};
 pub use store::{
-    Claim, ClaimResult, Cursor, ExpectedRecord, Filter, Gauges, Guarantee, ListedRecord, Outcome, Page, RecordSnapshot,
-    Reencryption, Stats, Store, SweepStats, WriteResult,
+    Claim, ClaimResult, ExpectedRecord, Guarantee, Outcome, RecordSnapshot, Store, SweepStats, WriteResult,
 };
 pub use transaction::{
     BeforeCommit, BeginResult, DeferredHandler, ResponseFn, Transaction, TransactionAction, TransactionHandle,

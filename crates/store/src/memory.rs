@@ -19,9 +19,10 @@ use parking_lot::Mutex;
 use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
     ActionResult, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor,
-    Filter, Gauges, Guarantee, ListedRecord, MAX_ADMIN_BATCH, Operator, Outcome, Page, QueuedRequest, RecordSnapshot,
-    Reencryption, ReservedOperation, RetrySchedule, ShadowCount, Stats, Store, StoreError, SweepStats, SystemClock,
-    WriteResult,
+    Filter, Gauges, Guarantee, ListedRecord, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest,
+    RecordSnapshot, Reencryption, ReservedOperation, Resolution, ResolveResult, RetrySchedule, ShadowCount,
+    ShadowStats, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, SystemClock, WriteResult,
+    resolve_as_admin,
 };
 use shadow::Counts;
 use table::{Entry, Table, scope_of};
@@ -119,35 +120,6 @@ impl Store for MemoryStore {
         self.make_claim(&claim, None)
     }
 
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.make_claim(&claim, Some(request))
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        Ok(table.reserve_due(limit, reserve_for, now))
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        let rescheduled = table.get(id).and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now));
-        // An operation cannot be requeued without its request.
-        let Some(record) = rescheduled.filter(|_| table.queue.get(id).is_some()) else { return Ok(false) };
-        table.put(id, record, None);
-        table.queue.delay_until(id, now.after(schedule.delay));
-        Ok(true)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        let mut table = self.table.lock();
-        if table.queue.get(id).is_some_and(|(token, _)| token == queue_token) {
-            table.queue.remove(id);
-        }
-        Ok(())
-    }
-
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         if !matches!(outcome.event, Event::Complete | Event::Fail | Event::MarkUnknown) {
             return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
@@ -212,15 +184,29 @@ impl Store for MemoryStore {
         Ok(())
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.shadow.lock().put(owner, counts);
-        Ok(())
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
     }
 
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        Ok(self.shadow.lock().sums(namespace, since))
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        Ok(Guarantee {
+            level: GuaranteeLevel::BestEffort,
+            limits: vec!["the `memory:` store loses all records when the process exits".to_owned()],
+            declared: BTreeMap::new(),
+        })
     }
 
+    fn describe(&self) -> String {
+        "memory".to_owned()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::full(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for MemoryStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let table = self.table.lock();
         let now = self.clock.now();
@@ -252,8 +238,14 @@ impl Store for MemoryStore {
         Ok(ids.iter().map(|id| table.apply(*id, command, now)).collect())
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        Ok(self.table.lock().reencrypt(id, update))
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        let before = parse_cursor(cursor)?;
+        Ok(self.table.lock().audit_log.page(filter, before, usize::try_from(limit).unwrap_or(usize::MAX)))
     }
 
     async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
@@ -263,14 +255,8 @@ impl Store for MemoryStore {
         Ok(())
     }
 
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        let before = parse_cursor(cursor)?;
-        Ok(self.table.lock().audit_log.page(filter, before, usize::try_from(limit).unwrap_or(usize::MAX)))
+    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
+        Ok(self.table.lock().reencrypt(id, update))
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
@@ -282,16 +268,48 @@ impl Store for MemoryStore {
         let now = self.clock.now();
         Ok(self.table.lock().gauges(now))
     }
+}
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        Ok(Guarantee {
-            level: GuaranteeLevel::BestEffort,
-            limits: vec!["the `memory:` store loses all records when the process exits".to_owned()],
-            declared: BTreeMap::new(),
-        })
+#[async_trait]
+impl OperationQueue for MemoryStore {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.make_claim(&claim, Some(request))
     }
 
-    fn describe(&self) -> String {
-        "memory".to_owned()
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        let mut table = self.table.lock();
+        let now = self.clock.now();
+        Ok(table.reserve_due(limit, reserve_for, now))
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        let mut table = self.table.lock();
+        let now = self.clock.now();
+        let rescheduled = table.get(id).and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now));
+        // An operation cannot be requeued without its request.
+        let Some(record) = rescheduled.filter(|_| table.queue.get(id).is_some()) else { return Ok(false) };
+        table.put(id, record, None);
+        table.queue.delay_until(id, now.after(schedule.delay));
+        Ok(true)
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        let mut table = self.table.lock();
+        if table.queue.get(id).is_some_and(|(token, _)| token == queue_token) {
+            table.queue.remove(id);
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl ShadowStats for MemoryStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.shadow.lock().put(owner, counts);
+        Ok(())
+    }
+
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        Ok(self.shadow.lock().sums(namespace, since))
     }
 }

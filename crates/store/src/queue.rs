@@ -8,14 +8,43 @@
 use std::fmt;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::Bytes;
-use oncekey_core::Token;
+use oncekey_core::{RecordId, Token};
 
-use crate::RecordSnapshot;
+use crate::{Claim, ClaimResult, RecordSnapshot, Store, StoreError};
 
 /// The time until a queued operation's deadline: effectively infinite, but exactly representable in
 /// every store.
 pub const FOREVER: Duration = Duration::from_hours(250 * 365 * 24);
+
+/// The queue behind asynchronous routes. It is part of the store because a record and its request
+/// must be written atomically.
+#[async_trait]
+pub trait OperationQueue: Store {
+    /// Inserts a queued record and its request atomically. Otherwise behaves like [`Store::claim`].
+    ///
+    /// The owner must be `OwnerId::UNASSIGNED`. Such a claim never expires, does not count as an
+    /// attempt, and can be replaced by any caller that has read the record. The request is deleted
+    /// when the record is deleted or becomes `completed` or `failed`.
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError>;
+
+    /// Reserves up to `limit` unfinished operations and hides them from later calls for `reserve_for`.
+    ///
+    /// Due retries come first, followed by queued operations in an order that is fair across
+    /// scopes. The cost depends on `limit`, not on the backlog. Requests whose record is missing or
+    /// finished are discarded.
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError>;
+
+    /// Requeues an operation that was started under `token`.
+    ///
+    /// Returns `true` if this or an earlier call requeued it, and `false` if the record has another
+    /// token or has finished.
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError>;
+
+    /// Removes the request queued under `queue_token` so that no worker executes it. The record is retained.
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError>;
+}
 
 /// An opaque serialized request. It contains credentials, so `Debug` prints only its length.
 #[derive(Clone, PartialEq, Eq)]

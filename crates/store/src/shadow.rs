@@ -1,9 +1,26 @@
 //! Shadow mode counters by route, outcome and day, as shown by `oncekey report`.
 
-use oncekey_core::Namespace;
+use async_trait::async_trait;
+use oncekey_core::{Namespace, OwnerId};
+
+use crate::{Store, StoreError};
 
 /// How many days of counts a store retains. Older counts are deleted when newer ones are saved.
 pub const SHADOW_RETENTION_DAYS: u32 = 90;
+
+/// Storage for the counters of shadow mode.
+#[async_trait]
+pub trait ShadowStats: Store {
+    /// Saves the shadow mode totals of `owner`. A total replaces the stored one only if it is
+    /// larger. Counts older than [`SHADOW_RETENTION_DAYS`] are deleted.
+    ///
+    /// The first call may create the required schema, even if `counts` is empty.
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError>;
+
+    /// Returns a namespace's shadow counts from day `since` (inclusive), summed over all owners, in
+    /// any order.
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError>;
+}
 
 /// One process's request count for a route, outcome and day. It is a running total, so saving it is
 /// idempotent.

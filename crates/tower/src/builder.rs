@@ -8,7 +8,7 @@ use http::{Request, Response};
 use http_body::Body;
 use oncekey_core::{Namespace, RecordId, State};
 use oncekey_engine::{Engine, Settings};
-use oncekey_store::{Store, StoreError, SystemClock, TransactionalStore, change};
+use oncekey_store::{StoreError, StoreHandle, SystemClock, TransactionalStore, change};
 use tower::{Layer as _, Service};
 
 use crate::body::budget::MemoryBudget;
@@ -75,7 +75,7 @@ impl Oncekey {
     /// Registers this process with the store and starts the heartbeat, sweeper and metrics tasks.
     ///
     /// Requires a Tokio runtime. If you use a metrics recorder, install it first.
-    pub async fn start(store: Arc<dyn Store>, options: Options) -> Result<Self, StartError> {
+    pub async fn start(store: impl Into<StoreHandle>, options: Options) -> Result<Self, StartError> {
         let Options { namespace, mut routes, transactions, settings, max_buffered, drain } = options;
         for route in &mut routes {
             route.transactions = route.transactions.take().or_else(|| transactions.clone());

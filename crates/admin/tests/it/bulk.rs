@@ -163,7 +163,7 @@ async fn stops_at_record_limit_and_resumes() {
 
 /// Builds a router that wraps the fixture's store with fault injection.
 fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, axum::Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store) as Arc<_>));
+    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
     let node = NodeHooks {
         invalidate: Box::new(|_| {}),
         trusts_clock: Box::new(|| true),

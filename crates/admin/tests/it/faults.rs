@@ -19,7 +19,7 @@ const ID: &str = "00000000-0000-8000-8000-000000000000";
 
 /// Builds a router that wraps the fixture's store with fault injection.
 fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store) as Arc<_>));
+    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
     let invalidated = Arc::clone(&fixture.invalidated);
     let node = NodeHooks {
         invalidate: Box::new(move |id| invalidated.lock().push(id)),

@@ -19,7 +19,7 @@ use oncekey_core::{
     Event, Fingerprint, GuaranteeLevel, Identity, Key, OwnerId, Recipe, RecordId, RecordedResponse, Scope, Timestamp,
     Token,
 };
-use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
+use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, StoreAdmin, SystemClock};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tower::ServiceExt;
@@ -71,7 +71,7 @@ fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -
 }
 
 pub(crate) fn options(
-    store: Arc<dyn Store>,
+    store: Arc<dyn StoreAdmin>,
     access: Access,
     node: NodeHooks,
 ) -> (watch::Sender<Readiness>, AdminOptions) {

@@ -2,13 +2,12 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
 use oncekey_gateway::{check_requirements, guarantee_levels, store_factory};
-use oncekey_store::{Clock as _, Store, StoreError, SystemClock};
+use oncekey_store::{Clock as _, Store, StoreError, StoreHandle, SystemClock};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
@@ -184,7 +183,7 @@ fn check_clock(sent_at: Timestamp, store: Timestamp, received_at: Timestamp, rep
 }
 
 /// Opens the store without creating or upgrading its schema.
-async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<Arc<dyn Store>> {
+async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHandle> {
     // Encryption keys are checked separately.
     let unencrypted = StoreConfig { encryption: None, ..config.clone() };
     let error = match timeout(config.timeout, store_factory::open_existing(&unencrypted)).await {

@@ -21,19 +21,18 @@ pub(super) async fn run(command: RecordsCommand, loaded: LoadedConfig, user: Str
     let namespace = &config.namespace;
     match command {
         RecordsCommand::List { filter, output } => {
-            let (store, filter) = (store_factory::open_for_operator(config).await?, record_filter(namespace, filter));
+            let (store, filter) = (store_factory::open_admin(config).await?, record_filter(namespace, filter));
             with_console(output.json, async |console| operator::list(&*store, &filter, console).await).await
         }
         RecordsCommand::Show { record, body, output } => {
-            let (store, record) = (store_factory::open_for_operator(config).await?, record_ref(namespace, record));
+            let (store, record) = (store_factory::open_admin(config).await?, record_ref(namespace, record));
             let detail = if body { Detail::WithResponse } else { Detail::Record };
             with_console(output.json, async |console| operator::show(&*store, &record, detail, console).await).await
         }
         RecordsCommand::Resolve { selection, verdict, response, change, output } => {
             let change = change_options(change, user)?;
             let verdict = read_resolution(verdict, response.as_deref())?;
-            let (store, selection) =
-                (store_factory::open_for_operator(config).await?, record_selection(namespace, selection));
+            let (store, selection) = (store_factory::open_admin(config).await?, record_selection(namespace, selection));
             let resolve = async |console: &mut operator::Console<'_>| {
                 operator::resolve(&*store, selection, &verdict, &change, console).await
             };
@@ -41,15 +40,14 @@ pub(super) async fn run(command: RecordsCommand, loaded: LoadedConfig, user: Str
         }
         RecordsCommand::Purge { selection, change, output } => {
             let change = change_options(change, user)?;
-            let (store, selection) =
-                (store_factory::open_for_operator(config).await?, record_selection(namespace, selection));
+            let (store, selection) = (store_factory::open_admin(config).await?, record_selection(namespace, selection));
             let purge =
                 async |console: &mut operator::Console<'_>| operator::purge(&*store, selection, &change, console).await;
             with_console(output.json, purge).await
         }
         RecordsCommand::Audit { query, output } => {
             let limit = query.limit;
-            let (store, filter) = (store_factory::open_for_operator(config).await?, audit_filter(namespace, query));
+            let (store, filter) = (store_factory::open_admin(config).await?, audit_filter(namespace, query));
             let audit =
                 async |console: &mut operator::Console<'_>| operator::audit(&*store, &filter, limit, console).await;
             with_console(output.json, audit).await

@@ -1,7 +1,7 @@
 //! `oncekey records audit`.
 
 use oncekey_admin::audit::{AuditListView, AuditView};
-use oncekey_store::{AuditFilter, Store};
+use oncekey_store::{AuditFilter, StoreAdmin};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
@@ -11,7 +11,7 @@ const PAGE_SIZE: u32 = 1000;
 
 /// Prints up to `limit` matching audit entries, newest first.
 pub(crate) async fn audit(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     filter: &AuditFilter,
     limit: u32,
     console: &mut Console<'_>,

@@ -4,7 +4,7 @@ use oncekey_admin::changes::{Matches, RecordAction, batches, find_matches};
 use oncekey_admin::resolution::ResolveRequest;
 use oncekey_admin::view::BulkResultView;
 use oncekey_core::RecordId;
-use oncekey_store::{ActionResult, Filter, Operator, Store};
+use oncekey_store::{ActionResult, Filter, Operator, StoreAdmin};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
@@ -38,7 +38,7 @@ pub(crate) struct ChangeOptions {
 /// Filtering by any other state is a usage error. Records that have left the `unknown` state in the
 /// meantime are skipped.
 pub(crate) async fn resolve(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     selection: Selection,
     resolution: &ResolveRequest,
     options: &ChangeOptions,
@@ -50,7 +50,7 @@ pub(crate) async fn resolve(
 /// Deletes records and explains how the next request with their keys will be handled. Records that
 /// are being executed are skipped.
 pub(crate) async fn purge(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     selection: Selection,
     options: &ChangeOptions,
     console: &mut Console<'_>,
@@ -59,7 +59,7 @@ pub(crate) async fn purge(
 }
 
 async fn run(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     selection: &Selection,
     action: &RecordAction,
     options: &ChangeOptions,
@@ -101,7 +101,7 @@ fn prompt(action: &RecordAction, ids: &[RecordId]) -> String {
 }
 
 async fn change_one(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     id: RecordId,
     action: &RecordAction,
     options: &ChangeOptions,
@@ -117,7 +117,7 @@ async fn change_one(
 }
 
 async fn change_all(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     filter: &Filter,
     ids: &[RecordId],
     action: &RecordAction,

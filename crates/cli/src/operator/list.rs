@@ -1,7 +1,7 @@
 //! `oncekey records list`.
 
 use oncekey_admin::view::RecordView;
-use oncekey_store::{Filter, Store};
+use oncekey_store::{Filter, StoreAdmin};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
@@ -11,7 +11,7 @@ use crate::operator::terminal::{escape, table};
 const PAGE_SIZE: u32 = 1000;
 
 /// Prints the matching unexpired records, newest claim first, as a table or as a single JSON document.
-pub(crate) async fn list(store: &dyn Store, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut pages = Pages::new(store, filter);
     let mut printed = 0;
     while let Some(records) = pages.next().await? {
@@ -38,14 +38,14 @@ pub(crate) async fn list(store: &dyn Store, filter: &Filter, console: &mut Conso
 
 /// Iterates over the non-empty pages of a listing.
 pub(super) struct Pages<'a> {
-    store: &'a dyn Store,
+    store: &'a dyn StoreAdmin,
     filter: &'a Filter,
     cursor: Option<oncekey_store::Cursor>,
     done: bool,
 }
 
 impl<'a> Pages<'a> {
-    pub(super) fn new(store: &'a dyn Store, filter: &'a Filter) -> Self {
+    pub(super) fn new(store: &'a dyn StoreAdmin, filter: &'a Filter) -> Self {
         Self { store, filter, cursor: None, done: false }
     }
 

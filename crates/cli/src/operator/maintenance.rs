@@ -4,7 +4,7 @@ use oncekey_admin::view::StatsView;
 use oncekey_admin::{SweepView, store_now};
 use oncekey_config::RouteConfig;
 use oncekey_gateway::guarantee_levels;
-use oncekey_store::{Operator, Store, StoreError};
+use oncekey_store::{Operator, StoreAdmin, StoreError};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
@@ -14,7 +14,11 @@ use crate::operator::terminal::{escape, table};
 ///
 /// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
 /// clock. The sweep is added to the audit log even if it fails partway.
-pub(crate) async fn sweep(store: &dyn Store, operator: &Operator, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn sweep(
+    store: &dyn StoreAdmin,
+    operator: &Operator,
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
     let mut totals = SweepView::default();
     let swept = sweep_all(store, &mut totals).await;
     let logged = store.log_sweep(totals.stats(), operator).await;
@@ -28,7 +32,7 @@ pub(crate) async fn sweep(store: &dyn Store, operator: &Operator, console: &mut 
     Ok(())
 }
 
-async fn sweep_all(store: &dyn Store, totals: &mut SweepView) -> Result<(), StoreError> {
+async fn sweep_all(store: &dyn StoreAdmin, totals: &mut SweepView) -> Result<(), StoreError> {
     if let Some(now) = store_now(store).await? {
         while totals.step(store, now).await? {}
     }
@@ -37,7 +41,7 @@ async fn sweep_all(store: &dyn Store, totals: &mut SweepView) -> Result<(), Stor
 
 /// Prints record counts, sizes and guarantee levels. If `routes` is empty, it reports the store's level.
 pub(crate) async fn stats(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     routes: &[RouteConfig],
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {

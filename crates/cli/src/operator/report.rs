@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use oncekey_core::{Namespace, Timestamp};
 use oncekey_engine::{OTHER_SCOPE, ShadowOutcome};
-use oncekey_store::Store;
+use oncekey_store::ShadowStats;
 use serde::Serialize;
 
 use crate::exit::CliError;
@@ -69,7 +69,7 @@ impl RouteView {
 
 /// Prints a namespace's counts from all nodes for the last `days` days, including the current one.
 pub(crate) async fn report(
-    store: &dyn Store,
+    store: &dyn ShadowStats,
     namespace: &Namespace,
     (now, days): (Timestamp, u32),
     console: &mut Console<'_>,

@@ -3,7 +3,7 @@
 use oncekey_admin::history;
 use oncekey_admin::view::{BodyView, EventView, RecordDetail, RecordView, ResponseView};
 use oncekey_core::RecordId;
-use oncekey_store::{AuditFilter, Filter, RecordSnapshot, Store};
+use oncekey_store::{AuditFilter, Filter, RecordSnapshot, StoreAdmin};
 
 use crate::exit::CliError;
 use crate::operator::console::Console;
@@ -30,7 +30,7 @@ pub(crate) enum Detail {
 
 /// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
-    store: &dyn Store,
+    store: &dyn StoreAdmin,
     target: &RecordRef,
     detail: Detail,
     console: &mut Console<'_>,
@@ -53,7 +53,7 @@ pub(crate) async fn show(
 }
 
 /// Reads a record in its effective state. An expired record is treated as missing.
-pub(super) async fn read(store: &dyn Store, id: RecordId) -> Result<(RecordView, RecordSnapshot), CliError> {
+pub(super) async fn read(store: &dyn StoreAdmin, id: RecordId) -> Result<(RecordView, RecordSnapshot), CliError> {
     let snapshot = store.get(id).await?;
     let view = snapshot.and_then(|snapshot| Some((RecordView::from_snapshot(&snapshot, true)?, snapshot)));
     view.ok_or_else(|| CliError::failed(format_args!("Record {id} does not exist or has expired.")))
@@ -61,7 +61,7 @@ pub(super) async fn read(store: &dyn Store, id: RecordId) -> Result<(RecordView,
 
 /// A scope value and key can match several records, because equal values from different sources are
 /// different scopes.
-async fn find_unique(store: &dyn Store, filter: &Filter) -> Result<RecordId, CliError> {
+async fn find_unique(store: &dyn StoreAdmin, filter: &Filter) -> Result<RecordId, CliError> {
     let mut pages = Pages::new(store, filter);
     let mut ids = Vec::new();
     while let Some(records) = pages.next().await? {

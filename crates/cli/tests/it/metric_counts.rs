@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fixture::{Fixture, id, numbered_key, on_postgres, on_sqlite};
 use oncekey_core::Token;
-use oncekey_store::{Resolution, ResolveResult, Store};
+use oncekey_store::{Resolution, ResolveResult, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Op, samples};
 use tokio::task::JoinSet;
 

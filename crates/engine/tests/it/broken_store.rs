@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
-    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    Operator, Outcome, Page, RecordSnapshot, Reencryption, Stats, Store, StoreError, SweepStats, WriteResult,
+    Claim, ClaimResult, Guarantee, Outcome, RecordSnapshot, Resolution, ResolveResult, Store, StoreError, StoreHandle,
+    SweepStats, WriteResult,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -80,37 +80,8 @@ impl Store for BrokenStore {
         self.0.add_replays(replays).await
     }
 
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.0.list(filter, cursor, limit).await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        self.0.apply(ids, command).await
-    }
-
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.0.reencrypt(id, update).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.0.log_sweep(stats, operator).await
-    }
-
-    async fn audit_log(
-        &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
-        limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        self.0.audit_log(filter, cursor, limit).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.0.stats().await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.0.gauges().await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        self.0.resolve(id, resolution).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -119,5 +90,9 @@ impl Store for BrokenStore {
 
     fn describe(&self) -> String {
         self.0.describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::minimal(self)
     }
 }

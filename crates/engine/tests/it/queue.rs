@@ -7,7 +7,7 @@ use bytes::Bytes;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
 use oncekey_engine::{Call, Engine, ExecutionMode, Probe, ProbeResult, Settings};
-use oncekey_store::{ExpectedRecord, QueuedRequest, ReservedOperation, Store};
+use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Gate, Op, ScriptedTransactions, advance_time, granted, samples};
 
 use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};

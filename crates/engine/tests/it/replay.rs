@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use oncekey_engine::Settings;
-use oncekey_store::{PurgeResult, Store};
+use oncekey_store::{PurgeResult, StoreAdmin};
 use oncekey_store_test::{Op, advance_time, samples};
 
 use crate::fixture::{Fixture, describe, run_until_idle};

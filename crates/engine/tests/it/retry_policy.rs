@@ -6,7 +6,7 @@ use std::time::Duration;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
 use oncekey_core::{EffectiveState, State};
 use oncekey_engine::Call;
-use oncekey_store::{Clock, PurgeResult, Store};
+use oncekey_store::{Clock, PurgeResult, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Gate, Op, advance_time};
 
 use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};

@@ -118,7 +118,7 @@ async fn failure_rolls_back_and_retry_executes() {
         assert!(response.status.is_server_error() && !response.is_replay(), "{response:?}");
     }
     assert_eq!(app.rows().await, 0);
-    let records: u64 = oncekey::Store::stats(&*app.store).await.unwrap().records.values().sum();
+    let records: u64 = oncekey::store::StoreAdmin::stats(&*app.store).await.unwrap().records.values().sum();
     assert_eq!(records, 0);
 }
 

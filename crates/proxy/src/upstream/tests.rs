@@ -23,7 +23,7 @@ use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
 use oncekey_engine::{Attempt, Call, Engine, ExecutionMode, Settings};
-use oncekey_store::{ManualClock, MemoryStore, Store};
+use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_tower::RequestBody;
 use tokio_util::task::TaskTracker;

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
-use oncekey_store::{Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, QueuedRequest, Store, StoreError};
+use oncekey_store::{
+    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, Store, StoreError,
+};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;

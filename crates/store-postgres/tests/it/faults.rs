@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, State};
-use oncekey_store::{Claim, ClaimResult, ExpectedRecord, ManualClock, Store, StoreError};
+use oncekey_store::{Claim, ClaimResult, ExpectedRecord, ManualClock, Store, StoreAdmin, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;

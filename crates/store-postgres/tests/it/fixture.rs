@@ -117,8 +117,8 @@ pub(crate) fn direct_18() -> Fixture {
 /// Two encrypted stores in the middle of a key rotation.
 pub(crate) fn encrypted() -> Fixture {
     let mut fixture = direct_15();
-    fixture.store = Arc::new(EncryptedStore::new(fixture.store, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow));
-    fixture.other = Arc::new(EncryptedStore::new(fixture.other, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow));
+    fixture.store = EncryptedStore::new(fixture.store, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow).into();
+    fixture.other = EncryptedStore::new(fixture.other, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow).into();
     fixture
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use oncekey_core::{Identity, Key, Namespace, RecordedResponse, Scope, State};
-use oncekey_store::{Filter, RecordSnapshot, Store, StoreError};
+use oncekey_store::{Filter, RecordSnapshot, Store, StoreAdmin, StoreError};
 use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql};
 use oncekey_testkit::LEGACY_TABLE;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};

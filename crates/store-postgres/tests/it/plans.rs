@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncekey_store::Store;
+use oncekey_store::{Store, StoreAdmin};
 use oncekey_store_test::{START, granted, samples, written};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::{PostgresServer, Release};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
 use oncekey_store::{
-    Claim, ExpectedRecord, PurgeResult, QueuedRequest, ReservedOperation, Resolution, ResolveResult, RetrySchedule,
-    Store, StoreError,
+    Claim, ExpectedRecord, OperationQueue, PurgeResult, QueuedRequest, ReservedOperation, Resolution, ResolveResult,
+    RetrySchedule, Store, StoreAdmin, StoreError,
 };
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples, written};
@@ -173,7 +173,7 @@ async fn finishing_operation_deletes_request() {
         match outcome {
             "purged" => assert_eq!(store.purge(id).await.expect("call succeeds"), PurgeResult::Done),
             "resolved" => {
-                assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ResolveResult::Done)
+                assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ResolveResult::Done);
             }
             "swept" => {
                 let later = reserved.snapshot.now.after(claim.lifetimes.unknown_ttl + RESERVE);

@@ -2,7 +2,8 @@
 
 use oncekey_core::OwnerId;
 use oncekey_store::{
-    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, QueuedRequest, Resolution, Store, StoreError, SweepStats,
+    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, OperationQueue, QueuedRequest, Resolution, Store,
+    StoreAdmin, StoreError, SweepStats,
 };
 use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql, preflight};
 use oncekey_store_test::{granted, samples, written};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum_core::response::IntoResponse;
 use http::Extensions;
 use oncekey_core::State;
-use oncekey_store::{Claim, Clock, ExpectedRecord, Fence, ManualClock, Store, StoreError};
+use oncekey_store::{Claim, Clock, ExpectedRecord, Fence, ManualClock, Store, StoreAdmin, StoreError};
 use oncekey_store_postgres::{
     PgRecoveryPoints, PgSteps, PgStepsError, PgTransaction, PostgresStore, TransactionOptions,
 };

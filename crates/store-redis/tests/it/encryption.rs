@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, Fingerprint, Recipe, RecordId, RecordedResponse, State};
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_sealed::RekeyStats;
 use oncekey_store_test::{granted, samples, written};
@@ -14,13 +14,13 @@ use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, options};
 
 /// Returns a store with a unique prefix and a pattern that matches its keys.
-async fn open() -> (Arc<dyn Store>, String) {
+async fn open() -> (Arc<dyn StoreAdmin>, String) {
     let prefix = key_prefix();
     let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
     (Arc::new(store), format!("{{{prefix}:*"))
 }
 
-async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+async fn completed(store: &dyn StoreAdmin, key: &str, body: &'static str) -> RecordId {
     let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
@@ -34,7 +34,7 @@ fn canary_response() -> Arc<RecordedResponse> {
 }
 
 /// Stores a response through each write path, then counts the canaries in all keys and values.
-async fn count_canaries(store: &dyn Store, pattern: &str) -> usize {
+async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
     const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),

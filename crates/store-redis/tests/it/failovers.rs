@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Event, State};
-use oncekey_store::{ClaimResult, Outcome, Store, StoreError, WriteResult};
+use oncekey_store::{ClaimResult, Outcome, Store, StoreAdmin, StoreError, WriteResult};
 use oncekey_store_redis::{RedisOptions, RedisStore, keys};
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::key_prefix;

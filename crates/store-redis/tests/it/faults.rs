@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{RecordId, State, Timestamp};
-use oncekey_store::{ClaimResult, Clock as _, Filter, ManualClock, Store, StoreError, SweepStats};
+use oncekey_store::{ClaimResult, Clock as _, Filter, ManualClock, Store, StoreAdmin, StoreError, SweepStats};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::key_prefix;

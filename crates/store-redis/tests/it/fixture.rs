@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncekey_store::{Clock, Store};
+use oncekey_store::{Clock, StoreHandle};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
 use oncekey_store_test::Fixture;
@@ -19,23 +19,22 @@ pub(crate) fn from_url(url: &str) -> Fixture {
     let options = options(url).with_prefix(&key_prefix());
     Fixture::shared((), |(), clock: Arc<dyn Clock>| {
         let opening = RedisStore::open(options.clone().with_clock(clock));
-        let store = block_in_place(|| Handle::current().block_on(opening)).expect("open store");
-        Arc::new(store) as Arc<dyn Store>
+        block_in_place(|| Handle::current().block_on(opening)).expect("open store")
     })
 }
 
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 pub(crate) const NEW_KEY: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
 
-pub(crate) fn encrypted(store: Arc<dyn Store>, keys: &[&str]) -> EncryptedStore {
+pub(crate) fn encrypted(store: impl Into<StoreHandle>, keys: &[&str]) -> EncryptedStore {
     let keys = Keys::parse(keys.iter().copied()).expect("keys");
     EncryptedStore::new(store, Arc::new(keys), PlaintextPolicy::Allow)
 }
 
 /// Simulates two nodes partway through a key rotation.
 fn with_key_rotation(mut fixture: Fixture) -> Fixture {
-    fixture.store = Arc::new(encrypted(fixture.store, &[OLD_KEY, NEW_KEY]));
-    fixture.other = Arc::new(encrypted(fixture.other, &[NEW_KEY, OLD_KEY]));
+    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]).into();
+    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]).into();
     fixture
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use oncekey_core::{Identity, OwnerId, RecordId, State};
 use oncekey_store::{
-    Claim, Clock as _, ExpectedRecord, ManualClock, QueuedRequest, ReservedOperation, RetrySchedule, Store as _,
-    StoreError,
+    Claim, Clock as _, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule,
+    Store as _, StoreAdmin, StoreError,
 };
 use oncekey_store_redis::{RedisOptions, RedisStore, keys};
 use oncekey_store_test::{LEASE, START, granted, samples, written};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use oncekey_core::State;
 use oncekey_core::record::Lifetimes;
 use oncekey_store::{
-    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, Store as _, StoreError,
-    SystemClock,
+    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, Store as _, StoreAdmin,
+    StoreError, SystemClock,
 };
 use oncekey_store_redis::{MigrationReport, RedisStore, migrate};
 use oncekey_store_test::{LEASE, START, granted, samples, written};

@@ -2,7 +2,7 @@
 
 use oncekey_core::Namespace;
 use oncekey_store::shadow::SHADOW_RETENTION_DAYS;
-use oncekey_store::{ShadowCount, Store};
+use oncekey_store::{ShadowCount, ShadowStats};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};

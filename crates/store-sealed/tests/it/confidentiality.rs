@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
 use oncekey_store_test::{granted, samples, written};
 
 use crate::fixture::{OLD, TestDatabase, clock, encrypted};
@@ -20,7 +20,7 @@ fn canary_response() -> Arc<RecordedResponse> {
 }
 
 /// Stores a response in every possible way: by completing, failing and resolving.
-async fn fill(store: &dyn Store) {
+async fn fill(store: &dyn StoreAdmin) {
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
         ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncekey_core::RecordId;
 use oncekey_store::{
-    Clock, ManualClock, MemoryStore, Store, StoreError, Transaction, TransactionAction, TransactionResult,
+    Clock, ManualClock, MemoryStore, Store, StoreError, StoreHandle, Transaction, TransactionAction, TransactionResult,
 };
 use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
@@ -21,13 +21,13 @@ pub(crate) fn keys(texts: &[&str]) -> Arc<Keys> {
     Arc::new(Keys::parse(texts.iter().copied()).expect("keys"))
 }
 
-pub(crate) fn encrypted(inner: Arc<dyn Store>, texts: &[&str]) -> EncryptedStore {
+pub(crate) fn encrypted(inner: impl Into<StoreHandle>, texts: &[&str]) -> EncryptedStore {
     EncryptedStore::new(inner, keys(texts), PlaintextPolicy::Allow)
 }
 
 fn rotating(mut fixture: Fixture) -> Fixture {
-    fixture.store = Arc::new(encrypted(fixture.store, &[OLD, NEW]));
-    fixture.other = Arc::new(encrypted(fixture.other, &[NEW, OLD]));
+    fixture.store = encrypted(fixture.store, &[OLD, NEW]).into();
+    fixture.other = encrypted(fixture.other, &[NEW, OLD]).into();
     fixture
 }
 
@@ -36,7 +36,7 @@ pub(crate) fn memory() -> Fixture {
 }
 
 pub(crate) fn sqlite() -> Fixture {
-    rotating(Fixture::shared(TestDatabase::new(), |database, clock| database.open(clock)))
+    rotating(Fixture::shared(TestDatabase::new(), TestDatabase::open))
 }
 
 /// A directory with an empty database.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncekey_core::State;
-use oncekey_store::{ExpectedRecord, Filter, RecordSnapshot, Store};
+use oncekey_store::{ExpectedRecord, Filter, RecordSnapshot, Store, StoreAdmin};
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
 use oncekey_store_test::{Fault, FaultyStore, Op, granted, samples, written};
 use tokio::task::JoinSet;

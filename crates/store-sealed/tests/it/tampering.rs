@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use oncekey_core::RecordId;
-use oncekey_store::{ClaimResult, Store, StoreError};
+use oncekey_store::{ClaimResult, Store, StoreAdmin, StoreError};
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy};
 use oncekey_store_test::{granted, samples, written};
 
 use crate::fixture::{NEW, OLD, TestDatabase, clock, completed, encrypted, keys};
 
 /// Describes the results of reading and claiming records `one` and `two`. Panics if a claim is granted.
-async fn observe(store: &dyn Store) -> [String; 4] {
+async fn observe(store: &dyn StoreAdmin) -> [String; 4] {
     let mut results = Vec::new();
     for key in ["one", "two"] {
         let identity = samples::identity("acc-1", key);
@@ -148,7 +148,7 @@ async fn missing_key_makes_record_unreadable_not_absent() {
     );
     assert_eq!(observe(&encrypted(database.open(clock()), &[NEW, OLD])).await, INTACT);
     // Without the encrypting wrapper.
-    assert_eq!(observe(&*(database.open(clock()) as Arc<dyn Store>)).await, BOTH_UNREADABLE);
+    assert_eq!(observe(&*(database.open(clock()) as Arc<dyn StoreAdmin>)).await, BOTH_UNREADABLE);
     assert_eq!(store.get_metadata(&[id("two")]).await.expect("query succeeds").len(), 1);
     let listed = store.list(&oncekey_store::Filter::default(), None, 10).await.expect("listed");
     assert_eq!(listed.records.len(), 2, "unreadable records are still listed");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use oncekey_store::{Store, StoreError};
+use oncekey_store::{Store, StoreAdmin, StoreError};
 use oncekey_store_test::{existing_record, granted, samples, written};
 use tokio::task::JoinSet;
 

@@ -1,6 +1,6 @@
 //! Corrupt records are reported as errors, never appear absent, and can be purged.
 
-use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, Store, StoreError};
+use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, Store, StoreAdmin, StoreError};
 use oncekey_store_test::{granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock};

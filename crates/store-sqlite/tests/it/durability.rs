@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use oncekey_core::State;
-use oncekey_store::{AuditFilter, Clock, Filter, MAX_AUDIT_ENTRIES, Store, SweepStats};
+use oncekey_store::{AuditFilter, Clock, Filter, MAX_AUDIT_ENTRIES, Store, StoreAdmin, SweepStats};
 use oncekey_store_test::{LEASE, existing_record, granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock};

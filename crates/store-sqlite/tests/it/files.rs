@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::thread;
 
 use oncekey_core::{OwnerId, State};
-use oncekey_store::{Claim, QueuedRequest, Store, StoreError};
+use oncekey_store::{Claim, OperationQueue, QueuedRequest, Store, StoreError};
 use oncekey_store_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
 use oncekey_store_test::{LEASE, START, granted, samples};
 use rusqlite::{Connection, params};

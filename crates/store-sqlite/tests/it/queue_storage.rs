@@ -6,7 +6,8 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use oncekey_core::{OwnerId, State};
 use oncekey_store::{
-    AdminAction, AuditChange, AuditFilter, Claim, ExpectedRecord, QueuedRequest, RetrySchedule, Store,
+    AdminAction, AuditChange, AuditFilter, Claim, ExpectedRecord, OperationQueue, QueuedRequest, RetrySchedule, Store,
+    StoreAdmin,
 };
 use oncekey_store_sqlite::SqliteStore;
 use oncekey_store_test::{LEASE, granted, samples, written};

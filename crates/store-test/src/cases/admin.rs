@@ -9,7 +9,7 @@ use oncekey_store::{
     ResolveResult, StoreError,
 };
 
-use crate::{Fixture, LEASE, existing_record, granted, samples, written};
+use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
 
 fn completed() -> Resolution {
     Resolution::Completed { response: samples::response("operator"), token: samples::token() }
@@ -103,9 +103,9 @@ pub async fn purge_deletes_record(f: Fixture) {
         let claim = f.claimed("acc-1", &format!("key-{n}")).await;
         let id = claim.identity.id();
         written(&f.store.record_outcome(id, claim.token, outcome).await);
-        assert_eq!(f.other.purge(id).await.expect("purge"), PurgeResult::Done);
+        assert_eq!(f.other_admin().purge(id).await.expect("purge"), PurgeResult::Done);
         assert!(f.get(&claim.identity).await.is_none());
-        assert_eq!(f.store.purge(id).await.expect("purge"), PurgeResult::NotFound);
+        assert_eq!(f.admin().purge(id).await.expect("purge"), PurgeResult::NotFound);
         assert_eq!(granted(&f.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
         assert!(f.snapshot(&claim.identity).await.response.is_none());
     }
@@ -114,10 +114,10 @@ pub async fn purge_deletes_record(f: Fixture) {
 /// A running record can be purged only after its claim expires.
 pub async fn live_claim_is_not_purged(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    assert_eq!(f.other.purge(claim.identity.id()).await.expect("store call"), PurgeResult::Live);
+    assert_eq!(f.other_admin().purge(claim.identity.id()).await.expect("store call"), PurgeResult::Live);
     assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Processing);
     f.clock.advance(LEASE);
-    assert_eq!(f.other.purge(claim.identity.id()).await.expect("purge"), PurgeResult::Done);
+    assert_eq!(f.other_admin().purge(claim.identity.id()).await.expect("purge"), PurgeResult::Done);
 }
 
 /// A bulk command returns independent results in the order of its IDs.
@@ -130,7 +130,7 @@ pub async fn command_reports_result_per_record(f: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();
     let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
     let resolved =
-        f.other.apply(&ids, &samples::command(AdminAction::Resolve(completed()))).await.expect("apply command");
+        f.other_admin().apply(&ids, &samples::command(AdminAction::Resolve(completed()))).await.expect("apply command");
     let not_unknown = ActionResult::NotUnknown;
     assert_eq!(
         resolved,
@@ -140,11 +140,11 @@ pub async fn command_reports_result_per_record(f: Fixture) {
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("operator"))));
     assert_eq!(f.snapshot(&done.identity).await.response, Some(samples::response("own")));
 
-    let purged = f.other.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let purged = f.other_admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
     assert_eq!(purged, [ActionResult::NotFound, ActionResult::Live, ActionResult::Done, ActionResult::Done]);
     assert_eq!(f.snapshot(&running.identity).await.record.state, State::Processing);
     assert!(f.get(&unknown.identity).await.is_none() && f.get(&done.identity).await.is_none());
-    assert_eq!(f.store.apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
+    assert_eq!(f.admin().apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
 }
 
 /// Records that have changed since they were selected are skipped.
@@ -168,7 +168,7 @@ pub async fn command_rechecks_filter(f: Fixture) {
         granted(&f.store.claim(retry.clone()).await);
         written(&f.store.record_outcome(identity.id(), retry.token, outcome).await);
     }
-    let results = f.store.apply(&ids, &purge).await.expect("apply command");
+    let results = f.admin().apply(&ids, &purge).await.expect("apply command");
     assert_eq!(
         results,
         [ActionResult::Unmatched, ActionResult::Done, ActionResult::Unmatched, ActionResult::Unmatched]
@@ -186,9 +186,9 @@ pub async fn oversized_command_is_rejected(f: Fixture) {
         claim.identity.id()
     }))
     .await;
-    let rejected = f.store.apply(&ids, &samples::command(AdminAction::Purge)).await;
+    let rejected = f.admin().apply(&ids, &samples::command(AdminAction::Purge)).await;
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
-    let done = f.store.apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let done = f.admin().apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
     assert_eq!(done, vec![ActionResult::Done; MAX_ADMIN_BATCH]);
     assert!(f.get(&samples::identity("acc-1", "k-0")).await.is_some(), "the rejected command should have no effect");
 }
@@ -207,7 +207,7 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(f: Fixture) {
         }
     };
     let purge = |ids: Vec<_>| {
-        let store = &f.other;
+        let store = f.other_admin();
         async move {
             let mut done = 0;
             for _ in 0..5 {
@@ -218,7 +218,28 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(f: Fixture) {
         }
     };
     let ((), first, second) = futures_util::future::join3(complete, purge(ids.clone()), purge(reversed)).await;
-    let remaining = f.store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let remaining = f.admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
     let remaining = remaining.iter().filter(|results| **results == ActionResult::Done).count();
     assert_eq!(first + second + remaining, 40);
+}
+
+/// After a purge and a new claim, the old token cannot write.
+pub async fn token_of_purged_record_is_fenced(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    f.store.release_lease(first.owner).await.expect("release lease");
+    assert_eq!(f.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let second = f.claimed("acc-1", "k").await;
+    let found = fenced(f.store.record_outcome(first.identity.id(), first.token, samples::completed("stale")).await);
+    assert_eq!(found.map(|found| found.record.token), Some(second.token));
+    assert_eq!(f.snapshot(&first.identity).await.record.state, State::Processing);
+}
+
+/// If the expected record no longer exists, the claim is attempt 1.
+pub async fn reclaim_of_purged_record_is_first_attempt(f: Fixture) {
+    let first = f.claimed("acc-1", "k").await;
+    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    assert_eq!(f.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&first.identity, f.owner().await, expected);
+    assert_eq!(granted(&f.store.claim(second).await), 1);
 }

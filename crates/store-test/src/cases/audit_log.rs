@@ -32,11 +32,11 @@ async fn unknown(f: &Fixture, scope: &str, key: &str) -> RecordId {
 }
 
 async fn apply(f: &Fixture, id: RecordId, action: AdminAction) -> ActionResult {
-    f.store.apply(&[id], &samples::command(action)).await.expect("apply command")[0]
+    f.admin().apply(&[id], &samples::command(action)).await.expect("apply command")[0]
 }
 
 async fn entries(f: &Fixture) -> Vec<AuditEntry> {
-    let page = f.other.audit_log(&AuditFilter::default(), None, 100).await.expect("read audit log");
+    let page = f.other_admin().audit_log(&AuditFilter::default(), None, 100).await.expect("read audit log");
     assert_eq!(page.next, None);
     page.entries
 }
@@ -80,13 +80,13 @@ pub async fn no_op_and_unaudited_commands_are_not_logged(f: Fixture) {
     assert_eq!(apply(&f, absent, completed()).await, ActionResult::NotFound);
     let other = Filter { scope: Some("acc-2".to_owned()), ..Filter::default() };
     let command = AdminCommand { filter: Some(other), ..samples::command(AdminAction::Purge) };
-    assert_eq!(f.store.apply(&[lost], &command).await.expect("apply command"), [ActionResult::Unmatched]);
+    assert_eq!(f.admin().apply(&[lost], &command).await.expect("apply command"), [ActionResult::Unmatched]);
     assert_eq!(
-        f.store.apply(&[lost], &AdminCommand::unaudited(completed())).await.expect("apply command"),
+        f.admin().apply(&[lost], &AdminCommand::unaudited(completed())).await.expect("apply command"),
         [ActionResult::Done]
     );
     assert_eq!(
-        f.store.apply(&[lost], &AdminCommand::unaudited(AdminAction::Purge)).await.expect("apply command"),
+        f.admin().apply(&[lost], &AdminCommand::unaudited(AdminAction::Purge)).await.expect("apply command"),
         [ActionResult::Done]
     );
     assert_eq!(entries(&f).await, []);
@@ -100,7 +100,7 @@ pub async fn repeated_command_is_logged_once(f: Fixture) {
         ..samples::command(completed())
     };
     for _ in 0..2 {
-        assert_eq!(f.store.apply(&[id], &command).await.expect("apply command"), [ActionResult::Done]);
+        assert_eq!(f.admin().apply(&[id], &command).await.expect("apply command"), [ActionResult::Done]);
     }
     assert_eq!(entries(&f).await.len(), 1);
 }
@@ -112,14 +112,14 @@ pub async fn audit_log_is_paginated(f: Fixture) {
         ids.push(unknown(&f, "acc-1", &format!("k-{n}")).await);
     }
     for batch in [&ids[..3], &ids[3..]] {
-        f.store.apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
+        f.admin().apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
     }
     let (mut seen, mut cursor) = (Vec::new(), None);
     loop {
-        let page = f.store.audit_log(&AuditFilter::default(), cursor.take(), 3).await.expect("read audit log");
+        let page = f.admin().audit_log(&AuditFilter::default(), cursor.take(), 3).await.expect("read audit log");
         assert!(page.entries.len() <= 3);
         seen.extend(page.entries.into_iter().map(|entry| entry.change));
-        f.store.log_sweep(SweepStats::default(), &samples::operator("later")).await.expect("log sweep");
+        f.admin().log_sweep(SweepStats::default(), &samples::operator("later")).await.expect("log sweep");
         let Some(next) = page.next else { break };
         cursor = Some(next);
         assert!(seen.len() < 8, "pagination should end");
@@ -135,7 +135,7 @@ pub async fn audit_log_is_paginated(f: Fixture) {
     assert_eq!(keys, ["k-0", "k-1", "k-2", "k-3", "k-4", "k-5", "k-6"]);
     for text in ["", "x", "-1", "1 OR 1=1"] {
         let cursor = Some(Cursor(text.to_owned()));
-        assert!(f.store.audit_log(&AuditFilter::default(), cursor, 3).await.is_err(), "{text}");
+        assert!(f.admin().audit_log(&AuditFilter::default(), cursor, 3).await.is_err(), "{text}");
     }
 }
 
@@ -145,7 +145,7 @@ pub async fn audit_filters_apply(f: Fixture) {
         let id = unknown(&f, scope, key).await;
         apply(&f, id, AdminAction::Purge).await;
     }
-    f.store.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log sweep");
+    f.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log sweep");
     let text = |text: &str| Some(text.to_owned());
     let any = AuditFilter::default;
     let cases = [
@@ -159,7 +159,7 @@ pub async fn audit_filters_apply(f: Fixture) {
         (AuditFilter { scope: text("acc-1' OR '1'='1"), ..any() }, 0),
     ];
     for (filter, expected) in cases {
-        let page = f.store.audit_log(&filter, None, 100).await.expect("read audit log");
+        let page = f.admin().audit_log(&filter, None, 100).await.expect("read audit log");
         assert_eq!(page.entries.len(), expected, "{filter:?}");
     }
 }
@@ -167,7 +167,7 @@ pub async fn audit_filters_apply(f: Fixture) {
 /// A manual sweep is logged with its counts.
 pub async fn manual_sweep_is_logged(f: Fixture) {
     let stats = SweepStats { deleted: 7, marked_unknown: 2, has_more: false };
-    f.store.log_sweep(stats, &samples::operator("sweep")).await.expect("log sweep");
+    f.admin().log_sweep(stats, &samples::operator("sweep")).await.expect("log sweep");
     let change = AuditChange::Sweep { deleted: 7, marked_unknown: 2 };
     let expected = AuditEntry { at: f.now(), operator: samples::operator("sweep"), change };
     assert_eq!(entries(&f).await, [expected]);
@@ -176,10 +176,10 @@ pub async fn manual_sweep_is_logged(f: Fixture) {
 /// Sweeps delete only the entries that exceed the retention period.
 pub async fn old_entries_are_swept(f: Fixture) {
     for _ in 0..3 {
-        f.store.log_sweep(SweepStats::default(), &samples::operator("old")).await.expect("log sweep");
+        f.admin().log_sweep(SweepStats::default(), &samples::operator("old")).await.expect("log sweep");
     }
     f.clock.advance(AUDIT_RETENTION.saturating_sub(Duration::from_secs(1)));
-    f.store.log_sweep(SweepStats::default(), &samples::operator("young")).await.expect("log sweep");
+    f.admin().log_sweep(SweepStats::default(), &samples::operator("young")).await.expect("log sweep");
     while f.store.sweep(f.now(), 2).await.expect("sweep").has_more {}
     assert_eq!(entries(&f).await.len(), 4);
     f.clock.advance(Duration::from_secs(1));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use oncekey_core::record::Times;
 use oncekey_core::{Identity, Key, Namespace, Record, Scope, State};
-use oncekey_store::{Claim, ClaimResult, Store};
+use oncekey_store::{Claim, ClaimResult};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
@@ -80,7 +80,7 @@ pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
         let barrier = Arc::new(Barrier::new(64));
         let mut tasks = JoinSet::new();
         for number in 0..64 {
-            let store: Arc<dyn Store> = if number % 2 == 0 { f.store.clone() } else { f.other.clone() };
+            let store = if number % 2 == 0 { f.store.clone() } else { f.other.clone() };
             let (barrier, claim) = (barrier.clone(), samples::claim(&identity, owner));
             tasks.spawn(async move {
                 barrier.wait().await;

@@ -59,7 +59,7 @@ pub async fn scope_count_follows_record_lifecycle(f: Fixture) {
     let expected = ExpectedRecord { token: b.token, state: State::Failed, expired: false };
     assert_eq!(granted(&f.store.claim(samples::retry(&b.identity, f.owner().await, expected)).await), 2);
     assert_eq!(count().await, 2);
-    f.store.purge(a.identity.id()).await.expect("purge");
+    f.admin().purge(a.identity.id()).await.expect("purge");
     assert_eq!(count().await, 1);
     f.clock.advance(samples::LIFETIMES.run + samples::LIFETIMES.unknown_ttl);
     f.store.sweep(f.now(), 100).await.expect("sweep");
@@ -68,7 +68,7 @@ pub async fn scope_count_follows_record_lifecycle(f: Fixture) {
 
 /// Every state has a count, even if it is zero. Expired claims count as unknown.
 pub async fn stats_count_by_state(f: Fixture) {
-    let empty = f.store.stats().await.expect("stats");
+    let empty = f.admin().stats().await.expect("stats");
     assert_eq!(empty.records.len(), State::ALL.len());
     assert!(empty.records.values().all(|count| *count == 0));
     for (key, outcome) in [
@@ -84,11 +84,11 @@ pub async fn stats_count_by_state(f: Fixture) {
             written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
         }
     }
-    let stats = f.other.stats().await.expect("stats");
+    let stats = f.other_admin().stats().await.expect("stats");
     let expected = [("processing", 3), ("completed", 2), ("failed", 1), ("unknown", 0)];
     assert_eq!(stats.records, expected.into());
     f.clock.advance(samples::LIFETIMES.run);
-    let stats = f.other.stats().await.expect("stats");
+    let stats = f.other_admin().stats().await.expect("stats");
     let expected = [("processing", 0), ("completed", 2), ("failed", 1), ("unknown", 3)];
     assert_eq!(stats.records, expected.into());
 }
@@ -96,17 +96,17 @@ pub async fn stats_count_by_state(f: Fixture) {
 /// The reported size grows with the stored data.
 pub async fn stats_report_size(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    let before = f.store.stats().await.expect("stats").bytes;
+    let before = f.admin().stats().await.expect("stats").bytes;
     let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
     written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
-    let after = f.store.stats().await.expect("stats").bytes;
+    let after = f.admin().stats().await.expect("stats").bytes;
     assert!(after >= before + 1024 * 1024, "{before} then {after}");
 }
 
 /// Gauges are exact for a small store. Expired claims count as unknown.
 pub async fn gauges_agree_with_stats(f: Fixture) {
-    let gauges = f.store.gauges().await.expect("gauges");
+    let gauges = f.admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 0), ("failed", 0), ("unknown", 0)].into());
     for (key, outcome) in [
         ("a", Some(samples::completed("x"))),
@@ -122,18 +122,18 @@ pub async fn gauges_agree_with_stats(f: Fixture) {
     }
     let abandoned = f.claimed("acc-1", "f").await;
     f.other.release_lease(abandoned.owner).await.expect("release lease");
-    let gauges = f.other.gauges().await.expect("gauges");
+    let gauges = f.other_admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 2), ("completed", 1), ("failed", 1), ("unknown", 2)].into());
-    assert_eq!(gauges.stats.records, f.store.stats().await.expect("stats").records);
+    assert_eq!(gauges.stats.records, f.admin().stats().await.expect("stats").records);
     f.clock.advance(samples::LIFETIMES.run);
     f.store.sweep(f.now(), 100).await.expect("sweep");
-    let gauges = f.other.gauges().await.expect("gauges");
+    let gauges = f.other_admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 1), ("failed", 1), ("unknown", 4)].into());
 }
 
 /// Only live claims count toward the age.
 pub async fn gauges_report_oldest_claim(f: Fixture) {
-    let oldest = async || f.store.gauges().await.expect("gauges").oldest_processing;
+    let oldest = async || f.admin().gauges().await.expect("gauges").oldest_processing;
     assert_eq!(oldest().await, None);
     let first = f.claimed("acc-1", "a").await;
     f.clock.advance(SECOND);
@@ -148,7 +148,7 @@ pub async fn gauges_report_oldest_claim(f: Fixture) {
 
 /// The lag is the time since the oldest unswept record expired.
 pub async fn gauges_report_sweep_lag(f: Fixture) {
-    let lag = async || f.store.gauges().await.expect("gauges").oldest_expired;
+    let lag = async || f.admin().gauges().await.expect("gauges").oldest_expired;
     for key in ["a", "b"] {
         let claim = f.claimed("acc-1", key).await;
         written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);

@@ -19,8 +19,10 @@ async fn is_alive(f: &Fixture, claim: &oncekey_store::Claim) -> bool {
     for store in [&f.store, &f.other] {
         seen.push(store.get(id).await.expect("read").expect("record exists").owner_alive);
         seen.push(store.get_metadata(&[id]).await.expect("get metadata")[0].owner_alive);
-        let page = store.list(&oncekey_store::Filter::default(), None, 10).await.expect("list");
-        seen.push(page.records[0].owner_alive);
+        if let Ok(admin) = store.admin() {
+            let page = admin.list(&oncekey_store::Filter::default(), None, 10).await.expect("list");
+            seen.push(page.records[0].owner_alive);
+        }
         let existing = crate::existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
         seen.push(existing.owner_alive);
     }

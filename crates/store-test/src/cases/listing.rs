@@ -11,7 +11,7 @@ use crate::{Fixture, LEASE, granted, samples, written};
 async fn keys(f: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
     let (mut keys, mut cursor) = (Vec::new(), None);
     loop {
-        let page = f.other.list(filter, cursor, limit).await.expect("list page");
+        let page = f.other_admin().list(filter, cursor, limit).await.expect("list page");
         assert!(page.records.len() <= usize::try_from(limit).expect("small"), "a page stays within its limit");
         assert!(page.next.is_none() || !page.records.is_empty(), "only the last page may be empty");
         keys.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
@@ -31,7 +31,7 @@ async fn claim_with(f: &Fixture, key: &str, modify: impl FnOnce(&mut Claim)) -> 
 
 /// An empty store has an empty page.
 pub async fn empty_store_lists_nothing(f: Fixture) {
-    let page = f.store.list(&Filter::default(), None, 10).await.expect("list page");
+    let page = f.admin().list(&Filter::default(), None, 10).await.expect("list page");
     assert!(page.records.is_empty() && page.next.is_none());
 }
 
@@ -51,7 +51,7 @@ pub async fn newest_claim_comes_first(f: Fixture) {
     let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     granted(&f.store.claim(samples::retry(&first.identity, first.owner, replaces)).await);
     assert_eq!(keys(&f, &Filter::default(), 10).await, ["first", "third", "second"]);
-    let page = f.store.list(&Filter::default(), None, 10).await.expect("list page");
+    let page = f.admin().list(&Filter::default(), None, 10).await.expect("list page");
     assert_eq!(page.records[0].record, f.snapshot(&first.identity).await.record);
     assert!(page.records[0].owner_alive && page.records[0].now == f.now());
 }
@@ -60,7 +60,7 @@ pub async fn newest_claim_comes_first(f: Fixture) {
 pub async fn filters_apply(f: Fixture) {
     claim_with(&f, "plain", |_| {}).await;
     claim_with(&f, "namespace", |claim| {
-        claim.identity = claim.identity.with_namespace("staging".parse().expect("valid"))
+        claim.identity = claim.identity.with_namespace("staging".parse().expect("valid"));
     })
     .await;
     claim_with(&f, "scope", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "acc-2")).await;
@@ -131,20 +131,20 @@ pub async fn pages_are_stable(f: Fixture) {
     for n in 0..20 {
         claims.push(f.claimed("acc-1", &format!("key-{n:02}")).await);
     }
-    let first = f.store.list(&Filter::default(), None, 7).await.expect("list page");
+    let first = f.admin().list(&Filter::default(), None, 7).await.expect("list page");
     f.claimed("acc-1", "new").await;
     // Purge the record at the cursor and one from a later page.
     for n in [13, 5] {
         let claim: &Claim = &claims[n];
         f.store.release_lease(claim.owner).await.expect("release lease");
         f.store.resolve(claim.identity.id(), Resolution::Failed).await.expect("resolve");
-        f.store.purge(claim.identity.id()).await.expect("purge");
+        f.admin().purge(claim.identity.id()).await.expect("purge");
     }
     let mut seen: Vec<String> =
         first.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()).collect();
     let mut cursor = first.next;
     while let Some(next) = cursor {
-        let page = f.other.list(&Filter::default(), Some(next), 7).await.expect("list page");
+        let page = f.other_admin().list(&Filter::default(), Some(next), 7).await.expect("list page");
         seen.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
         cursor = page.next;
     }
@@ -157,8 +157,8 @@ pub async fn last_page_has_no_cursor(f: Fixture) {
     for n in 0..6 {
         f.claimed("acc-1", &format!("key-{n}")).await;
     }
-    let first = f.store.list(&Filter::default(), None, 3).await.expect("list page");
-    let second = f.store.list(&Filter::default(), first.next, 3).await.expect("list page");
+    let first = f.admin().list(&Filter::default(), None, 3).await.expect("list page");
+    let second = f.admin().list(&Filter::default(), first.next, 3).await.expect("list page");
     assert_eq!((second.records.len(), second.next), (3, None));
 }
 
@@ -167,7 +167,7 @@ pub async fn invalid_cursor_is_rejected(f: Fixture) {
     f.claimed("acc-1", "k").await;
     for text in ["", "x", "-1", "9223372036854775808000", "1 OR 1=1"] {
         let cursor = oncekey_store::Cursor(text.to_owned());
-        let result = f.store.list(&Filter::default(), Some(cursor), 3).await;
+        let result = f.admin().list(&Filter::default(), Some(cursor), 3).await;
         assert!(matches!(result, Err(oncekey_store::StoreError::NotApplied(_))), "{text}: {result:?}");
     }
 }

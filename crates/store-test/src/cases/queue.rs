@@ -6,22 +6,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use oncekey_core::{EffectiveState, Identity, OwnerId, State, effective_state};
 use oncekey_store::{
-    ActionResult, AdminAction, Claim, ExpectedRecord, Filter, QueuedRequest, ReservedOperation, Resolution,
-    RetrySchedule, StoreError,
+    ActionResult, AdminAction, Claim, ExpectedRecord, Filter, OperationQueue, QueuedRequest, ReservedOperation,
+    Resolution, RetrySchedule,
 };
 
 use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
 
 const RESERVE: Duration = Duration::from_secs(10);
-
-/// Returns whether these cases apply. A store without a queue must reject `enqueue`.
-async fn supports_queue(f: &Fixture) -> bool {
-    if !f.supports_queue {
-        let rejected = f.store.enqueue(queued_claim(&samples::identity("acc-1", "k")), request("none")).await;
-        assert!(matches!(rejected, Err(StoreError::Misconfigured(_))), "{rejected:?}");
-    }
-    f.supports_queue
-}
 
 fn request(text: &'static str) -> QueuedRequest {
     QueuedRequest(Bytes::from_static(text.as_bytes()))
@@ -34,7 +25,7 @@ fn queued_claim(identity: &Identity) -> Claim {
 async fn enqueue(f: &Fixture, scope: &str, key: &str) -> Claim {
     let claim = queued_claim(&samples::identity(scope, key));
     assert_eq!(
-        granted(&f.store.enqueue(claim.clone(), request("first")).await),
+        granted(&f.queue().enqueue(claim.clone(), request("first")).await),
         0,
         "enqueueing should not count as an attempt"
     );
@@ -42,7 +33,7 @@ async fn enqueue(f: &Fixture, scope: &str, key: &str) -> Claim {
 }
 
 async fn reserve(f: &Fixture) -> Vec<ReservedOperation> {
-    f.store.reserve_due(100, RESERVE).await.expect("reserve due operations")
+    f.queue().reserve_due(100, RESERVE).await.expect("reserve due operations")
 }
 
 async fn reserve_keys(f: &Fixture) -> Vec<String> {
@@ -58,9 +49,6 @@ async fn start_claim(f: &Fixture, due: &ReservedOperation) -> Claim {
 
 /// A queued operation survives sweeps and blocks other claims indefinitely.
 pub async fn queued_operation_never_expires(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let claim = enqueue(&f, "acc-1", "k").await;
     f.clock.advance(Duration::from_hours(24 * 365));
     f.store.sweep(f.now(), 100).await.expect("sweep");
@@ -71,34 +59,34 @@ pub async fn queued_operation_never_expires(f: Fixture) {
     let another = samples::claim(&claim.identity, f.owner().await);
     assert!(existing_record(f.store.claim(another).await).record.is_queued());
     let filter = Filter { state: Some(State::Processing), ..Filter::default() };
-    assert_eq!(f.store.list(&filter, None, 10).await.expect("list page").records.len(), 1);
-    let stats = f.store.stats().await.expect("stats").records;
+    assert_eq!(f.admin().list(&filter, None, 10).await.expect("list page").records.len(), 1);
+    let stats = f.admin().stats().await.expect("stats").records;
     assert_eq!((stats["processing"], stats["unknown"]), (1, 0));
 }
 
 /// A reservation returns the exact request bytes, the record and the queue token.
 pub async fn queued_request_round_trips(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let claim = queued_claim(&samples::identity("acc-1", "k"));
     let bytes: Vec<u8> = (0..=255_u8).cycle().take(700_001).collect();
     let request = QueuedRequest(bytes.into());
-    assert_eq!(granted(&f.store.enqueue(claim.clone(), request.clone()).await), 0);
-    let due = f.other.reserve_due(10, RESERVE).await.expect("reserve due operations").pop().expect("queued operation");
+    assert_eq!(granted(&f.queue().enqueue(claim.clone(), request.clone()).await), 0);
+    let due = f
+        .other_queue()
+        .reserve_due(10, RESERVE)
+        .await
+        .expect("reserve due operations")
+        .pop()
+        .expect("queued operation");
     assert_eq!((due.request, due.queue_token), (request, claim.token));
     assert_eq!((due.snapshot.record.identity, due.snapshot.record.fingerprint), (claim.identity, claim.fingerprint));
 }
 
 /// A retry with the same token is granted. A different token gets the existing record.
 pub async fn enqueue_is_idempotent(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let claim = enqueue(&f, "acc-1", "k").await;
-    assert_eq!(granted(&f.other.enqueue(claim.clone(), request("first")).await), 0);
+    assert_eq!(granted(&f.other_queue().enqueue(claim.clone(), request("first")).await), 0);
     let another = queued_claim(&claim.identity);
-    assert_eq!(existing_record(f.store.enqueue(another, request("second")).await).record.token, claim.token);
+    assert_eq!(existing_record(f.queue().enqueue(another, request("second")).await).record.token, claim.token);
     let due = reserve(&f).await;
     assert_eq!(due.len(), 1);
     assert_eq!(due[0].request, request("first"));
@@ -106,21 +94,15 @@ pub async fn enqueue_is_idempotent(f: Fixture) {
 
 /// No node can reserve an operation again until its reservation expires.
 pub async fn reservation_hides_operation(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     enqueue(&f, "acc-1", "k").await;
     assert_eq!(reserve(&f).await.len(), 1);
-    assert_eq!(f.other.reserve_due(100, RESERVE).await.expect("reserve due operations").len(), 0);
+    assert_eq!(f.other_queue().reserve_due(100, RESERVE).await.expect("reserve due operations").len(), 0);
     f.clock.advance(RESERVE);
     assert_eq!(reserve(&f).await.len(), 1, "the reservation should expire");
 }
 
 /// Only one of two workers gets the claim. The request stays stored while it runs.
 pub async fn only_one_worker_starts_operation(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let claim = enqueue(&f, "acc-1", "k").await;
     let reserved = reserve(&f).await.pop().expect("queued operation");
     let (one, two) = (start_claim(&f, &reserved).await, start_claim(&f, &reserved).await);
@@ -138,9 +120,6 @@ pub async fn only_one_worker_starts_operation(f: Fixture) {
 
 /// Completing or failing discards the request. An unknown outcome keeps it for a possible retry.
 pub async fn known_outcome_discards_request(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     for (key, outcome, is_retained) in [
         ("completed", samples::completed("done"), false),
         ("failed", samples::failed(), false),
@@ -152,7 +131,7 @@ pub async fn known_outcome_discards_request(f: Fixture) {
         written(&f.store.record_outcome(claim.identity.id(), started.token, outcome).await);
         f.clock.advance(RESERVE);
         assert_eq!(reserve_keys(&f).await, if is_retained { vec![key] } else { vec![] }, "{key}");
-        f.store.discard(claim.identity.id(), claim.token).await.expect("discard");
+        f.queue().discard(claim.identity.id(), claim.token).await.expect("discard");
         f.clock.advance(RESERVE);
         assert_eq!(reserve(&f).await.len(), 0, "{key}");
     }
@@ -160,17 +139,14 @@ pub async fn known_outcome_discards_request(f: Fixture) {
 
 /// A rescheduled operation keeps its attempt count and becomes due after the delay.
 pub async fn rescheduled_operation_is_retried(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     enqueue(&f, "acc-1", "k").await;
     let started = start_claim(&f, &reserve(&f).await.pop().expect("queued operation")).await;
     assert_eq!(granted(&f.store.claim(started.clone()).await), 1);
     let id = started.identity.id();
     let schedule = RetrySchedule { delay: Duration::from_mins(1), attempts: 1 };
-    assert!(!f.store.reschedule(id, samples::token(), schedule).await.expect("reschedule"), "another token");
+    assert!(!f.queue().reschedule(id, samples::token(), schedule).await.expect("reschedule"), "another token");
     for _ in 0..2 {
-        assert!(f.store.reschedule(id, started.token, schedule).await.expect("reschedule"));
+        assert!(f.queue().reschedule(id, started.token, schedule).await.expect("reschedule"));
     }
     let found = f.snapshot(&started.identity).await;
     assert!(found.record.is_queued());
@@ -182,22 +158,19 @@ pub async fn rescheduled_operation_is_retried(f: Fixture) {
     let next = start_claim(&f, &due).await;
     assert_eq!(granted(&f.store.claim(next.clone()).await), 2);
     fenced(f.store.record_outcome(id, started.token, samples::completed("late")).await);
-    assert!(!f.store.reschedule(id, started.token, schedule).await.expect("fenced"), "token of an earlier attempt");
+    assert!(!f.queue().reschedule(id, started.token, schedule).await.expect("fenced"), "token of an earlier attempt");
     written(&f.store.record_outcome(id, next.token, samples::completed("done")).await);
-    assert!(!f.store.reschedule(id, next.token, schedule).await.expect("fenced"), "already completed");
+    assert!(!f.queue().reschedule(id, next.token, schedule).await.expect("fenced"), "already completed");
 }
 
 /// A failed operation keeps its record and takes the new request.
 pub async fn failed_operation_can_be_enqueued_again(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let first = f.claimed("acc-1", "k").await;
     written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
     f.clock.advance(Duration::from_secs(1));
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let claim = Claim { replaces: Some(expected), ..queued_claim(&first.identity) };
-    assert_eq!(granted(&f.store.enqueue(claim, request("second")).await), 1);
+    assert_eq!(granted(&f.queue().enqueue(claim, request("second")).await), 1);
     let due = reserve(&f).await.pop().expect("queued operation");
     assert_eq!(due.request, request("second"));
     assert!(due.snapshot.record.times.created < due.snapshot.record.times.started);
@@ -206,34 +179,28 @@ pub async fn failed_operation_can_be_enqueued_again(f: Fixture) {
 
 /// A stale token cannot discard a newer request.
 pub async fn discard_requires_matching_token(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let first = enqueue(&f, "acc-1", "k").await;
-    f.store.discard(first.identity.id(), samples::token()).await.expect("discard");
+    f.queue().discard(first.identity.id(), samples::token()).await.expect("discard");
     assert_eq!(reserve_keys(&f).await, ["k"]);
 }
 
 /// A purged operation is never reserved.
 pub async fn queued_operation_can_be_purged(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     let claim = enqueue(&f, "acc-1", "k").await;
     let id = claim.identity.id();
     let resolved =
-        f.store.apply(&[id], &samples::command(AdminAction::Resolve(Resolution::Failed))).await.expect("store call");
+        f.admin().apply(&[id], &samples::command(AdminAction::Resolve(Resolution::Failed))).await.expect("store call");
     assert_eq!(resolved, [ActionResult::NotUnknown(State::Processing)]);
-    assert_eq!(f.store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge"), [ActionResult::Done]);
+    assert_eq!(
+        f.admin().apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge"),
+        [ActionResult::Done]
+    );
     assert!(f.get(&claim.identity).await.is_none());
     assert_eq!(reserve(&f).await.len(), 0);
 }
 
 /// A scope with few operations does not wait behind one with many.
 pub async fn busy_scope_does_not_starve_others(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     for n in 0..200 {
         enqueue(&f, "many", &format!("m-{n}")).await;
     }
@@ -241,7 +208,7 @@ pub async fn busy_scope_does_not_starve_others(f: Fixture) {
         enqueue(&f, "few", &format!("f-{n}")).await;
     }
     // The limit is generous because a store may shard its queue and order each shard separately.
-    let next = f.store.reserve_due(130, RESERVE).await.expect("reserve due operations");
+    let next = f.queue().reserve_due(130, RESERVE).await.expect("reserve due operations");
     let few = next.iter().filter(|due| due.snapshot.record.identity.scope().value() == "few").count();
     assert_eq!((next.len(), few), (130, 5));
     let mut seen: HashSet<_> = next.iter().map(|due| due.snapshot.record.identity.id()).collect();
@@ -253,13 +220,10 @@ pub async fn busy_scope_does_not_starve_others(f: Fixture) {
 
 /// Two nodes drain 200 operations concurrently without overlap.
 pub async fn every_operation_starts_once(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
     for n in 0..200 {
         enqueue(&f, &format!("acc-{}", n % 7), &format!("k-{n}")).await;
     }
-    let drain = async |store: &dyn oncekey_store::Store| {
+    let drain = async |store: &dyn OperationQueue| {
         let (owner, mut started) = (f.owner().await, 0);
         loop {
             let due = store.reserve_due(16, RESERVE).await.expect("reserve due operations");
@@ -273,21 +237,18 @@ pub async fn every_operation_starts_once(f: Fixture) {
             }
         }
     };
-    let (one, two) = tokio::join!(drain(&*f.store), drain(&*f.other));
+    let (one, two) = tokio::join!(drain(f.queue()), drain(f.other_queue()));
     assert_eq!(one + two, 200);
 }
 
 /// Gauges report the backlog and the age of the next operation.
 pub async fn gauges_report_backlog(f: Fixture) {
-    if !supports_queue(&f).await {
-        return;
-    }
-    let none = f.store.gauges().await.expect("gauges");
+    let none = f.admin().gauges().await.expect("gauges");
     assert_eq!((none.backlog, none.oldest_queued), (0, None));
     enqueue(&f, "acc-1", "a").await;
     f.clock.advance(Duration::from_mins(5));
     enqueue(&f, "acc-1", "b").await;
-    let two = f.store.gauges().await.expect("gauges");
+    let two = f.admin().gauges().await.expect("gauges");
     assert_eq!((two.backlog, two.oldest_queued), (2, Some(Duration::from_mins(5))));
     assert_eq!(two.oldest_processing, None, "queued operations are not running");
     assert_eq!((two.stats.records["processing"], two.stats.records["unknown"]), (2, 0));

@@ -1,7 +1,7 @@
 //! Claims that replace an existing record.
 
 use oncekey_core::State;
-use oncekey_store::{ExpectedRecord, PurgeResult};
+use oncekey_store::ExpectedRecord;
 
 use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
 
@@ -95,25 +95,4 @@ pub async fn renewed_lease_blocks_reclaim(f: Fixture) {
     assert_eq!(existing_record(f.store.claim(second.clone()).await).record.token, first.token);
     f.clock.advance(LEASE);
     assert_eq!(granted(&f.store.claim(second).await), 2, "the lease has expired again");
-}
-
-/// After a purge and a new claim, the old token cannot write.
-pub async fn token_of_purged_record_is_fenced(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    f.store.release_lease(first.owner).await.expect("release lease");
-    assert_eq!(f.store.purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
-    let second = f.claimed("acc-1", "k").await;
-    let found = fenced(f.store.record_outcome(first.identity.id(), first.token, samples::completed("stale")).await);
-    assert_eq!(found.map(|found| found.record.token), Some(second.token));
-    assert_eq!(f.snapshot(&first.identity).await.record.state, State::Processing);
-}
-
-/// If the expected record no longer exists, the claim is attempt 1.
-pub async fn reclaim_of_purged_record_is_first_attempt(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
-    assert_eq!(f.store.purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
-    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    let second = samples::retry(&first.identity, f.owner().await, expected);
-    assert_eq!(granted(&f.store.claim(second).await), 1);
 }

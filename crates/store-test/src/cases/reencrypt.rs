@@ -26,7 +26,7 @@ pub async fn reencrypt_replaces_only_fingerprint_and_response(f: Fixture) {
     let before = f.snapshot(&claim.identity).await;
     f.clock.advance(crate::LEASE);
     let update = reencryption(&claim, State::Completed, Some("anew"));
-    assert!(f.store.reencrypt(id, update.clone()).await.expect("reencrypt"));
+    assert!(f.admin().reencrypt(id, update.clone()).await.expect("reencrypt"));
     let after = f.other.get(id).await.expect("read").expect("record exists");
     assert_eq!(after.record, Record { fingerprint: update.fingerprint, ..before.record });
     assert_eq!(after.response, Some(samples::response("anew")));
@@ -35,11 +35,13 @@ pub async fn reencrypt_replaces_only_fingerprint_and_response(f: Fixture) {
 /// An update without a response neither removes nor adds one.
 pub async fn omitted_response_is_unchanged(f: Fixture) {
     let (claim, id) = completed(&f, "k").await;
-    assert!(f.store.reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
+    assert!(f.admin().reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
     assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("kept")));
     let bare = f.claimed("acc-1", "bare").await;
     written(&f.store.record_outcome(bare.identity.id(), bare.token, samples::failed()).await);
-    assert!(f.store.reencrypt(bare.identity.id(), reencryption(&bare, State::Failed, None)).await.expect("reencrypt"));
+    assert!(
+        f.admin().reencrypt(bare.identity.id(), reencryption(&bare, State::Failed, None)).await.expect("reencrypt")
+    );
     let found = f.snapshot(&bare.identity).await;
     assert_eq!(found.record.fingerprint.digest(), &[9; 32]);
     assert!(found.response.is_none() && found.record.response_status.is_none());
@@ -52,19 +54,19 @@ pub async fn changed_record_is_not_reencrypted(f: Fixture) {
     let another = Claim { token: samples::token(), ..claim.clone() };
     for stale in [reencryption(&another, State::Completed, Some("anew")), reencryption(&claim, State::Processing, None)]
     {
-        assert!(!f.store.reencrypt(id, stale).await.expect("store call"));
+        assert!(!f.admin().reencrypt(id, stale).await.expect("store call"));
     }
     let after = f.snapshot(&claim.identity).await;
     assert_eq!((after.record, after.response), (before.record, before.response));
     let absent = samples::identity("acc-1", "absent").id();
-    assert!(!f.store.reencrypt(absent, reencryption(&claim, State::Completed, None)).await.expect("store call"));
+    assert!(!f.admin().reencrypt(absent, reencryption(&claim, State::Completed, None)).await.expect("store call"));
 }
 
 /// The owner can still record its outcome.
 pub async fn running_record_completes_after_reencrypt(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let id = claim.identity.id();
-    assert!(f.store.reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
+    assert!(f.admin().reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
     written(&f.store.record_outcome(id, claim.token, samples::completed("done")).await);
     assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
@@ -75,7 +77,9 @@ pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
     let mut claims = Vec::new();
     for number in 0..32 {
         let claim = f.claimed("acc-1", &format!("k-{number}")).await;
-        let (id, token, store, other) = (claim.identity.id(), claim.token, f.store.clone(), f.other.clone());
+        let (id, token) = (claim.identity.id(), claim.token);
+        let store = f.store.clone();
+        let other = f.other.admin().expect("store capability").clone();
         let update = reencryption(&claim, State::Processing, None);
         tasks.spawn(async move { _ = written(&store.record_outcome(id, token, samples::completed("done")).await) });
         tasks.spawn(async move { _ = other.reencrypt(id, update).await.expect("store call") });

@@ -2,7 +2,7 @@
 
 use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::shadow::SHADOW_RETENTION_DAYS;
-use oncekey_store::{ShadowCount, Store, StoreError};
+use oncekey_store::{ShadowCount, ShadowStats};
 
 use crate::{Fixture, granted, samples};
 
@@ -12,60 +12,48 @@ fn count(route: &str, kind: &str, day: u32, count: u64) -> ShadowCount {
     ShadowCount { namespace: Namespace::default(), route: route.to_owned(), kind: kind.to_owned(), day, count }
 }
 
-/// Returns the sorted counts from day `since` on, or `None` if the store does not support them.
-async fn load(store: &dyn Store, owner: OwnerId, since: u32) -> Option<Vec<(u32, String, String, u64)>> {
-    match store.save_shadow_counts(owner, &[]).await {
-        Ok(()) => {}
-        Err(StoreError::Misconfigured(_)) => {
-            let counts = store.load_shadow_counts(&Namespace::default(), since).await;
-            assert!(matches!(counts, Err(StoreError::Misconfigured(_))), "{counts:?}");
-            return None;
-        }
-        Err(error) => panic!("cannot save shadow counts: {error}"),
-    }
+/// Returns the sorted counts from day `since` on.
+async fn load(store: &dyn ShadowStats, owner: OwnerId, since: u32) -> Vec<(u32, String, String, u64)> {
+    store.save_shadow_counts(owner, &[]).await.expect("save an empty batch");
     let counts = store.load_shadow_counts(&Namespace::default(), since).await.expect("counts");
     let mut counts: Vec<_> =
         counts.into_iter().map(|count| (count.day, count.route, count.kind, count.count)).collect();
     counts.sort();
-    Some(counts)
+    counts
 }
 
 /// The store keeps the highest total of each owner and sums across owners.
 pub async fn shadow_counts_sum_owner_totals(f: Fixture) {
     let (one, two) = (samples::owner(), samples::owner());
-    let Some(initial) = load(&*f.store, one, 0).await else { return };
-    assert_eq!(initial, []);
+    assert_eq!(load(f.shadow_stats(), one, 0).await, []);
     let counts =
         [count("/orders", "executed", DAY, 3), count("/orders", "replayed", DAY, 1), count("*", "no_key", DAY, 7)];
     for _ in 0..2 {
-        f.store.save_shadow_counts(one, &counts).await.expect("count");
+        f.shadow_stats().save_shadow_counts(one, &counts).await.expect("count");
     }
-    f.other.save_shadow_counts(two, &[count("/orders", "executed", DAY, 40)]).await.expect("count");
-    f.store.save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
+    f.other_shadow_stats().save_shadow_counts(two, &[count("/orders", "executed", DAY, 40)]).await.expect("count");
+    f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
     // A stale total must not lower the count.
-    f.store.save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
+    f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
     let row = |route: &str, kind: &str, count| (DAY, route.to_owned(), kind.to_owned(), count);
     let expected = [row("*", "no_key", 7), row("/orders", "executed", 45), row("/orders", "replayed", 1)];
-    assert_eq!(load(&*f.store, one, 0).await.expect("shadow counts"), expected);
-    assert_eq!(load(&*f.other, one, DAY).await.expect("shadow counts"), expected);
+    assert_eq!(load(f.shadow_stats(), one, 0).await, expected);
+    assert_eq!(load(f.other_shadow_stats(), one, DAY).await, expected);
 }
 
 /// Each day and namespace has its own counts, and old days are deleted.
 pub async fn shadow_counts_are_per_day_and_namespace(f: Fixture) {
     let owner = samples::owner();
-    if load(&*f.store, owner, 0).await.is_none() {
-        return;
-    }
     let other_namespace =
         ShadowCount { namespace: "staging".parse().expect("valid"), ..count("/orders", "executed", DAY, 9) };
     let days = [count("/orders", "executed", DAY, 1), count("/orders", "executed", DAY + 1, 2), other_namespace];
-    f.store.save_shadow_counts(owner, &days).await.expect("count");
+    f.shadow_stats().save_shadow_counts(owner, &days).await.expect("count");
     let row = |day, count| (day, "/orders".to_owned(), "executed".to_owned(), count);
-    assert_eq!(load(&*f.store, owner, 0).await.expect("shadow counts"), [row(DAY, 1), row(DAY + 1, 2)]);
-    assert_eq!(load(&*f.store, owner, DAY + 1).await.expect("shadow counts"), [row(DAY + 1, 2)]);
+    assert_eq!(load(f.shadow_stats(), owner, 0).await, [row(DAY, 1), row(DAY + 1, 2)]);
+    assert_eq!(load(f.shadow_stats(), owner, DAY + 1).await, [row(DAY + 1, 2)]);
     let later = DAY + 1 + SHADOW_RETENTION_DAYS;
-    f.store.save_shadow_counts(owner, &[count("/orders", "executed", later, 4)]).await.expect("count");
-    assert_eq!(load(&*f.store, owner, 0).await.expect("shadow counts"), [row(DAY + 1, 2), row(later, 4)]);
+    f.shadow_stats().save_shadow_counts(owner, &[count("/orders", "executed", later, 4)]).await.expect("count");
+    assert_eq!(load(f.shadow_stats(), owner, 0).await, [row(DAY + 1, 2), row(later, 4)]);
 }
 
 /// Records in the shadow namespaces do not affect the real namespace.

@@ -150,13 +150,13 @@ pub async fn changed_record_blocks_begin(f: TransactionFixture) {
 
 /// A rollback leaves the operation queued, and a commit discards its request.
 pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
-    if !f.base.supports_queue {
+    if f.base.store.queue().is_err() {
         return;
     }
     let reserve_for = Duration::from_secs(10);
     let queued = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
     let request = QueuedRequest("the request".into());
-    granted(&f.base.store.enqueue(queued.clone(), request.clone()).await);
+    granted(&f.base.queue().enqueue(queued.clone(), request.clone()).await);
     assert!(
         f.expect_existing(&f.claim("k").await).await.record.is_queued(),
         "a new claim should find the queued record"
@@ -165,7 +165,7 @@ pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
     {
         let due = f
             .base
-            .store
+            .queue()
             .reserve_due(10, reserve_for)
             .await
             .expect("reserve due operations")
@@ -182,7 +182,7 @@ pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
     }
     assert_eq!(f.base.snapshot(&queued.identity).await.record.state, State::Completed);
     assert_eq!(
-        f.base.store.reserve_due(10, reserve_for).await.expect("reserve due operations").len(),
+        f.base.queue().reserve_due(10, reserve_for).await.expect("reserve due operations").len(),
         0,
         "the commit should discard the request"
     );

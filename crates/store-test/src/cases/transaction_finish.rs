@@ -101,7 +101,7 @@ pub async fn open_transaction_does_not_block_store(f: TransactionFixture) {
     let other = f.base.claimed("acc-1", "other").await;
     written(&f.base.store.record_outcome(other.identity.id(), other.token, samples::completed("other")).await);
     f.base.store.sweep(f.base.now(), 100).await.expect("sweep");
-    assert_eq!(f.base.store.list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(), 1);
+    assert_eq!(f.base.admin().list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(), 1);
     f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
     assert_eq!(f.rows.count("row").await, 1);
 }

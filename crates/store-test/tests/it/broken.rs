@@ -9,8 +9,8 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, ShadowCount, Stats, Store, StoreError,
-    SweepStats, WriteResult,
+    Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, Resolution, ResolveResult, ShadowCount,
+    ShadowStats, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 use oncekey_store_test::samples;
 
@@ -42,7 +42,7 @@ pub(crate) enum Defect {
     AuditsRejections,
 }
 
-pub(crate) struct BrokenStore(pub(crate) Arc<dyn Store>, pub(crate) Defect);
+pub(crate) struct BrokenStore(pub(crate) StoreHandle, pub(crate) Defect);
 
 impl BrokenStore {
     fn has(&self, defect: Defect) -> bool {
@@ -120,7 +120,7 @@ impl Store for BrokenStore {
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         if self.has(Defect::IgnoresScopeSource) {
             let filter = Filter { scope: Some(scope.value().to_owned()), ..Filter::default() };
-            return Ok((self.0.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
+            return Ok((self.0.admin()?.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
         }
         self.0.count_scope(namespace, scope, limit).await
     }
@@ -129,17 +129,27 @@ impl Store for BrokenStore {
         self.0.add_replays(replays).await
     }
 
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let owner = if self.has(Defect::DoubleCountsShadow) { oncekey_store_test::samples::owner() } else { owner };
-        self.0.save_shadow_counts(owner, counts).await
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
+        resolve_as_admin(self, id, resolution).await
     }
 
-    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.0.load_shadow_counts(namespace, since).await
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.0.guarantee().await
     }
 
+    fn describe(&self) -> String {
+        self.0.describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::minimal(self.clone()).with_admin(self.clone()).with_shadow_stats(self)
+    }
+}
+
+#[async_trait]
+impl StoreAdmin for BrokenStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.0.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.0.admin()?.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
     async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
@@ -157,27 +167,14 @@ impl Store for BrokenStore {
         if self.has(Defect::SkipsAuditLog) {
             command.operator = None;
         }
-        let results = self.0.apply(ids, &command).await?;
+        let results = self.0.admin()?.apply(ids, &command).await?;
         if self.has(Defect::AuditsRejections)
             && let Some(operator) = &command.operator
             && !results.contains(&ActionResult::Done)
         {
-            self.0.log_sweep(SweepStats::default(), operator).await?;
+            self.0.admin()?.log_sweep(SweepStats::default(), operator).await?;
         }
         Ok(results)
-    }
-
-    async fn reencrypt(&self, id: RecordId, mut update: Reencryption) -> Result<bool, StoreError> {
-        if self.has(Defect::ReencryptsStale)
-            && let Some(found) = self.0.get(id).await?
-        {
-            (update.token, update.state) = (found.record.token, found.record.state);
-        }
-        self.0.reencrypt(id, update).await
-    }
-
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.0.log_sweep(stats, operator).await
     }
 
     async fn audit_log(
@@ -186,27 +183,44 @@ impl Store for BrokenStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.0.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.0.admin()?.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+    }
+
+    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
+        self.0.admin()?.log_sweep(stats, operator).await
+    }
+
+    async fn reencrypt(&self, id: RecordId, mut update: Reencryption) -> Result<bool, StoreError> {
+        if self.has(Defect::ReencryptsStale)
+            && let Some(found) = self.0.get(id).await?
+        {
+            (update.token, update.state) = (found.record.token, found.record.state);
+        }
+        self.0.admin()?.reencrypt(id, update).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        self.0.stats().await
+        self.0.admin()?.stats().await
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let mut gauges = self.0.gauges().await?;
+        let mut gauges = self.0.admin()?.gauges().await?;
         if self.has(Defect::CountsExpiredAsRunning) {
             let unknown = gauges.stats.records.insert("unknown", 0).unwrap_or_default();
             *gauges.stats.records.entry("processing").or_default() += unknown;
         }
         Ok(gauges)
     }
+}
 
-    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        self.0.guarantee().await
+#[async_trait]
+impl ShadowStats for BrokenStore {
+    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        let owner = if self.has(Defect::DoubleCountsShadow) { oncekey_store_test::samples::owner() } else { owner };
+        self.0.shadow_stats()?.save_shadow_counts(owner, counts).await
     }
 
-    fn describe(&self) -> String {
-        self.0.describe()
+    async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
+        self.0.shadow_stats()?.load_shadow_counts(namespace, since).await
     }
 }

@@ -1,5 +1,7 @@
 //! The suite macros list every case.
 
+use std::collections::BTreeSet;
+
 const FILES: [(&str, &str); 15] = [
     ("claims", include_str!("../../src/cases/claims.rs")),
     ("reclaim", include_str!("../../src/cases/reclaim.rs")),
@@ -21,15 +23,16 @@ const FILES: [(&str, &str); 15] = [
 #[test]
 fn suite_lists_every_case() {
     let suite = include_str!("../../src/suite.rs");
-    let modules = include_str!("../../src/cases.rs").lines().filter(|entry| entry.starts_with("pub mod ")).count();
+    let modules = include_str!("../../src/cases.rs").lines().filter(|line| line.starts_with("pub mod ")).count();
     assert_eq!(modules, FILES.len(), "FILES should list every case module");
     for (group, source) in FILES {
-        let list = suite.split(&format!("{group}:\n")).nth(1).and_then(|rest| rest.split(';').next());
-        let listed: Vec<&str> = list.unwrap_or_default().split_whitespace().collect();
-        let defined: Vec<&str> = source
+        let heading = format!(" {group}:\n");
+        let lists = suite.split(&heading).skip(1).filter_map(|rest| rest.split(';').next());
+        let listed: BTreeSet<&str> = lists.flat_map(str::split_whitespace).collect();
+        let defined: BTreeSet<&str> = source
             .lines()
-            .filter_map(|entry| entry.strip_prefix("pub async fn "))
-            .filter_map(|entry| entry.split('(').next())
+            .filter_map(|line| line.strip_prefix("pub async fn "))
+            .filter_map(|line| line.split('(').next())
             .collect();
         assert_eq!(listed, defined, "{group}");
     }

@@ -32,7 +32,7 @@ controls! {
         claims::second_claim_finds_record, claims::only_one_concurrent_claim_is_granted;
     control_ignores_tokens: IgnoresTokens is caught by
         outcomes::wrong_token_is_fenced, outcomes::resolve_completed_fences_late_outcome,
-        reclaim::token_of_purged_record_is_fenced;
+        admin::token_of_purged_record_is_fenced;
     control_ignores_states: IgnoresStates is caught by reclaim::changed_state_blocks_reclaim;
     control_sweeps_live: SweepsLive is caught by
         sweep::live_claim_is_never_swept, sweep::only_expired_records_are_deleted,

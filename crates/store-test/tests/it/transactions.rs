@@ -7,7 +7,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::FutureExt;
 use oncekey_store::{
-    BeginResult, Claim, ExpectedRecord, MemoryStore, Store, StoreError, Transaction, TransactionAction,
+    BeginResult, Claim, ExpectedRecord, MemoryStore, StoreError, StoreHandle, Transaction, TransactionAction,
     TransactionResult, TransactionalStore,
 };
 use oncekey_store_test::{Fixture, ScriptedTransactions, TransactionFixture, cases, samples, transaction_suite};
@@ -37,7 +37,7 @@ enum Defect {
     StaysOpen,
 }
 
-struct BrokenStore(Arc<dyn TransactionalStore>, Arc<dyn Store>, Defect);
+struct BrokenStore(Arc<dyn TransactionalStore>, StoreHandle, Defect);
 
 #[async_trait]
 impl TransactionalStore for BrokenStore {

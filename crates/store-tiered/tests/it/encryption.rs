@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use oncekey_core::{Identity, State};
 use oncekey_store::{
-    Claim, ExpectedRecord, ManualClock, MemoryStore, RecordSnapshot, Reencryption, ShadowCount, Store,
+    Claim, ExpectedRecord, ManualClock, MemoryStore, RecordSnapshot, Reencryption, ShadowCount, ShadowStats, Store,
+    StoreAdmin,
 };
 use oncekey_store_redis::RedisStore;
 use oncekey_store_sealed::{EncryptedStore, RekeyStats};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, existing_record, granted, samples, written};
-use oncekey_store_tiered::LockModeStore;
+use oncekey_store_tiered::{LockModeStore, TieredStore};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
 use crate::fixture::{LONG_TIMEOUTS, NEW_KEY, OLD_KEY, encrypted, redis, tiered_with};
@@ -17,7 +18,7 @@ use crate::fixture::{LONG_TIMEOUTS, NEW_KEY, OLD_KEY, encrypted, redis, tiered_w
 /// A tiered store whose durable tier counts its calls.
 struct Tiers {
     durable: Arc<FaultyStore>,
-    store: Arc<dyn Store>,
+    store: Arc<TieredStore>,
     prefix: String,
 }
 
@@ -112,7 +113,9 @@ async fn shadow_records_are_cached_and_counts_are_durable() {
         count: 3,
     };
     let lock_mode = LockMode::new().await;
-    for (store, durable) in [(&tiers.store, &tiers.durable), (&lock_mode.store, &lock_mode.durable)] {
+    for (store, durable) in
+        [(&*tiers.store as &dyn ShadowStats, &tiers.durable), (&*lock_mode.store, &lock_mode.durable)]
+    {
         store.save_shadow_counts(samples::owner(), std::slice::from_ref(&count)).await.expect("counted");
         assert_eq!(store.load_shadow_counts(real.namespace(), 0).await.expect("counts"), std::slice::from_ref(&count));
         assert_eq!(
@@ -126,7 +129,7 @@ async fn shadow_records_are_cached_and_counts_are_durable() {
 struct LockMode {
     durable: Arc<FaultyStore>,
     claims: Arc<RedisStore>,
-    store: Arc<dyn Store>,
+    store: Arc<LockModeStore>,
 }
 
 impl LockMode {

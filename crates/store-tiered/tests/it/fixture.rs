@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use oncekey_store::{Clock, MemoryStore, Store};
+use oncekey_store::{Clock, MemoryStore, Store, StoreHandle};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
@@ -21,7 +21,7 @@ pub(crate) fn redis(url: &str, prefix: &str) -> RedisOptions {
     RedisOptions::from_url(url).expect("a URL").with_subprefix(prefix)
 }
 
-fn tiered(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -> Arc<dyn Store> {
+fn tiered(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -> Arc<TieredStore> {
     tiered_with(Timeouts::default(), durable, redis, clock)
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn tiered_with(
     durable: Arc<dyn Store>,
     redis: RedisOptions,
     clock: Arc<dyn Clock>,
-) -> Arc<dyn Store> {
+) -> Arc<TieredStore> {
     Arc::new(TieredStore::with_timeouts(durable, redis, clock, timeouts).expect("the tiers open"))
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn memory_redis_7() -> Fixture {
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 pub(crate) const NEW_KEY: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
 
-pub(crate) fn encrypted(store: Arc<dyn Store>, keys: &[&str]) -> EncryptedStore {
+pub(crate) fn encrypted(store: impl Into<StoreHandle>, keys: &[&str]) -> EncryptedStore {
     let keys = Keys::parse(keys.iter().copied()).expect("keys");
     EncryptedStore::new(store, Arc::new(keys), PlaintextPolicy::Allow)
 }
@@ -73,8 +73,8 @@ pub(crate) fn encrypted(store: Arc<dyn Store>, keys: &[&str]) -> EncryptedStore 
 /// Two nodes in the middle of a key rotation.
 pub(crate) fn encrypted_memory_redis_7() -> Fixture {
     let mut fixture = memory_redis_7();
-    fixture.store = Arc::new(encrypted(fixture.store, &[OLD_KEY, NEW_KEY]));
-    fixture.other = Arc::new(encrypted(fixture.other, &[NEW_KEY, OLD_KEY]));
+    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]).into();
+    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]).into();
     fixture
 }
 
@@ -127,12 +127,10 @@ impl Drop for TestDatabase {
 /// Claims in Redis, results in PostgreSQL.
 pub(crate) fn lock_mode() -> Fixture {
     let redis = redis(&REDIS_7.url(), &key_prefix());
-    let mut fixture = Fixture::shared(TestDatabase::new(&POSTGRES_15), |database, clock| {
+    Fixture::shared(TestDatabase::new(&POSTGRES_15), |database, clock| {
         let options = PostgresOptions::from_url(&POSTGRES_15.url(&database.name)).expect("a URL");
         let durable = block_on(PostgresStore::open(options.with_clock(clock.clone()))).expect("the store opens");
         let claims = block_on(RedisStore::open(redis.clone().with_clock(clock))).expect("the store opens");
         Arc::new(LockModeStore::new(Arc::new(durable), Arc::new(claims)))
-    });
-    fixture.supports_queue = false;
-    fixture
+    })
 }

@@ -6,7 +6,7 @@ use oncekey_core::RecordId;
 use oncekey_store::{Claim, ManualClock, MemoryStore, Store, WriteResult};
 use oncekey_store_redis::{CacheEntryKind, RecordCache};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, samples};
-use oncekey_store_tiered::Timeouts;
+use oncekey_store_tiered::{TieredStore, Timeouts};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::wait_until;
 
@@ -14,8 +14,8 @@ use crate::fixture::{LONG_TIMEOUTS, redis, tiered_with};
 
 pub(crate) struct Nodes {
     pub(crate) durable: Arc<FaultyStore>,
-    pub(crate) a: Arc<dyn Store>,
-    pub(crate) b: Arc<dyn Store>,
+    pub(crate) a: Arc<TieredStore>,
+    pub(crate) b: Arc<TieredStore>,
     pub(crate) clock: Arc<ManualClock>,
     pub(crate) cache: RecordCache,
     pub(crate) prefix: String,

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use oncekey_core::{OwnerId, State};
-use oncekey_store::{Claim, ClaimResult, ExpectedRecord, QueuedRequest, RetrySchedule, Store as _, StoreError};
+use oncekey_store::{
+    Claim, ClaimResult, ExpectedRecord, OperationQueue, QueuedRequest, RetrySchedule, Store as _, StoreError,
+};
 use oncekey_store_redis::CacheEntryKind;
 use oncekey_store_test::{LEASE, Op, existing_record, granted, samples, written};
 use tokio::task::JoinSet;
@@ -18,7 +20,7 @@ fn request() -> QueuedRequest {
     QueuedRequest(Bytes::from_static(b"request"))
 }
 
-async fn enqueue_duplicate(node: &dyn oncekey_store::Store, claim: &Claim) -> Result<ClaimResult, StoreError> {
+async fn enqueue_duplicate(node: &dyn OperationQueue, claim: &Claim) -> Result<ClaimResult, StoreError> {
     node.enqueue(samples::claim(&claim.identity, OwnerId::UNASSIGNED), request()).await
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
 use oncekey_store::{
-    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, WriteResult,
+    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, StoreAdmin, WriteResult,
 };
 use oncekey_store_redis::CacheEntryKind;
 use oncekey_store_test::{Fault, LEASE, Op, existing_record, granted, samples};

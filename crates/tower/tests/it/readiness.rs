@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use oncekey_core::State;
-use oncekey_store::{ManualClock, MemoryStore, PurgeResult, Store};
+use oncekey_store::{ManualClock, MemoryStore, PurgeResult, Store, StoreAdmin};
 use oncekey_store_test::{FaultyStore, START, advance_time};
 use oncekey_tower::{BodyError, Idempotency, RequestBody};
 use parking_lot::Mutex;

@@ -2,7 +2,7 @@
 
 use http::Request;
 use oncekey_core::ScopeSource;
-use oncekey_store::{Filter, Store};
+use oncekey_store::{Filter, Store, StoreAdmin};
 use oncekey_tower::{InvalidScope, ScopeExtractor};
 
 use crate::bodies::{TestBody, full};

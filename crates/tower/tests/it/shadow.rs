@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use http::{Request, Response};
 use oncekey_engine::NotExecuted;
-use oncekey_store::{ManualClock, MemoryStore, Store, SystemClock};
+use oncekey_store::{ManualClock, MemoryStore, ShadowStats, Store, SystemClock};
 use oncekey_store_test::{Fault, FaultyStore, Op, START, ScriptedTransactions};
 use oncekey_tower::{BodyError, Oncekey, Options, RequestBody, Route, RouteError, Routes, StartError};
 use tower::{Layer, ServiceExt, service_fn};

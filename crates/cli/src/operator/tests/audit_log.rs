@@ -11,7 +11,7 @@ use crate::operator::{Detail, RecordRef, Selection, audit, purge, resolve, show,
 async fn audit_lists_each_change_with_operator() {
     let fixture = fixture();
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
-    let store = fixture.store.as_ref();
+    let store = fixture.admin();
     let mut session = TestConsole::default();
     purge(store, Selection::Id(id), &dry_run(), &mut session.console()).await.unwrap();
     resolve(store, Selection::Id(id), &failed(), &confirmed(), &mut session.console()).await.unwrap();
@@ -46,7 +46,7 @@ async fn audit_lists_each_change_with_operator() {
 async fn show_includes_history() {
     let fixture = fixture();
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
-    let store = fixture.store.as_ref();
+    let store = fixture.admin();
     let mut session = TestConsole::default();
     resolve(store, Selection::Id(id), &failed(), &confirmed(), &mut session.console()).await.unwrap();
     let mut session = TestConsole::default();

@@ -34,7 +34,7 @@ async fn resolve_by_id_skips_prompt_and_prints_hint() {
     let completed = ResolveRequest { response: Some(Arc::new(response)) };
 
     let mut session = TestConsole::default();
-    let (store, options) = (fixture.store.as_ref(), interactive());
+    let (store, options) = (fixture.admin(), interactive());
     resolve(store, Selection::Id(first), &completed, &options, &mut session.console()).await.unwrap();
     assert_eq!(session.stdout(), format!("{first}\n"));
     assert_eq!(session.stderr(), "Resolved as completed. The next retry gets the given response (status 201).\n");
@@ -53,9 +53,8 @@ async fn resolve_rejects_known_outcome() {
     let id = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
     for options in [interactive(), dry_run()] {
         let mut session = TestConsole::default();
-        let result = resolve(fixture.store.as_ref(), Selection::Id(id), &failed(), &options, &mut session.console())
-            .await
-            .unwrap_err();
+        let result =
+            resolve(fixture.admin(), Selection::Id(id), &failed(), &options, &mut session.console()).await.unwrap_err();
         assert_eq!(result.exit_status(), ExitStatus::Failed);
         assert!(result.to_string().contains("completed"), "{result}");
         assert_eq!(session.stdout(), "");
@@ -71,13 +70,13 @@ async fn resolve_by_filter_only_changes_unknown_records() {
     let other = insert_record(&fixture, "acc-2", "k-3", samples::unknown()).await;
     let mut session = TestConsole::json();
     let selection = Selection::Matching(scope_filter("acc-1"));
-    resolve(fixture.store.as_ref(), selection, &failed(), &confirmed(), &mut session.console()).await.unwrap();
+    resolve(fixture.admin(), selection, &failed(), &confirmed(), &mut session.console()).await.unwrap();
     assert_eq!(session.stdout_json(), expected_json(1, unknown, RETRY_HINT));
     assert_eq!(state(&fixture, completed).await, Some(State::Completed));
     assert_eq!(state(&fixture, other).await, Some(State::Unknown));
 
     let invalid = Selection::Matching(Filter { state: Some(State::Completed), ..Filter::default() });
-    let result = resolve(fixture.store.as_ref(), invalid, &failed(), &confirmed(), &mut session.console()).await;
+    let result = resolve(fixture.admin(), invalid, &failed(), &confirmed(), &mut session.console()).await;
     assert_eq!(exit_status(result), ExitStatus::Usage);
 }
 
@@ -88,16 +87,16 @@ async fn purge_skips_running_operations() {
     let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
     let mut session = TestConsole::default();
     let selection = Selection::Matching(scope_filter("acc-1"));
-    purge(fixture.store.as_ref(), selection, &confirmed(), &mut session.console()).await.unwrap();
+    purge(fixture.admin(), selection, &confirmed(), &mut session.console()).await.unwrap();
     assert_eq!(session.stdout(), format!("{old}\n"));
     assert_eq!(session.stderr(), "Purged. The next request with a purged key executes as a new operation.\n");
     assert_eq!((state(&fixture, old).await, state(&fixture, running).await), (None, Some(State::Processing)));
 
     let result =
-        purge(fixture.store.as_ref(), Selection::Id(running), &confirmed(), &mut session.console()).await.unwrap_err();
+        purge(fixture.admin(), Selection::Id(running), &confirmed(), &mut session.console()).await.unwrap_err();
     assert_eq!(result.exit_status(), ExitStatus::Failed);
     assert!(result.to_string().contains("being executed"), "{result}");
-    let absent = purge(fixture.store.as_ref(), Selection::Id(old), &confirmed(), &mut session.console()).await;
+    let absent = purge(fixture.admin(), Selection::Id(old), &confirmed(), &mut session.console()).await;
     assert_eq!(exit_status(absent), ExitStatus::Failed);
 }
 
@@ -109,7 +108,7 @@ async fn older_than_uses_claim_time() {
     let recent = insert_record(&fixture, "acc-1", "k-2", samples::completed("made")).await;
     let filter = Filter { older_than: Some(Duration::from_mins(5)), ..Filter::default() };
     let mut session = TestConsole::default();
-    purge(fixture.store.as_ref(), Selection::Matching(filter), &confirmed(), &mut session.console()).await.unwrap();
+    purge(fixture.admin(), Selection::Matching(filter), &confirmed(), &mut session.console()).await.unwrap();
     assert_eq!((state(&fixture, old).await, state(&fixture, recent).await), (None, Some(State::Completed)));
 }
 
@@ -119,9 +118,7 @@ async fn dry_run_lists_records_without_changes() {
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
     for selection in [Selection::Id(id), Selection::Matching(Filter::default())] {
         let mut session = TestConsole::json();
-        resolve(fixture.store.as_ref(), selection.clone(), &failed(), &dry_run(), &mut session.console())
-            .await
-            .unwrap();
+        resolve(fixture.admin(), selection.clone(), &failed(), &dry_run(), &mut session.console()).await.unwrap();
         assert_eq!(session.stdout_json(), expected_json(0, id, RETRY_HINT));
         assert_eq!(
             session.stderr(),
@@ -129,7 +126,7 @@ async fn dry_run_lists_records_without_changes() {
         );
 
         let mut session = TestConsole::default();
-        purge(fixture.store.as_ref(), selection, &dry_run(), &mut session.console()).await.unwrap();
+        purge(fixture.admin(), selection, &dry_run(), &mut session.console()).await.unwrap();
         assert_eq!(session.stdout(), format!("{id}\n"));
         assert_eq!(session.stderr(), format!("Would purge 1 record; nothing was changed. After that: {PURGE_HINT}\n"));
     }
@@ -144,13 +141,13 @@ async fn filter_requires_confirmation() {
     let options = interactive();
 
     let mut session = TestConsole::default();
-    let result = purge(fixture.store.as_ref(), all(), &options, &mut session.console()).await.unwrap_err();
+    let result = purge(fixture.admin(), all(), &options, &mut session.console()).await.unwrap_err();
     assert_eq!(result.exit_status(), ExitStatus::Usage);
     assert!(result.to_string().contains("--yes"), "{result}");
 
     for input in ["", "\n", "n\n", "yessir\n"] {
         let mut session = TestConsole::with_input(input);
-        let result = purge(fixture.store.as_ref(), all(), &options, &mut session.console()).await;
+        let result = purge(fixture.admin(), all(), &options, &mut session.console()).await;
         assert_eq!(exit_status(result), ExitStatus::Failed, "{input:?}");
         assert_eq!((session.stdout(), session.stderr()), ("", "Purge 1 record? [y/N] "), "{input:?}");
     }
@@ -159,7 +156,7 @@ async fn filter_requires_confirmation() {
     for (number, input) in ["y\n", "YES\n", "y"].into_iter().enumerate() {
         let id = insert_record(&fixture, "acc-1", &format!("again-{number}"), samples::unknown()).await;
         let mut session = TestConsole::with_input(input);
-        purge(fixture.store.as_ref(), all(), &options, &mut session.console()).await.unwrap();
+        purge(fixture.admin(), all(), &options, &mut session.console()).await.unwrap();
         assert_eq!(state(&fixture, id).await, None, "{input:?}");
     }
 }
@@ -169,7 +166,7 @@ async fn empty_match_succeeds_without_prompt() {
     let fixture = fixture();
     let mut session = TestConsole::default();
     let selection = Selection::Matching(scope_filter("nobody"));
-    purge(fixture.store.as_ref(), selection, &interactive(), &mut session.console()).await.unwrap();
+    purge(fixture.admin(), selection, &interactive(), &mut session.console()).await.unwrap();
     assert_eq!((session.stdout(), session.stderr()), ("", "0 of 0 records changed.\n"));
 }
 
@@ -180,9 +177,7 @@ async fn json_limits_ids_but_counts_all() {
         insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::unknown()).await;
     }
     let mut session = TestConsole::json();
-    purge(fixture.store.as_ref(), Selection::Matching(Filter::default()), &confirmed(), &mut session.console())
-        .await
-        .unwrap();
+    purge(fixture.admin(), Selection::Matching(Filter::default()), &confirmed(), &mut session.console()).await.unwrap();
     let value = session.stdout_json();
     assert_eq!((&value["matched"], &value["changed"]), (&json!(101), &json!(101)));
     assert_eq!(value["ids"].as_array().unwrap().len(), 100);
@@ -196,7 +191,7 @@ async fn store_failure_reports_partial_progress() {
     for number in 0..101 {
         ids.push(insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::unknown()).await);
     }
-    let store = FaultyStore::new(Arc::clone(&fixture.store));
+    let store = FaultyStore::new(fixture.store.clone());
     // Batches of 100 run newest first, so only the oldest record hits the failure.
     let gate = store.hold_after(Op::Purge);
     gate.open();
@@ -216,7 +211,7 @@ async fn concurrently_changed_record_is_skipped() {
         insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await,
         insert_record(&fixture, "acc-1", "k-2", samples::unknown()).await,
     );
-    let store = FaultyStore::new(Arc::clone(&fixture.store));
+    let store = FaultyStore::new(fixture.store.clone());
     let gate = store.hold_before(Op::Purge);
     let mut session = TestConsole::default();
     let unknown = Filter { state: Some(State::Unknown), ..Filter::default() };
@@ -247,7 +242,7 @@ async fn bulk_resolve_limits_response_size() {
     let large = ResolveRequest { response: Some(samples::with_body(vec![b'x'; 65_537].into())) };
     let mut session = TestConsole::default();
     let all = Selection::Matching(scope_filter("acc-1"));
-    let result = resolve(fixture.store.as_ref(), all, &large, &confirmed(), &mut session.console()).await;
+    let result = resolve(fixture.admin(), all, &large, &confirmed(), &mut session.console()).await;
     assert_eq!(exit_status(result), ExitStatus::Usage);
-    resolve(fixture.store.as_ref(), Selection::Id(id), &large, &confirmed(), &mut session.console()).await.unwrap();
+    resolve(fixture.admin(), Selection::Id(id), &large, &confirmed(), &mut session.console()).await.unwrap();
 }

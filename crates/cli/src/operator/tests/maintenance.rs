@@ -1,6 +1,5 @@
 //! `sweep`, `stats`, and exit statuses for store errors.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::{AuditFilter, Filter};
@@ -14,7 +13,7 @@ use crate::operator::{Detail, RecordRef, Selection, audit, list, purge, report, 
 #[tokio::test]
 async fn store_errors_map_to_exit_statuses() {
     let fixture = fixture();
-    let store = FaultyStore::new(Arc::clone(&fixture.store));
+    let store = FaultyStore::new(fixture.store.clone());
     let id = samples::identity("acc-1", "k-1").id();
     for (fault, exit) in [
         (Fault::NotApplied, ExitStatus::Unavailable),
@@ -52,10 +51,10 @@ async fn sweep_processes_all_batches() {
     fixture.store.claim(samples::claim(&samples::identity("acc-1", "late"), owner)).await.unwrap();
     fixture.store.release_lease(owner).await.unwrap();
     let mut session = TestConsole::default();
-    sweep(fixture.store.as_ref(), &samples::operator("c"), &mut session.console()).await.unwrap();
+    sweep(fixture.admin(), &samples::operator("c"), &mut session.console()).await.unwrap();
     assert_eq!(session.stdout(), "deleted  2500\nlapsed   1\n");
     let mut session = TestConsole::json();
-    sweep(fixture.store.as_ref(), &samples::operator("c"), &mut session.console()).await.unwrap();
+    sweep(fixture.admin(), &samples::operator("c"), &mut session.console()).await.unwrap();
     assert_eq!(session.stdout_json(), json!({"deleted": 0, "lapsed": 0}));
 }
 
@@ -63,9 +62,9 @@ async fn sweep_processes_all_batches() {
 async fn stats_match_admin_api_format() {
     let fixture = fixture();
     insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
-    let bytes = fixture.store.stats().await.unwrap().bytes;
+    let bytes = fixture.admin().stats().await.unwrap().bytes;
     let mut session = TestConsole::json();
-    stats(fixture.store.as_ref(), &[], &mut session.console()).await.unwrap();
+    stats(fixture.admin(), &[], &mut session.console()).await.unwrap();
     let expected = json!({
         "records": {"processing": 0, "completed": 1, "failed": 0, "unknown": 0},
         "bytes": bytes,
@@ -77,7 +76,7 @@ async fn stats_match_admin_api_format() {
     assert_eq!(session.stdout_json(), expected);
 
     let mut session = TestConsole::default();
-    stats(fixture.store.as_ref(), &[], &mut session.console()).await.unwrap();
+    stats(fixture.admin(), &[], &mut session.console()).await.unwrap();
     assert!(
         session.stdout().contains("\ncompleted   1\n") || session.stdout().starts_with("completed   1\n"),
         "{}",

@@ -28,11 +28,11 @@ async fn report_sums_days_and_nodes_by_route() {
         shadow_count("/orders", "key-missing", TODAY, 4),
         shadow_count("*\u{1b}[2J", "no_key", TODAY, 6),
     ];
-    fixture.store.save_shadow_counts(node_a, &counts).await.unwrap();
-    fixture.store.save_shadow_counts(node_b, &[shadow_count("/orders", "waited", TODAY, 1)]).await.unwrap();
+    fixture.shadow_stats().save_shadow_counts(node_a, &counts).await.unwrap();
+    fixture.shadow_stats().save_shadow_counts(node_b, &[shadow_count("/orders", "waited", TODAY, 1)]).await.unwrap();
     let period = (START, 7);
     let mut session = TestConsole::json();
-    report(fixture.store.as_ref(), &Namespace::default(), period, &mut session.console()).await.unwrap();
+    report(fixture.shadow_stats(), &Namespace::default(), period, &mut session.console()).await.unwrap();
     let value = session.stdout_json();
     assert_eq!((&value["since"], &value["until"]), (&json!("2026-11-25"), &json!("2026-12-01")));
     let expected = json!({
@@ -42,7 +42,7 @@ async fn report_sums_days_and_nodes_by_route() {
     assert_eq!(value["routes"][1], expected);
 
     let mut session = TestConsole::default();
-    report(fixture.store.as_ref(), &Namespace::default(), period, &mut session.console()).await.unwrap();
+    report(fixture.shadow_stats(), &Namespace::default(), period, &mut session.console()).await.unwrap();
     let lines: Vec<_> = session.stdout().lines().collect();
     assert_eq!(lines.len(), 3);
     assert!(lines[1].ends_with("*\\u{1b}[2J"), "{}", lines[1]);
@@ -52,7 +52,7 @@ async fn report_sums_days_and_nodes_by_route() {
 
     let mut session = TestConsole::default();
     let other_namespace = "staging".parse().unwrap();
-    report(fixture.store.as_ref(), &other_namespace, period, &mut session.console()).await.unwrap();
+    report(fixture.shadow_stats(), &other_namespace, period, &mut session.console()).await.unwrap();
     assert_eq!(session.stdout(), "");
     assert!(session.stderr().contains("`staging` since 2026-11-25"), "{}", session.stderr());
 }

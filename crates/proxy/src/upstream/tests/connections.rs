@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::BoxFuture;
 use oncekey_engine::NotExecuted;
+use oncekey_store::StoreAdmin;
 use oncekey_testkit::free_address;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::mpsc;

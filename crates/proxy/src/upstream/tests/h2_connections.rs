@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use h2::Reason;
+use oncekey_store::StoreAdmin;
 use tokio::sync::mpsc;
 
 use super::*;

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use oncekey_store::StoreAdmin;
 use tokio::sync::mpsc;
 
 use super::h2_connections::count_connections;

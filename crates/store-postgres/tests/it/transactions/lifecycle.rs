@@ -1,7 +1,7 @@
 //! Begin, commit and rollback without infrastructure failures.
 
 use oncekey_core::State;
-use oncekey_store::{BeginResult, ExpectedRecord, Store, TransactionAction, TransactionResult};
+use oncekey_store::{BeginResult, ExpectedRecord, Store, StoreAdmin, TransactionAction, TransactionResult};
 use oncekey_store_postgres::TransactionOptions;
 use oncekey_store_test::{START, granted, samples, written};
 

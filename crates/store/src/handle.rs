@@ -1,0 +1,145 @@
+//! A shared reference to a store and its capabilities.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use crate::{OperationQueue, ShadowStats, Store, StoreAdmin, StoreError};
+
+/// A [`Store`] and its optional capabilities. It is cheap to clone and dereferences to the store.
+///
+/// Any store, or `Arc` of a store, converts into a handle:
+///
+/// ```
+/// use oncekey_store::{MemoryStore, StoreHandle};
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), oncekey_store::StoreError> {
+/// let store = StoreHandle::from(MemoryStore::default());
+/// assert_eq!(store.describe(), "memory");
+/// assert_eq!(store.admin()?.gauges().await?.backlog, 0);
+/// # Ok(())
+/// # }
+/// ```
+///
+/// The constructors are for implementing [`Store::into_handle`]. A backend uses [`full`](Self::full)
+/// or [`minimal`](Self::minimal), and a wrapper around another store uses [`wrap`](Self::wrap).
+#[derive(Clone)]
+pub struct StoreHandle(Arc<Parts>);
+
+#[derive(Clone)]
+struct Parts {
+    store: Arc<dyn Store>,
+    admin: Option<Arc<dyn StoreAdmin>>,
+    queue: Option<Arc<dyn OperationQueue>>,
+    shadow_stats: Option<Arc<dyn ShadowStats>>,
+}
+
+impl StoreHandle {
+    /// Creates a handle with every capability.
+    pub fn full<S: StoreAdmin + OperationQueue + ShadowStats>(store: Arc<S>) -> Self {
+        Self::minimal(store.clone()).with_admin(store.clone()).with_queue(store.clone()).with_shadow_stats(store)
+    }
+
+    /// Creates a handle without capabilities. Add them by passing the same store to the `with_` methods.
+    pub fn minimal(store: Arc<dyn Store>) -> Self {
+        Self(Arc::new(Parts { store, admin: None, queue: None, shadow_stats: None }))
+    }
+
+    /// Adds the [`StoreAdmin`] capability.
+    #[must_use]
+    pub fn with_admin(mut self, admin: Arc<dyn StoreAdmin>) -> Self {
+        Arc::make_mut(&mut self.0).admin = Some(admin);
+        self
+    }
+
+    /// Adds the [`OperationQueue`] capability.
+    #[must_use]
+    pub fn with_queue(mut self, queue: Arc<dyn OperationQueue>) -> Self {
+        Arc::make_mut(&mut self.0).queue = Some(queue);
+        self
+    }
+
+    /// Adds the [`ShadowStats`] capability.
+    #[must_use]
+    pub fn with_shadow_stats(mut self, shadow_stats: Arc<dyn ShadowStats>) -> Self {
+        Arc::make_mut(&mut self.0).shadow_stats = Some(shadow_stats);
+        self
+    }
+
+    /// Creates a handle that has the same capabilities as this one and sends every call to `wrapper`.
+    ///
+    /// The wrapper must implement every trait so that no call can bypass it. Otherwise an encrypting
+    /// wrapper could store queued requests in plaintext, or a cache could miss a purge.
+    #[must_use]
+    pub fn wrap<W: StoreAdmin + OperationQueue + ShadowStats>(&self, wrapper: Arc<W>) -> Self {
+        Self(Arc::new(Parts {
+            admin: self.0.admin.is_some().then(|| wrapper.clone() as _),
+            queue: self.0.queue.is_some().then(|| wrapper.clone() as _),
+            shadow_stats: self.0.shadow_stats.is_some().then(|| wrapper.clone() as _),
+            store: wrapper,
+        }))
+    }
+
+    /// Returns the administrative interface, or an error if the store has none.
+    pub fn admin(&self) -> Result<&Arc<dyn StoreAdmin>, CapabilityError> {
+        self.0.admin.as_ref().ok_or(CapabilityError::Admin)
+    }
+
+    /// Returns the operation queue, or an error if the store has none.
+    pub fn queue(&self) -> Result<&Arc<dyn OperationQueue>, CapabilityError> {
+        self.0.queue.as_ref().ok_or(CapabilityError::Queue)
+    }
+
+    /// Returns the shadow mode counters, or an error if the store has none.
+    pub fn shadow_stats(&self) -> Result<&Arc<dyn ShadowStats>, CapabilityError> {
+        self.0.shadow_stats.as_ref().ok_or(CapabilityError::ShadowStats)
+    }
+}
+
+impl Deref for StoreHandle {
+    type Target = dyn Store;
+
+    fn deref(&self) -> &dyn Store {
+        &*self.0.store
+    }
+}
+
+impl<S: Store> From<S> for StoreHandle {
+    fn from(store: S) -> Self {
+        Arc::new(store).into_handle()
+    }
+}
+
+impl<S: Store + ?Sized> From<Arc<S>> for StoreHandle {
+    fn from(store: Arc<S>) -> Self {
+        store.into_handle()
+    }
+}
+
+impl fmt::Debug for StoreHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("StoreHandle").field(&self.describe()).finish()
+    }
+}
+
+/// The store lacks a capability. Converts into [`StoreError::Misconfigured`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum CapabilityError {
+    /// The store does not implement [`StoreAdmin`].
+    #[error("this store does not support listing or changing records; use another store")]
+    Admin,
+    /// The store does not implement [`OperationQueue`].
+    #[error("this store does not support queued operations; remove `async` from the route or use another store")]
+    Queue,
+    /// The store does not implement [`ShadowStats`].
+    #[error("this store does not support shadow mode; change the route's `mode` or use another store")]
+    ShadowStats,
+}
+
+impl From<CapabilityError> for StoreError {
+    fn from(error: CapabilityError) -> Self {
+        Self::Misconfigured(Box::new(error))
+    }
+}
