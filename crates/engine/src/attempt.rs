@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use oncekey_core::policy::Policy;
 use oncekey_core::{EffectiveState, OwnerId, RecordId, State, Token, effective_state};
-use oncekey_store::{Clock, Fence, RecordSnapshot, StoreError, StoreHandle, TransactionHandle};
-
-use crate::fault;
+use oncekey_store::{Clock, Fence, RecordSnapshot, StoreError, StoreHandle, TransactionHandle, fault};
 
 /// Proof that no part of the operation was executed. An error with this type in its source chain
 /// leaves the record `failed`. Any other error leaves the outcome unknown.
@@ -25,15 +23,14 @@ impl NotExecuted {
 
     /// Searches `error` and its sources for a `NotExecuted`.
     pub fn find<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a Self> {
-        let chain = std::iter::successors(Some(error), |error| error.source());
-        chain.into_iter().find_map(|error| error.downcast_ref())
+        std::iter::successors(Some(error), |error| error.source()).find_map(|error| error.downcast_ref())
     }
 }
 
 /// One execution of an operation. The HTTP layer adds it to the request extensions.
 #[derive(Clone)]
 pub struct Attempt {
-    /// The operation id.
+    /// The operation ID.
     pub id: RecordId,
     /// The attempt number, starting at 1.
     pub number: u32,

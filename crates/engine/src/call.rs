@@ -9,7 +9,8 @@ use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Recipe, RecordedResponse};
 use oncekey_store::{QueuedRequest, TransactionalStore};
 
-use crate::{Attempt, NotExecuted, Stopwatch};
+use crate::attempt::{Attempt, NotExecuted};
+use crate::stopwatch::Stopwatch;
 
 /// A request for an operation, to be executed at most once.
 pub struct Call<A> {
@@ -38,6 +39,30 @@ pub struct Call<A> {
     pub mode: ExecutionMode,
     /// Measures the time spent waiting for another call's execution.
     pub wait_timer: Arc<Stopwatch>,
+}
+
+impl<A> Call<A> {
+    pub(crate) fn matcher(&self) -> RequestMatcher<'_> {
+        RequestMatcher { fingerprint: &self.fingerprint, refingerprint: &*self.refingerprint }
+    }
+}
+
+/// Compares a request with stored fingerprints.
+#[derive(Clone, Copy)]
+pub(crate) struct RequestMatcher<'a> {
+    pub(crate) fingerprint: &'a Fingerprint,
+    pub(crate) refingerprint: &'a (dyn Fn(&Recipe) -> Fingerprint + Send + Sync),
+}
+
+impl RequestMatcher<'_> {
+    /// Returns whether the request matches `stored` under that fingerprint's recipe.
+    pub(crate) fn matches(&self, stored: &Fingerprint) -> bool {
+        if self.fingerprint.recipe() == stored.recipe() {
+            self.fingerprint == stored
+        } else {
+            (self.refingerprint)(stored.recipe()) == *stored
+        }
+    }
 }
 
 /// When an operation is executed.
@@ -165,6 +190,21 @@ pub enum CallOutcome<A> {
         /// The classification of the response.
         class: ResponseClass,
     },
+    /// The store failed, and the request ran without a claim or a record.
+    FailOpen(FailOpenResult<A>),
+    /// This call has no response of its own.
+    Shared(SharedOutcome),
+}
+
+impl<A> From<SharedOutcome> for CallOutcome<A> {
+    fn from(outcome: SharedOutcome) -> Self {
+        Self::Shared(outcome)
+    }
+}
+
+/// An outcome that can be given to any number of concurrent calls.
+#[derive(Clone, Debug)]
+pub enum SharedOutcome {
     /// Another call executed the operation.
     Replayed {
         /// The recorded response.
@@ -197,8 +237,6 @@ pub enum CallOutcome<A> {
     QuotaExceeded,
     /// The store failed before anything was executed.
     StoreUnavailable,
-    /// The store failed, and the request ran without a claim or a record.
-    FailOpen(FailOpenResult<A>),
     /// The record exists but cannot be read.
     Unreadable,
 }

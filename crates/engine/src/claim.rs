@@ -3,26 +3,26 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use oncekey_core::{Event, RecordId, Token};
-use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle};
+use oncekey_core::{Event, RecordId, Timestamp, Token};
+use oncekey_store::{Claim, ClaimResult, QueuedRequest, RetrySchedule, StoreError, StoreHandle, fault};
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::metered::store_errors;
+use crate::random;
 use crate::recorder::{AbandonAction, ExecutionId, Recorder};
-use crate::{fault, random};
 
 /// The delay before retrying an ambiguous claim.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-pub(crate) enum ClaimOutcome {
-    Granted {
-        attempt: u32,
-    },
-    Exists(Box<RecordSnapshot>),
+/// The reason why a claim returned neither a grant nor a record. The details are already logged.
+#[derive(Clone, Copy)]
+pub(crate) enum ClaimError {
     /// The store failed or timed out.
     Unavailable,
     /// The claim was granted but expired before the acknowledgement arrived.
-    Lost,
+    Expired,
+    /// The record exists but cannot be read.
     Unreadable,
 }
 
@@ -47,7 +47,7 @@ impl ClaimPurpose {
 }
 
 /// An in-flight claim. It is `'static` so that it can finish in the background after a timeout.
-pub(crate) type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
+type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
 
 fn send(store: &StoreHandle, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
     let (store, claim, purpose) = (store.clone(), claim.clone(), purpose.clone());
@@ -70,67 +70,67 @@ pub(crate) async fn acquire_claim(
     mut claim: Claim,
     purpose: ClaimPurpose,
     timeout: Duration,
-) -> ClaimOutcome {
-    let (id, token) = (claim.identity.id(), claim.token);
+) -> Result<ClaimResult, ClaimError> {
+    let id = claim.identity.id();
     let deadline = Instant::now() + timeout;
     // Dropping this future also abandons the claim.
-    let guard = ClaimGuard { recorder, id, token, executing: None, on_drop: purpose.abandon_action() };
+    let guard = ClaimGuard { recorder, id, token: claim.token, executing: None, on_drop: purpose.abandon_action() };
     // After one ambiguous failure, a later error does not prove that the claim was not applied.
     let mut ambiguous = false;
     loop {
         let mut pending = send(store, &claim, &purpose);
         match timeout_at(deadline, &mut pending).await {
-            Ok(Ok(ClaimResult::Granted { attempt, .. })) => {
+            result if is_granted_by_fault(&result) => {
                 guard.disarm();
-                return ClaimOutcome::Granted { attempt };
-            }
-            Ok(Ok(ClaimResult::Exists(_))) if fault::broken("grant_every_claim") => {
-                guard.disarm();
-                return ClaimOutcome::Granted { attempt: 1 };
-            }
-            Ok(Err(_)) | Err(_) if fault::broken("execute_unclaimed") => {
-                guard.disarm();
-                return ClaimOutcome::Granted { attempt: 1 };
+                return Ok(ClaimResult::Granted { attempt: 1, now: Timestamp::from_micros(0) });
             }
             // Our own claim expired during the call. The guard releases it for the next retry.
-            Ok(Ok(ClaimResult::Exists(snapshot))) if snapshot.record.token == claim.token => return ClaimOutcome::Lost,
-            Ok(Ok(ClaimResult::Exists(snapshot))) => {
-                guard.disarm();
-                return ClaimOutcome::Exists(snapshot);
+            Ok(Ok(ClaimResult::Exists(snapshot))) if snapshot.record.token == claim.token => {
+                return Err(ClaimError::Expired);
             }
-            Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("grant_lost_claims") => {
+            Ok(Ok(result)) => {
                 guard.disarm();
-                return ClaimOutcome::Granted { attempt: 1 };
+                return Ok(result);
             }
             Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
                 if fault::broken("another_token") {
-                    claim.token = Token::from_bytes(random::bits());
+                    claim.token = random::token();
                 }
                 tracing::warn!(operation = %id, %error, "claim acknowledgement lost; retrying");
                 ambiguous = true;
                 // `timeout_at` never fires if the store fails immediately.
                 if Instant::now() + RETRY_DELAY >= deadline {
-                    return ClaimOutcome::Unavailable;
+                    return Err(ClaimError::Unavailable);
                 }
                 sleep(RETRY_DELAY).await;
             }
             Ok(Err(StoreError::Corrupt(error))) => {
                 guard.disarm_unless(ambiguous);
                 tracing::error!(operation = %id, %error, "cannot read record");
-                return ClaimOutcome::Unreadable;
+                return Err(ClaimError::Unreadable);
             }
             Ok(Err(error @ (StoreError::NotApplied(_) | StoreError::Misconfigured(_)))) => {
                 guard.disarm_unless(ambiguous);
                 tracing::warn!(operation = %id, %error, "claim failed");
-                return ClaimOutcome::Unavailable;
+                return Err(ClaimError::Unavailable);
             }
             Err(_) => {
                 tracing::warn!(operation = %id, "claim exceeded store_timeout and was abandoned");
                 store_errors().increment(1); // The call continues and may still succeed.
                 guard.abandon_after(pending);
-                return ClaimOutcome::Unavailable;
+                return Err(ClaimError::Unavailable);
             }
         }
+    }
+}
+
+/// Returns whether a negative control turns this result into a grant.
+fn is_granted_by_fault(result: &Result<Result<ClaimResult, StoreError>, Elapsed>) -> bool {
+    match result {
+        Ok(Ok(ClaimResult::Granted { .. })) => false,
+        Ok(Ok(ClaimResult::Exists(_))) => fault::broken("grant_every_claim"),
+        Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("grant_lost_claims") => true,
+        Ok(Err(_)) | Err(_) => fault::broken("execute_unclaimed"),
     }
 }
 
@@ -147,9 +147,8 @@ pub(crate) struct ClaimGuard<'a> {
 impl<'a> ClaimGuard<'a> {
     /// Guards a claim whose execution is starting. Dropping the guard marks the record unknown.
     pub(crate) fn executing(recorder: &'a Recorder, id: RecordId, token: Token) -> Self {
-        let (executing, on_drop) =
-            (Some(recorder.execution_started()), Some(AbandonAction::Record(Event::MarkUnknown)));
-        Self { recorder, id, token, executing, on_drop }
+        let on_drop = Some(AbandonAction::Record(Event::MarkUnknown));
+        Self { recorder, id, token, executing: Some(recorder.execution_started()), on_drop }
     }
 
     pub(crate) fn disarm(mut self) {

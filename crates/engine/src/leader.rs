@@ -1,338 +1,467 @@
-//! The leader's main loop: claim, decide what to do about an existing record, execute and reply.
+//! The leader of a flight, which works on a record for all of its local calls.
+//!
+//! Each round takes a permit and asks the store for a claim. A granted claim is executed and
+//! recorded. If a record exists instead, [`decide`] chooses between replying, waiting and claiming
+//! again.
 
 mod admission;
-mod decide;
+mod context;
+mod execute;
 mod fail_open;
-mod queue;
-mod remote_wait;
+mod probe;
 mod transactional;
 
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::Policy;
-use oncekey_core::{OwnerId, State, Token};
-use oncekey_store::{Claim, ExpectedRecord, RecordSnapshot, RetrySchedule};
+use oncekey_core::{OwnerId, State};
+use oncekey_store::{
+    BeginResult, Claim, ClaimResult, ExpectedRecord, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError,
+    TransactionalStore, fault,
+};
 use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
-use admission::QuotaCheck;
-use decide::Decision;
-use transactional::BusyWait;
-
-use crate::attempt::ConfirmedClaim;
-use crate::claim::{ClaimGuard, ClaimOutcome, ClaimPurpose, acquire_claim};
-use crate::execute::{Execution, send_reply};
+use self::context::{Caller, Context, Next, Replies};
+use self::transactional::Contention;
+use crate::attempt::{Attempt, ConfirmedClaim};
+use crate::call::{Call, CallOutcome, ExecutionMode, SharedOutcome};
+use crate::claim::{ClaimError, ClaimGuard, ClaimPurpose, acquire_claim};
+use crate::decide::{Decision, DecisionContext, decide, is_takeover};
 use crate::limiter::ExecutionPermit;
 use crate::node::Node;
-use crate::probe::{ProbeOutcome, is_takeover};
-use crate::single_flight::{LeaderGuard, Phase, SharedOutcome};
-use crate::worker::unreachable_backoff;
-use crate::{Call, CallOutcome, ExecutionMode, Stopwatch, fault, random, spans};
+use crate::poller::PollResult;
+use crate::replay_cache::RecordLifetime;
+use crate::single_flight::{LeaderGuard, Phase};
+use crate::stopwatch::Stopwatch;
+use crate::{backoff, random, spans};
 
 /// The number of claims after which a leader reports "in progress". Each lost claim means that
 /// another node made progress on the record.
 const MAX_CLAIMS: u32 = 100;
 
-pub(crate) type Reply<A> = oneshot::Sender<CallOutcome<A>>;
+/// How long a poll of another node's record may take before the leader checks on its waiters.
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
+
+const POLL_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(crate) struct Leader<A> {
-    pub(crate) node: Arc<Node<A>>,
-    pub(crate) guard: LeaderGuard<A>,
-    pub(crate) policy: Arc<Policy>,
+    cx: Context<A>,
     /// Dropped after the last execution to free the body, because recording can take a long time.
-    pub(crate) call: Option<Call<A>>,
-    /// When the current caller arrived or took over as successor.
-    arrived: Instant,
-    /// The parent of this leader's spans. It is never entered, so that it ends with the response.
-    pub(crate) span: Span,
-    /// The original caller's timer. Waiters have their own.
-    wait_timer: Option<Arc<Stopwatch>>,
-    is_dequeued: bool,
-    /// Whether the record to replace is queued. `attempts` is that record's attempt count.
-    replaces_queued: bool,
-    attempts: u32,
-    /// The state of the replaced record, unless it had expired.
-    pub(crate) previous_state: Option<State>,
-    /// Set while another open transaction holds the claim.
-    busy: Option<BusyWait>,
-    conflict_retries: u32,
-    /// The record reserved by a worker, and [`oncekey_store::Clock::elapsed`] from before it was read.
-    reserved: Option<(Box<RecordSnapshot>, Duration)>,
+    call: Option<Call<A>>,
 }
 
-enum AttemptResult<A> {
-    Executed(Execution<A>),
-    /// A record exists. `requested_at` is this node's elapsed time from before it was read.
-    Exists {
-        snapshot: Box<RecordSnapshot>,
-        requested_at: Duration,
-    },
-    /// Another open transaction holds the claim.
-    Busy,
-    /// The transaction was rolled back after a serialization failure or deadlock.
-    RetryableConflict,
-    /// The store failed without revealing anything about the record.
-    StoreUnavailable,
-    /// Reply without executing.
-    Reply(SharedOutcome),
+/// A record reserved by a worker. The leader starts from it as if a claim had returned it.
+pub(crate) struct Reservation {
+    pub(crate) snapshot: Box<RecordSnapshot>,
+    /// This node's elapsed time from before the record was read.
+    pub(crate) requested_at: Duration,
+}
+
+/// What the earlier rounds have learned.
+#[derive(Default)]
+struct RetryState {
+    claims: u32,
+    /// The record that the next claim replaces.
+    replaces: Option<ExpectedRecord>,
+    /// Whether the last record found was queued.
+    was_queued: bool,
+    /// The attempt count of the last record found.
+    attempts: u32,
+    /// See [`Decision::may_have_run`]. Once set, it is never cleared.
+    may_have_run: bool,
+    contention: Contention,
+}
+
+impl RetryState {
+    /// Returns whether the next claim starts a new operation instead of retrying one.
+    fn creates_record(&self) -> bool {
+        self.replaces.is_none_or(|expected| expected.expired)
+    }
 }
 
 impl<A: Send + 'static> Leader<A> {
-    pub(crate) fn new(node: Arc<Node<A>>, guard: LeaderGuard<A>, call: Call<A>, arrived: Instant, span: Span) -> Self {
-        Self {
-            node,
-            guard,
-            policy: Arc::clone(&call.policy),
-            wait_timer: Some(Arc::clone(&call.wait_timer)),
-            is_dequeued: matches!(call.mode, ExecutionMode::Dequeued),
-            call: Some(call),
-            arrived,
-            span,
-            replaces_queued: false,
-            attempts: 0,
-            previous_state: None,
-            busy: None,
-            conflict_retries: 0,
-            reserved: None,
-        }
+    /// Returns the leader and the receiver for the outcome of `call`.
+    pub(crate) fn new(
+        node: Arc<Node>,
+        guard: LeaderGuard<A>,
+        call: Call<A>,
+        arrived: Instant,
+        span: Span,
+    ) -> (Self, oneshot::Receiver<CallOutcome<A>>) {
+        let (reply, receiver) = oneshot::channel();
+        let caller = Caller { reply: Some(reply), arrived, wait_timer: Some(Arc::clone(&call.wait_timer)) };
+        let cx = Context { node, guard, policy: Arc::clone(&call.policy), caller, span };
+        (Self { cx, call: Some(call) }, receiver)
     }
 
-    /// Starts from a record reserved by a worker, as if a claim had returned it.
-    pub(crate) fn with_reserved(self, snapshot: RecordSnapshot, requested_at: Duration) -> Self {
-        Self { reserved: Some((Box::new(snapshot), requested_at)), ..self }
-    }
-
-    /// Drives the flight to completion. Runs in its own task.
-    pub(crate) async fn run(mut self, reply: Reply<A>) {
-        let mut reply = Some(reply);
-        let mut replaces = None;
-        let mut may_have_run = false; // See `Decision::may_have_run`.
-        let mut claims = 0;
-        while claims < MAX_CLAIMS {
-            claims += 1;
-            let permit = match self.node.inflight.try_acquire() {
-                Some(permit) => permit,
-                // Only execution needs a permit. Replays and mismatches must not wait for one.
-                None => match self.decide_without_claim().await {
-                    Some(Decision::Reply(shared)) => return self.finish(reply, shared),
-                    Some(Decision::Mismatch { recipe_differs }) => return self.finish_mismatch(reply, recipe_differs),
-                    decision => {
-                        may_have_run |= decision.is_some_and(|decision| decision.may_have_run());
-                        match self.acquire_permit().await {
-                            Some(permit) => permit,
-                            None => return self.finish(reply, SharedOutcome::Overloaded),
-                        }
-                    }
-                },
-            };
-            if self.guard.flight.is_awaiting_permit() {
-                self.guard.flight.set_phase(Phase::Claiming);
-            }
-            let result = match self.reserved.take() {
-                Some((snapshot, requested_at)) => AttemptResult::Exists { snapshot, requested_at },
-                None => self.attempt(replaces, &mut reply).await,
-            };
-            match result {
-                AttemptResult::Executed(execution) => {
-                    drop(permit);
-                    match execution {
-                        Execution::Finished { caller, shared } => {
-                            send_reply(&mut reply, caller);
-                            return self.guard.finish(shared);
-                        }
-                        Execution::Released(failed) => {
-                            send_reply(&mut reply, Some(CallOutcome::NotExecuted));
-                            reply = self.next_successor();
-                            if reply.is_none() {
-                                return self.guard.finish(SharedOutcome::NotExecuted);
-                            }
-                            replaces = failed;
-                        }
-                    }
-                }
-                AttemptResult::StoreUnavailable if !may_have_run => return self.finish_unclaimed(reply).await,
-                AttemptResult::StoreUnavailable => return self.finish(reply, SharedOutcome::StoreUnavailable),
-                AttemptResult::Reply(shared) => return self.finish(reply, shared),
-                AttemptResult::RetryableConflict => {
-                    drop(permit);
-                    self.back_off().await;
-                }
-                AttemptResult::Busy => {
-                    drop(permit);
-                    claims -= 1; // Nothing was claimed. The waiters' timeouts limit this loop.
-                    if !self.wait_busy(&mut reply).await {
-                        return self.finish(reply, SharedOutcome::InProgress);
-                    }
-                }
-                AttemptResult::Exists { snapshot, requested_at } => {
-                    replaces = None;
-                    (self.replaces_queued, self.attempts) = (snapshot.record.is_queued(), snapshot.record.attempts);
-                    let decision = self.decide(&snapshot, requested_at, false);
-                    may_have_run |= decision.may_have_run();
-                    match decision {
-                        Decision::Reply(shared) => return self.finish(reply, shared),
-                        Decision::Mismatch { recipe_differs } => return self.finish_mismatch(reply, recipe_differs),
-                        Decision::Reclaim(expected) => replaces = Some(expected),
-                        Decision::Probe { expected, may_execute } => {
-                            // The fingerprint is now known, so followers can detect mismatches.
-                            self.guard.flight.set_phase(Phase::Running);
-                            match self.probe_upstream(may_execute).await {
-                                ProbeOutcome::Reply(shared) => return self.finish(reply, shared),
-                                ProbeOutcome::Absent => replaces = Some(expected),
-                                ProbeOutcome::Changed => {}
-                            }
-                        }
-                        Decision::WaitForOwner => {
-                            drop(permit); // Nothing executes on this node.
-                            self.guard.flight.set_phase(Phase::Running);
-                            if let Some(shared) = self.wait_for_owner(&mut reply).await {
-                                return self.finish(reply, shared);
-                            }
-                        }
-                    }
-                }
+    /// Drives the flight to completion. Must run in a task that callers cannot cancel.
+    pub(crate) async fn run(mut self, mut reservation: Option<Reservation>) {
+        let mut retry = RetryState::default();
+        while retry.claims < MAX_CLAIMS {
+            retry.claims += 1;
+            if let Break(replies) = self.round(&mut retry, reservation.take()).await {
+                return self.finish(replies);
             }
         }
-        self.finish(reply, SharedOutcome::InProgress);
+        self.finish(SharedOutcome::InProgress.into());
     }
 
-    /// Checks the quota, then claims and executes or enqueues.
-    async fn attempt(&mut self, replaces: Option<ExpectedRecord>, reply: &mut Option<Reply<A>>) -> AttemptResult<A> {
-        match self.check_quota(replaces.as_ref()).await {
-            QuotaCheck::Allowed => {}
-            QuotaCheck::Exceeded => return AttemptResult::Reply(SharedOutcome::QuotaExceeded),
-            QuotaCheck::StoreUnavailable => return AttemptResult::StoreUnavailable,
+    async fn round(&mut self, retry: &mut RetryState, reservation: Option<Reservation>) -> ControlFlow<Replies<A>> {
+        let permit = self.admit(retry).await?;
+        if self.cx.guard.flight.is_awaiting_permit() {
+            self.cx.guard.flight.set_phase(Phase::Claiming);
         }
-        let claim = self.new_claim(replaces);
-        fault::point("before_claim").await;
-        if let ExecutionMode::Enqueue(request) = &self.call().mode {
-            let request = request.clone();
-            return self.enqueue(claim, request).await;
-        }
-        match self.call().transactions.clone() {
-            Some(transactions) => self.transact(&*transactions, claim, reply).await,
-            None => self.claim_and_execute(claim, reply).await,
-        }
-    }
-
-    fn finish(self, mut reply: Option<Reply<A>>, shared: SharedOutcome) {
-        if let SharedOutcome::Recorded { .. } = shared
-            && reply.is_some()
-        {
-            self.node.replays.count(self.guard.id);
-        }
-        send_reply(&mut reply, Some(shared.clone().into()));
-        self.guard.finish(shared);
-    }
-
-    /// Finishes a flight whose leader does not match the record.
-    fn finish_mismatch(self, mut reply: Option<Reply<A>>, recipe_differs: bool) {
-        send_reply(&mut reply, Some(CallOutcome::Mismatch));
-        self.guard.finish(if recipe_differs { SharedOutcome::InProgress } else { SharedOutcome::Mismatch });
-    }
-
-    /// Promotes the next waiter to be the leader's caller.
-    fn next_successor(&mut self) -> Option<Reply<A>> {
-        self.arrived = Instant::now();
-        self.wait_timer = None;
-        self.guard.flight.next_successor()
-    }
-
-    /// Makes the claim durable, executes, and records the outcome.
-    async fn claim_and_execute(&mut self, claim: Claim, reply: &mut Option<Reply<A>>) -> AttemptResult<A> {
-        // A retried record retains its original fingerprint.
-        let replaces = claim.replaces;
-        let is_new = replaces.is_none_or(|expected| expected.expired);
-        let (token, heartbeat_at, requested_at) = (claim.token, self.node.last_heartbeat(), self.node.clock.elapsed());
-        let purpose = if self.is_dequeued {
-            ClaimPurpose::Dequeue(RetrySchedule { delay: unreachable_backoff(), attempts: self.attempts })
-        } else {
-            ClaimPurpose::Execute
+        let next = match reservation {
+            Some(Reservation { snapshot, requested_at }) => Next::Decide { snapshot, requested_at },
+            None => self.claim(retry).await,
         };
-        match self.request_claim(claim, purpose).await {
-            ClaimOutcome::Unavailable => AttemptResult::StoreUnavailable,
-            ClaimOutcome::Lost => AttemptResult::Reply(SharedOutcome::StoreUnavailable),
-            ClaimOutcome::Unreadable => AttemptResult::Reply(SharedOutcome::Unreadable),
-            ClaimOutcome::Exists(snapshot) => AttemptResult::Exists { snapshot, requested_at },
-            ClaimOutcome::Granted { attempt } => {
-                let node = Arc::clone(&self.node);
-                let claim_guard = ClaimGuard::executing(&node.recorder, self.guard.id, token);
-                self.on_granted(attempt, replaces);
-                fault::point("after_claim").await;
-                if is_new {
-                    self.count_new_record();
-                    self.guard.flight.set_fingerprint(&self.call().fingerprint);
-                }
-                self.guard.flight.set_phase(Phase::Running);
-                let claim = self.confirmed_claim(token, heartbeat_at);
-                AttemptResult::Executed(self.execute(attempt, claim, claim_guard, reply).await)
+        match next {
+            Next::Finish(replies) => Break(replies),
+            Next::Decide { snapshot, requested_at } => self.on_existing(&snapshot, requested_at, retry, permit).await,
+            Next::TryFailOpen if retry.may_have_run => Break(SharedOutcome::StoreUnavailable.into()),
+            Next::TryFailOpen => Break(fail_open::run_if_allowed(&self.cx, self.call()).await),
+            Next::HandOver(replaces) => {
+                drop(permit);
+                retry.replaces = replaces;
+                self.cx.caller.send(SharedOutcome::NotExecuted.into());
+                if self.cx.promote_waiter() { Continue(()) } else { Break(SharedOutcome::NotExecuted.into()) }
+            }
+            Next::WaitForTransaction => {
+                drop(permit);
+                retry.claims -= 1; // Nothing was claimed. The waiters' timeouts limit these rounds.
+                retry.contention.wait_for_transaction(&mut self.cx).await
+            }
+            Next::RetryConflict => {
+                drop(permit);
+                retry.contention.back_off(&self.cx).await;
+                Continue(())
             }
         }
     }
 
-    fn on_granted(&mut self, attempt: u32, replaces: Option<ExpectedRecord>) {
-        self.guard.recoverable = self.policy.can_recover(attempt);
-        self.previous_state = replaces.filter(|expected| !expected.expired).map(|expected| expected.state);
-        if self.replaces_queued {
-            // A queued record is not a takeover. Any earlier attempt failed and was requeued.
-            self.previous_state = (attempt > 1).then_some(State::Failed);
-        } else if replaces.as_ref().is_some_and(is_takeover) {
-            self.node.takeovers.increment(1);
-            tracing::warn!(parent: &self.span, operation = %self.guard.id, attempt, "taking over an operation with an unknown outcome and executing it again");
+    fn finish(mut self, Replies { caller, waiters }: Replies<A>) {
+        if caller.is_none() && self.cx.caller.needs_reply() && matches!(waiters, SharedOutcome::Replayed { .. }) {
+            self.cx.node.replays.count(self.cx.id());
         }
+        self.cx.caller.send(caller.unwrap_or_else(|| waiters.clone().into()));
+        self.cx.guard.finish(waiters);
     }
 
-    pub(crate) fn call(&self) -> &Call<A> {
+    fn call(&self) -> &Call<A> {
         self.call.as_ref().expect("the call is dropped only after its last execution")
     }
 
-    /// Waits for an execution permit. Returns `None` on timeout or shutdown.
-    async fn acquire_permit(&self) -> Option<ExecutionPermit> {
-        let deadline = self.arrived + self.policy.timing.answer_timeout;
-        timeout_at(deadline, self.node.inflight.acquire()).await.ok().flatten()
-    }
-
-    /// Decides from a plain read. Returns `None` if there is no record or the read fails.
-    async fn decide_without_claim(&self) -> Option<Decision> {
-        let requested_at = self.node.clock.elapsed();
-        let read = timeout(self.node.settings.store_timeout, self.node.store.get(self.guard.id)).await;
-        let snapshot = read.ok().and_then(Result::ok).flatten()?;
-        Some(self.decide(&snapshot, requested_at, false))
-    }
-
-    fn new_claim(&self, replaces: Option<ExpectedRecord>) -> Claim {
-        let call = self.call();
-        let is_queued = matches!(call.mode, ExecutionMode::Enqueue(_));
-        Claim {
-            identity: call.identity.clone(),
-            token: Token::from_bytes(random::bits()),
-            owner: if is_queued { OwnerId::UNASSIGNED } else { self.node.owner },
-            fingerprint: call.fingerprint.clone(),
-            origin: call.origin.clone(),
-            lifetimes: self.policy.timing.lifetimes(self.node.settings.lease),
-            replaces,
+    /// Takes an execution permit. If none is free, reads the record first, because replays and
+    /// mismatches must not wait for one.
+    async fn admit(&self, retry: &mut RetryState) -> ControlFlow<Replies<A>, ExecutionPermit> {
+        let node = &self.cx.node;
+        if let Some(permit) = node.inflight.try_acquire() {
+            return Continue(permit);
+        }
+        let requested_at = node.clock.elapsed();
+        if let Ok(Some(snapshot)) = node.read(self.cx.id()).await {
+            match self.examine(&snapshot, requested_at, false) {
+                Decision::Reply(outcome) => return Break(outcome.into()),
+                Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
+                decision => retry.may_have_run |= decision.may_have_run(),
+            }
+        }
+        let deadline = self.cx.caller.arrived + self.cx.policy.timing.answer_timeout;
+        match timeout_at(deadline, node.inflight.acquire()).await {
+            Ok(Some(permit)) => Continue(permit),
+            Ok(None) | Err(_) => Break(SharedOutcome::Overloaded.into()),
         }
     }
 
-    async fn request_claim(&self, claim: Claim, purpose: ClaimPurpose) -> ClaimOutcome {
-        let span = spans::claim(&self.span, self.guard.id);
-        let pending =
-            acquire_claim(&self.node.store, &self.node.recorder, claim, purpose, self.node.settings.store_timeout);
-        let outcome = pending.instrument(span.clone()).await;
-        spans::on_claim(&span, &outcome);
-        outcome
+    /// Checks the quota and requests a claim. If it is granted, enqueues or executes the operation.
+    async fn claim(&mut self, retry: &mut RetryState) -> Next<A> {
+        let call = self.call();
+        if retry.creates_record() {
+            match admission::check_quota(&self.cx.node, &call.identity).await {
+                Ok(true) => {}
+                Ok(false) => return Next::reply(SharedOutcome::QuotaExceeded),
+                Err(error) => {
+                    tracing::warn!(operation = %self.cx.id(), %error, "cannot count records in scope");
+                    return Next::TryFailOpen;
+                }
+            }
+        }
+        fault::point("before_claim").await;
+        match (&call.mode, call.transactions.clone()) {
+            (ExecutionMode::Enqueue(request), _) => self.enqueue(request.clone(), retry).await,
+            (_, Some(transactions)) => self.execute_in_transaction(&*transactions, retry).await,
+            (_, None) => self.execute(retry).await,
+        }
     }
 
-    fn confirmed_claim(&self, token: Token, heartbeat_at: Duration) -> Arc<ConfirmedClaim> {
-        Arc::new(ConfirmedClaim {
-            store: self.node.store.clone(),
-            clock: Arc::clone(&self.node.clock),
+    /// Stores the record and its request for a worker (protocol rule L2).
+    async fn enqueue(&self, request: QueuedRequest, retry: &RetryState) -> Next<A> {
+        let accepted = SharedOutcome::Accepted { newly_queued: true };
+        if fault::broken("accept_unkept") {
+            return Next::reply(accepted);
+        }
+        let claim = Claim { owner: OwnerId::UNASSIGNED, ..self.new_claim(retry) };
+        let requested_at = self.cx.node.clock.elapsed();
+        match self.request_claim(claim, ClaimPurpose::Enqueue(request)).await {
+            Ok(ClaimResult::Granted { .. }) => {}
+            Ok(ClaimResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
+            Err(error) => return error.into(),
+        }
+        self.count_record(retry);
+        self.publish_fingerprint(retry);
+        self.cx.node.enqueued.notify_one();
+        Next::reply(accepted)
+    }
+
+    /// Makes the claim durable, runs the handler and records the outcome.
+    async fn execute(&mut self, retry: &RetryState) -> Next<A> {
+        let is_dequeued = matches!(self.call().mode, ExecutionMode::Dequeued);
+        let purpose = if is_dequeued {
+            ClaimPurpose::Dequeue(RetrySchedule { delay: backoff::unreachable(), attempts: retry.attempts })
+        } else {
+            ClaimPurpose::Execute
+        };
+        let claim = self.new_claim(retry);
+        let token = claim.token;
+        let heartbeat_at = self.cx.node.last_heartbeat();
+        let requested_at = self.cx.node.clock.elapsed();
+        let number = match self.request_claim(claim, purpose).await {
+            Ok(ClaimResult::Granted { attempt, .. }) => attempt,
+            Ok(ClaimResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
+            Err(error) => return error.into(),
+        };
+
+        let node = Arc::clone(&self.cx.node);
+        let claim_guard = ClaimGuard::executing(&node.recorder, self.cx.id(), token);
+        self.cx.guard.recoverable = self.cx.policy.can_recover(number);
+        self.count_record(retry);
+        let mut attempt = self.start_attempt(number, retry).await;
+        attempt.claim = Some(Arc::new(ConfirmedClaim {
+            store: node.store.clone(),
+            clock: Arc::clone(&node.clock),
             token,
-            owner: self.node.owner,
+            owner: node.owner,
             heartbeat_at,
-            lease: self.node.settings.lease,
-        })
+            lease: node.settings.lease,
+        }));
+        let handler = Arc::clone(&self.call().handler);
+        let completion = execute::run(&mut self.cx, handler, attempt).await;
+        if completion.may_have_run() {
+            self.call = None;
+        }
+
+        let next = if is_dequeued
+            && let Some(schedule) = completion.retry_schedule(number, &self.cx.policy)
+            && node.recorder.reschedule(self.cx.id(), token, schedule).await
+        {
+            tracing::info!(operation = %self.cx.id(), attempts = schedule.attempts, "queued operation rescheduled");
+            Next::Finish(completion.into_requeued())
+        } else {
+            execute::record(&mut self.cx, token, completion).await
+        };
+        claim_guard.disarm();
+        fault::point("before_reply").await;
+        next
+    }
+
+    /// Claims, runs the handler and records the outcome in one transaction.
+    async fn execute_in_transaction(&mut self, store: &dyn TransactionalStore, retry: &mut RetryState) -> Next<A> {
+        let claim = self.new_claim(retry);
+        let requested_at = self.cx.node.clock.elapsed();
+        let (number, transaction) = match transactional::begin(&self.cx, store, claim, &mut retry.contention).await {
+            Ok(BeginResult::Open { attempt, transaction }) => (attempt, transaction),
+            Ok(BeginResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
+            Ok(BeginResult::Busy) => return Next::WaitForTransaction,
+            Err(error) => return error.into(),
+        };
+        self.cx.guard.recoverable = true; // A retry finds out whether it committed.
+        let attempt = self.start_attempt(number, retry).await;
+        let handler = Arc::clone(&self.call().handler);
+        match transactional::run(&mut self.cx, transaction, handler, attempt, &mut retry.contention).await {
+            // The rollback restored the record that this claim replaced.
+            Next::HandOver(_) => Next::HandOver(retry.replaces),
+            committed @ Next::Finish(Replies { waiters: SharedOutcome::Replayed { retryable: false, .. }, .. }) => {
+                self.count_record(retry);
+                committed
+            }
+            next => next,
+        }
+    }
+
+    fn new_claim(&self, retry: &RetryState) -> Claim {
+        let call = self.call();
+        Claim {
+            identity: call.identity.clone(),
+            token: random::token(),
+            owner: self.cx.node.owner,
+            fingerprint: call.fingerprint.clone(),
+            origin: call.origin.clone(),
+            lifetimes: call.policy.timing.lifetimes(self.cx.node.settings.lease),
+            replaces: retry.replaces,
+        }
+    }
+
+    async fn request_claim(&self, claim: Claim, purpose: ClaimPurpose) -> Result<ClaimResult, ClaimError> {
+        let node = &self.cx.node;
+        let span = spans::claim(&self.cx.span, self.cx.id());
+        let pending = acquire_claim(&node.store, &node.recorder, claim, purpose, node.settings.store_timeout);
+        let result = pending.instrument(span.clone()).await;
+        spans::on_claim(&span, &result);
+        result
+    }
+
+    /// Tells the followers that a claim was granted, and describes the attempt for the handler.
+    async fn start_attempt(&self, number: u32, retry: &RetryState) -> Attempt {
+        let id = self.cx.id();
+        let mut previous_state = retry.replaces.filter(|expected| !expected.expired).map(|expected| expected.state);
+        if retry.was_queued {
+            // Starting a queued record is not a takeover. Any earlier attempt failed and was requeued.
+            previous_state = (number > 1).then_some(State::Failed);
+        } else if retry.replaces.as_ref().is_some_and(is_takeover) {
+            self.cx.node.takeovers.increment(1);
+            tracing::warn!(
+                parent: &self.cx.span, operation = %id, attempt = number,
+                "taking over an operation with an unknown outcome and executing it again"
+            );
+        }
+        fault::point("after_claim").await;
+        self.publish_fingerprint(retry);
+        self.cx.guard.flight.set_phase(Phase::Running);
+        Attempt { id, number, previous_state, policy: Arc::clone(&self.cx.policy), transaction: None, claim: None }
+    }
+
+    /// Gives the flight a new record's fingerprint. A retried record retains its original one.
+    fn publish_fingerprint(&self, retry: &RetryState) {
+        if retry.creates_record() {
+            self.cx.guard.flight.set_fingerprint(&self.call().fingerprint);
+        }
+    }
+
+    /// Counts a new record towards its scope's quota.
+    fn count_record(&self, retry: &RetryState) {
+        if let Some(quota) = &self.cx.node.quota
+            && retry.creates_record()
+        {
+            quota.increment(&self.call().identity);
+        }
+    }
+
+    /// Acts on the record that prevented a claim.
+    async fn on_existing(
+        &mut self,
+        snapshot: &RecordSnapshot,
+        requested_at: Duration,
+        retry: &mut RetryState,
+        permit: ExecutionPermit,
+    ) -> ControlFlow<Replies<A>> {
+        let decision = self.examine(snapshot, requested_at, false);
+        retry.may_have_run |= decision.may_have_run();
+        retry.was_queued = snapshot.record.is_queued();
+        retry.attempts = snapshot.record.attempts;
+        retry.replaces = match decision {
+            Decision::Reply(outcome) => return Break(outcome.into()),
+            Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
+            Decision::Reclaim(expected) => Some(expected),
+            Decision::Probe { expected, may_execute } => {
+                // The fingerprint is now known, so followers can detect mismatches.
+                self.cx.guard.flight.set_phase(Phase::Running);
+                probe::run(&self.cx, self.call(), expected, may_execute).await.map_break(Replies::from)?
+            }
+            Decision::WaitForOwner => {
+                drop(permit); // Nothing executes on this node.
+                self.cx.guard.flight.set_phase(Phase::Running);
+                self.wait_for_owner().await?;
+                None
+            }
+        };
+        Continue(())
+    }
+
+    /// Calls [`decide`] and updates the flight and the replay cache from the record.
+    /// `requested_at` is this node's elapsed time from before the record was read.
+    fn examine(&self, snapshot: &RecordSnapshot, requested_at: Duration, waited: bool) -> Decision {
+        let Context { node, guard, policy, .. } = &self.cx;
+        let call = self.call();
+        let record = &snapshot.record;
+        let trust_clock = node.store_time.observe(snapshot.now, requested_at);
+        let facts = DecisionContext { request: call.matcher(), mode: &call.mode, trust_clock, waited };
+        let decision = decide(snapshot, &facts, policy);
+        match &decision {
+            Decision::Reply(SharedOutcome::Unreadable) if snapshot.is_encrypted() => {
+                tracing::error!(operation = %guard.id, "cannot read record: its encryption key is missing or it is corrupt");
+            }
+            // The record is not known to match this call. If the flight adopted its fingerprint,
+            // calls that match the record would join and receive an outcome that is not theirs.
+            Decision::Mismatch { .. }
+            | Decision::Reclaim(ExpectedRecord { expired: true, .. })
+            | Decision::Reply(SharedOutcome::InProgress) => {}
+            _ => guard.flight.set_fingerprint(&record.fingerprint),
+        }
+        if let Decision::Reply(SharedOutcome::Replayed { response, retryable: false, .. }) = &decision
+            && let Some(expires) = record.times.expires
+        {
+            let lifetime = RecordLifetime { remaining: expires.since(snapshot.now), read_at: requested_at };
+            node.cache.put(guard.id, record.fingerprint.clone(), Arc::clone(response), lifetime);
+        }
+        decision
+    }
+
+    /// Rejects the caller. Waiters that could still match under the record's recipe must retry.
+    fn mismatch(recipe_differs: bool) -> Replies<A> {
+        let waiters = if recipe_differs { SharedOutcome::InProgress } else { SharedOutcome::Mismatch };
+        Replies { caller: Some(SharedOutcome::Mismatch.into()), waiters }
+    }
+
+    /// Waits for another node's execution (protocol rule W1). Continues if the record can be
+    /// claimed again and a local call is still waiting.
+    async fn wait_for_owner(&mut self) -> ControlFlow<Replies<A>> {
+        let span = spans::wait(&self.cx.span, self.cx.id());
+        let outcome = self.poll_until_finished().instrument(span.clone()).await;
+        spans::on_wait(&span, outcome.as_ref());
+        match outcome {
+            Some(outcome) => Break(outcome.into()),
+            None if self.cx.caller.is_listening() || self.cx.promote_waiter() => Continue(()),
+            None => Break(SharedOutcome::InProgress.into()),
+        }
+    }
+
+    /// Polls while any local call is waiting. Returns `None` if the record can be claimed again.
+    async fn poll_until_finished(&mut self) -> Option<SharedOutcome> {
+        let mut timer = self.cx.caller.wait_timer.as_ref().map(Stopwatch::start);
+        loop {
+            let requested_at = self.cx.node.clock.elapsed();
+            match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
+                Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
+                Ok(PollResult::Missing) => return None,
+                Ok(PollResult::Found(snapshot)) => match self.examine(&snapshot, requested_at, true) {
+                    Decision::WaitForOwner => {}
+                    _ => return self.read_final_outcome().await,
+                },
+            }
+            if self.cx.expire_caller() {
+                drop(timer.take());
+            }
+            let is_awaited = self.cx.caller.needs_reply() || self.cx.guard.flight.has_waiters();
+            if !is_awaited || self.cx.node.abort.is_cancelled() {
+                return Some(SharedOutcome::InProgress);
+            }
+        }
+    }
+
+    /// Reads the record again, because polls do not load the response.
+    async fn read_final_outcome(&self) -> Option<SharedOutcome> {
+        let requested_at = self.cx.node.clock.elapsed();
+        match self.cx.node.read(self.cx.id()).await {
+            Ok(snapshot) => match self.examine(&snapshot?, requested_at, true) {
+                Decision::Reply(outcome) => Some(outcome),
+                Decision::Mismatch { recipe_differs } => Some(Self::mismatch(recipe_differs).waiters),
+                Decision::Reclaim(_) | Decision::Probe { .. } | Decision::WaitForOwner => None,
+            },
+            Err(StoreError::Corrupt(_)) => Some(SharedOutcome::Unreadable),
+            Err(_) => Some(SharedOutcome::StoreUnavailable),
+        }
     }
 }

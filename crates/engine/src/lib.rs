@@ -5,6 +5,19 @@
 //! [`CallOutcome`]. Concurrent calls for one record cause one execution. Within a process, they
 //! wait for a single leader. Across processes, the store grants a single claim.
 //!
+//! [`Jobs`] is a simpler interface for background jobs and queue consumers, and has an example.
+//!
+//! # The path of a call
+//!
+//! | Step | Module |
+//! |---|---|
+//! | Replay or report a mismatch from the cache | `dispatcher`, `replay_cache` |
+//! | Become the leader, or wait for it | `dispatcher`, `single_flight` |
+//! | Take a permit, check the quota and claim | `leader`, `claim` |
+//! | If a record exists, choose the next action | `decide` |
+//! | Run the handler and record its outcome | `leader::execute`, `leader::transactional` |
+//! | Reply, or try again for a waiter if nothing ran | `leader` |
+//!
 //! # Cancellation
 //!
 //! The leader runs in its own task. If the caller goes away, execution continues and the outcome is
@@ -24,36 +37,14 @@
 //! # Tracing
 //!
 //! Each step is a `tracing` span with the target [`SPAN_TARGET`], nested in the caller's span.
-//!
-//! # Example
-//!
-//! Process a queue message once:
-//!
-//! ```
-//! use std::sync::Arc;
-//! use oncekey_engine::{Engine, Job, JobOutcome, Settings};
-//! use oncekey_store::{MemoryStore, SystemClock};
-//!
-//! # #[tokio::main(flavor = "current_thread")]
-//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let clock = Arc::new(SystemClock);
-//! let engine = Engine::start(Arc::new(MemoryStore::new(clock.clone())), clock, Settings::default()).await?;
-//! for delivery in ["first", "again"] {
-//!     let job = Job::new("send-invoice", "acc-1", "message-7")?.with_input("12 EUR");
-//!     let sent = engine.once(job, |_| async { Ok::<_, std::io::Error>("invoice 1 sent") }).await;
-//!     assert_eq!(sent, JobOutcome::Done { result: Some("invoice 1 sent".into()), replayed: delivery == "again" });
-//! }
-//! engine.shutdown(std::time::Duration::from_secs(70)).await;
-//! # Ok(())
-//! # }
-//! ```
 
 mod attempt;
+mod backoff;
 mod call;
 mod claim;
-mod completion;
+mod decide;
+mod dispatcher;
 mod engine;
-mod execute;
 mod gauges;
 mod jobs;
 mod leader;
@@ -61,7 +52,6 @@ mod limiter;
 mod metered;
 mod node;
 mod poller;
-mod probe;
 mod quota;
 mod random;
 mod recorder;
@@ -78,10 +68,10 @@ mod worker;
 pub use attempt::{Attempt, NotExecuted};
 pub use call::{
     Call, CallOutcome, DeferredExecution, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler,
-    Probe, ProbeResult,
+    Probe, ProbeResult, SharedOutcome,
 };
 pub use engine::Engine;
-pub use jobs::{InvalidJobError, Job, JobOutcome};
+pub use jobs::{InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder};
 pub use node::sweep;
 pub use oncekey_store::fault;
 pub use settings::Settings;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
-use oncekey_core::{Namespace, OwnerId, Scope, Timestamp};
-use oncekey_store::{Clock, Store, StoreError, StoreHandle, SweepStats};
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, SweepStats, fault};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
@@ -21,36 +21,38 @@ use crate::random;
 use crate::recorder::Recorder;
 use crate::replay_cache::ReplayCache;
 use crate::replay_counts::ReplayCounts;
+use crate::settings::Settings;
 use crate::shadow::Shadow;
-use crate::single_flight::SingleFlight;
+use crate::single_flight::WaiterLimit;
 use crate::store_time::StoreTime;
-use crate::{Settings, fault};
 
-/// How often replay counts are written.
+/// How often replay counts and shadow counts are written.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(crate) struct Node<A> {
+pub(crate) struct Node {
     pub(crate) settings: Settings,
     pub(crate) store: StoreHandle,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) owner: OwnerId,
-    pub(crate) flights: Arc<SingleFlight<A>>,
+    pub(crate) waiters: WaiterLimit,
     pub(crate) cache: ReplayCache,
     pub(crate) replays: ReplayCounts,
     pub(crate) recorder: Recorder,
     pub(crate) poller: Poller,
     pub(crate) quota: Option<Quota>,
-    pub(crate) shadow: Shadow,
+    pub(crate) shadow: Arc<Shadow>,
     pub(crate) inflight: ConcurrencyLimiter,
     /// The sweep interval and batch size.
     sweep_config: watch::Sender<(Duration, u32)>,
+    /// The tasks that shutdown waits for.
     pub(crate) executions: TaskTracker,
+    /// Cancelled when shutdown stops waiting.
     pub(crate) abort: CancellationToken,
     /// Notified when this node enqueues an operation.
     pub(crate) enqueued: Notify,
     /// Cancelled when shutdown begins, so that workers stop reserving operations.
     pub(crate) draining: CancellationToken,
-    store_time: StoreTime,
+    pub(crate) store_time: Arc<StoreTime>,
     pub(crate) takeovers: Counter,
     /// Whether the last heartbeat succeeded.
     up: Gauge,
@@ -65,7 +67,7 @@ struct Background {
     stop: CancellationToken,
 }
 
-impl<A: Send + 'static> Node<A> {
+impl Node {
     pub(crate) async fn start(
         store: StoreHandle,
         clock: Arc<dyn Clock>,
@@ -89,21 +91,23 @@ impl<A: Send + 'static> Node<A> {
         let recorder =
             Recorder::new(store.clone(), executions.clone(), settings.record_retry, settings.unrecorded_bytes);
         let (poller, poll_task) = Poller::new(store.clone());
+        let store_time = Arc::new(StoreTime::default());
+        store_time.observe(now, requested_at);
         let node = Arc::new(Self {
-            flights: SingleFlight::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
+            waiters: WaiterLimit::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
             cache: ReplayCache::new(settings.cache_for, settings.cache_bytes),
             replays: ReplayCounts::default(),
             recorder,
             poller,
             quota: settings.max_records_per_scope.map(Quota::new),
-            shadow: Shadow::new(store.clone(), settings.record_retry),
+            shadow: Shadow::new(store.clone(), Arc::clone(&clock), Arc::clone(&store_time), owner, settings),
             inflight: ConcurrencyLimiter::new(settings.max_inflight, gauge!("oncekey_inflight")),
             sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
             executions,
             abort: CancellationToken::new(),
             enqueued: Notify::new(),
             draining: CancellationToken::new(),
-            store_time: StoreTime::default(),
+            store_time,
             takeovers: counter!("oncekey_takeovers_total"),
             up,
             last_heartbeat: Mutex::new(requested_at),
@@ -113,7 +117,6 @@ impl<A: Send + 'static> Node<A> {
             owner,
             background,
         });
-        node.observe_store_time(now, requested_at);
         node.spawn_background(poll_task);
         node.spawn_background(Arc::clone(&node).run_heartbeats());
         node.spawn_background(Arc::clone(&node).run_sweeper());
@@ -127,19 +130,21 @@ impl<A: Send + 'static> Node<A> {
         self.background.tasks.spawn(async move { stop.run_until_cancelled_owned(task).await });
     }
 
-    /// Records a reading of the store's clock. Returns `false` if the clock is ahead, in which case
-    /// no record may be treated as expired.
-    ///
-    /// `requested_at` is [`Clock::elapsed`] from before the store call, so a result that is
-    /// processed late cannot lower the baseline for later readings.
-    pub(crate) fn observe_store_time(&self, now: Timestamp, requested_at: Duration) -> bool {
-        self.store_time.observe(now, requested_at)
+    /// Spawns a task that shutdown waits for and cancels at the drain timeout.
+    pub(crate) fn spawn_abortable(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.executions.spawn(self.abort.clone().run_until_cancelled_owned(task));
+    }
+
+    /// Reads a record within `store_timeout`.
+    pub(crate) async fn read(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        let read = timeout(self.settings.store_timeout, self.store.get(id)).await;
+        read.unwrap_or_else(|_| Err(StoreError::NotApplied("reading the record exceeded store_timeout".into())))
     }
 
     /// See [`crate::Engine::reconfigure`].
     pub(crate) fn reconfigure(&self, settings: &Settings) {
         self.inflight.resize(settings.max_inflight);
-        self.flights.set_max_waiters(settings.max_waiters_all);
+        self.waiters.set_max(settings.max_waiters_all);
         self.cache.set_ttl(settings.cache_for);
         let sweep_config = (settings.sweep_every, settings.sweep_batch);
         self.sweep_config.send_if_modified(|current| std::mem::replace(current, sweep_config) != sweep_config);
@@ -153,22 +158,13 @@ impl<A: Send + 'static> Node<A> {
             Ok(Ok(now)) => {
                 self.up.set(1.0);
                 *self.last_heartbeat.lock() = requested_at;
-                return self.observe_store_time(now, requested_at).then_some(now);
+                return self.store_time.observe(now, requested_at).then_some(now);
             }
             Ok(Err(error)) => tracing::warn!(%error, "heartbeat failed"),
             Err(_) => tracing::warn!("heartbeat timed out after a third of the lease"),
         }
         self.up.set(0.0);
         None
-    }
-
-    /// Checks a recent reading of the store's clock. The tolerance covers its age.
-    pub(crate) fn is_store_time_trusted(&self, now: Timestamp) -> bool {
-        self.store_time.would_trust(now, self.clock.elapsed())
-    }
-
-    pub(crate) fn trusts_clock(&self) -> bool {
-        self.store_time.is_trusted()
     }
 
     /// Returns [`Clock::elapsed`] just before the last successful heartbeat. Even a new claim is
@@ -225,7 +221,7 @@ impl<A: Send + 'static> Node<A> {
         loop {
             tokio::time::sleep(FLUSH_INTERVAL).await;
             self.flush_replays().await;
-            self.flush_shadow().await;
+            self.shadow.flush().await;
         }
     }
 
@@ -261,7 +257,7 @@ impl<A: Send + 'static> Node<A> {
         // Wait for the tasks so that no heartbeat renews the lease after its release.
         self.background.tasks.wait().await;
         let _ = timeout(self.settings.store_timeout, self.flush_replays()).await;
-        let _ = timeout(self.settings.store_timeout, self.flush_shadow()).await;
+        let _ = timeout(self.settings.store_timeout, self.shadow.flush()).await;
         // From here on, all nodes treat unrecorded outcomes as unknown.
         if !matches!(timeout(self.settings.store_timeout, self.store.release_lease(self.owner)).await, Ok(Ok(()))) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");

@@ -1,4 +1,10 @@
-//! Random tokens and owner ids.
+//! Random tokens and owner IDs.
+
+use oncekey_core::Token;
+
+pub(crate) fn token() -> Token {
+    Token::from_bytes(bits())
+}
 
 /// Returns 128 random bits from the operating system. A userspace generator would produce identical
 /// tokens in both copies of a cloned virtual machine.

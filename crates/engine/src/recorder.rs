@@ -8,16 +8,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use metrics::{Counter, counter};
 use oncekey_core::{Event, RecordId, RecordedResponse, Token};
-use oncekey_store::{Outcome, RecordSnapshot, RetrySchedule, Store, StoreError, StoreHandle, WriteResult};
+use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle, WriteResult, fault};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
 
-use crate::claim::ClaimFuture;
-use crate::fault;
-
-/// The initial and maximum delay of the exponential backoff.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
+const INITIAL_DELAY: Duration = Duration::from_millis(20);
+const MAX_DELAY: Duration = Duration::from_secs(1);
 
 const MAX_ABANDON_TASKS: usize = 10_000;
 
@@ -37,14 +34,6 @@ pub(crate) struct Recorder {
 /// Identifies an open claim. IDs increase in start order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ExecutionId(u64);
-
-pub(crate) enum RecordStatus {
-    Written,
-    /// The record no longer belongs to this claim.
-    Fenced(Option<Box<RecordSnapshot>>),
-    /// The write failed for good. The record becomes unknown when its claim expires.
-    Abandoned,
-}
 
 impl Recorder {
     pub(crate) fn new(store: StoreHandle, tasks: TaskTracker, retry_for: Duration, max_bytes: usize) -> Self {
@@ -82,15 +71,16 @@ impl Recorder {
         self.open.lock().len()
     }
 
-    /// Retries until the write succeeds, is fenced or exceeds `record_retry`.
-    pub(crate) async fn write(&self, id: RecordId, token: Token, outcome: Outcome) -> RecordStatus {
+    /// Retries until the write succeeds or is fenced. Returns `None` if it was given up, in which
+    /// case the record becomes unknown when its claim expires.
+    pub(crate) async fn write(&self, id: RecordId, token: Token, outcome: Outcome) -> Option<WriteResult> {
         let event = outcome.event;
-        let status = write(&*self.store, id, token, outcome, self.retry_for).await;
-        if let RecordStatus::Fenced(_) = &status {
+        let result = retry_write(id, self.retry_for, || self.store.record_outcome(id, token, outcome.clone())).await;
+        if let Some(WriteResult::Fenced(_)) = &result {
             self.fenced.increment(1);
             tracing::warn!(operation = %id, ?event, "outcome rejected: the record no longer belongs to this claim");
         }
-        status
+        result
     }
 
     /// Requeues an operation, retrying on errors. Returns `false` if the claim was fenced or the
@@ -121,21 +111,13 @@ impl Recorder {
 
     /// Ends a claim in the background.
     pub(crate) fn abandon_claim(&self, id: RecordId, token: Token, action: AbandonAction) {
-        self.spawn_abandon(std::future::ready(()), id, token, action);
+        self.abandon_claim_after(std::future::ready(()), id, token, action);
     }
 
     /// Ends a claim in the background once its pending store call has finished.
-    pub(crate) fn abandon_claim_after(&self, pending: ClaimFuture, id: RecordId, token: Token, action: AbandonAction) {
-        let retry_for = self.retry_for;
-        let finished = async move {
-            let _ = timeout(retry_for, pending).await;
-        };
-        self.spawn_abandon(finished, id, token, action);
-    }
-
-    fn spawn_abandon(
+    pub(crate) fn abandon_claim_after(
         &self,
-        ready: impl Future<Output = ()> + Send + 'static,
+        pending: impl Future + Send + 'static,
         id: RecordId,
         token: Token,
         action: AbandonAction,
@@ -145,16 +127,18 @@ impl Recorder {
             tracing::warn!(operation = %id, "too many abandoned claims to release; leaving this one to expire");
             return;
         }
-        let (store, retry_for, abandon_tasks) = (self.store.clone(), self.retry_for, Arc::clone(&self.abandon_tasks));
+        let store = self.store.clone();
+        let abandon_tasks = Arc::clone(&self.abandon_tasks);
+        let retry_for = self.retry_for;
         self.tasks.spawn(async move {
-            ready.await;
+            let _ = timeout(retry_for, pending).await;
             match action {
                 AbandonAction::Record(event) => {
-                    _ = write(&*store, id, token, Outcome { event, response: None }, retry_for).await
+                    retry_write(id, retry_for, || store.record_outcome(id, token, Outcome { event, response: None }))
+                        .await;
                 }
                 AbandonAction::Requeue(schedule) => {
-                    _ = retry_write(id, retry_for, || async { store.queue()?.reschedule(id, token, schedule).await })
-                        .await
+                    retry_write(id, retry_for, || async { store.queue()?.reschedule(id, token, schedule).await }).await;
                 }
             }
             abandon_tasks.fetch_sub(1, Ordering::AcqRel);
@@ -190,21 +174,13 @@ fn body_len(response: &RecordedResponse) -> usize {
     response.body.stored_bytes().map_or(0, Bytes::len)
 }
 
-async fn write(store: &dyn Store, id: RecordId, token: Token, outcome: Outcome, retry_for: Duration) -> RecordStatus {
-    match retry_write(id, retry_for, || store.record_outcome(id, token, outcome.clone())).await {
-        Some(WriteResult::Written { .. }) => RecordStatus::Written,
-        Some(WriteResult::Fenced(snapshot)) => RecordStatus::Fenced(snapshot),
-        None => RecordStatus::Abandoned,
-    }
-}
-
 /// Retries `write` until it succeeds. Returns `None` after `retry_for` or if the record is corrupt.
 async fn retry_write<T, F>(id: RecordId, retry_for: Duration, write: impl Fn() -> F) -> Option<T>
 where
     F: Future<Output = Result<T, StoreError>>,
 {
     let deadline = Instant::now() + retry_for;
-    let mut delay = BACKOFF.0;
+    let mut delay = INITIAL_DELAY;
     loop {
         match timeout_at(deadline, write()).await {
             Ok(Ok(value)) => return Some(value),
@@ -226,6 +202,6 @@ where
             return None;
         }
         sleep(delay).await;
-        delay = BACKOFF.1.min(delay * 2);
+        delay = MAX_DELAY.min(delay * 2);
     }
 }

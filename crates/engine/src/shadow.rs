@@ -6,27 +6,34 @@
 //! written counts as concurrent.
 
 mod counters;
-mod evaluate;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use oncekey_core::policy::{Policy, ResponseClass};
+use http::{HeaderMap, StatusCode};
+use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, ResponseClass};
 use oncekey_core::problem::Code;
 use oncekey_core::record::Origin;
-use oncekey_core::{Fingerprint, Identity, Namespace, Recipe, RecordId, Token};
-use oncekey_store::{StoreError, StoreHandle};
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{
+    Event, Fingerprint, Identity, Namespace, OwnerId, Recipe, RecordId, RecordedResponse, Scope, Token,
+};
+use oncekey_store::{Claim, ClaimResult, Clock, Outcome, ShadowCount, StoreError, StoreHandle, fault};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
-use crate::Engine;
-use crate::node::Node;
-use crate::recorder::Recorder;
-use counters::ShadowCounters;
+use self::counters::ShadowCounters;
+use crate::call::{ExecutionMode, RequestMatcher, SharedOutcome};
+use crate::claim::{ClaimPurpose, acquire_claim};
+use crate::decide::{Decision, DecisionContext, decide};
+use crate::random;
+use crate::recorder::{AbandonAction, Recorder};
+use crate::settings::Settings;
+use crate::store_time::StoreTime;
 
 /// The limit on observed requests, which caps the backlog when the store is slow. Further requests
 /// count as missed.
@@ -34,6 +41,14 @@ const MAX_PENDING: usize = 10_000;
 
 /// The number of records evaluated concurrently, high enough for stores to batch their calls.
 const MAX_CONCURRENT: usize = 64;
+
+/// The claim limit for a record that keeps changing.
+const MAX_CLAIMS: u32 = 5;
+
+/// Placeholder statuses. Shadow records store no responses and avoid the `unknown` state, which no
+/// operator would resolve.
+const KNOWN: StatusCode = StatusCode::OK;
+const UNKNOWN: StatusCode = StatusCode::GATEWAY_TIMEOUT;
 
 /// The outcome that a request would have had outside shadow mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,10 +115,29 @@ pub struct ShadowRequest {
 
 /// An observed request that is awaiting its response. Dropping it counts as completion, because a
 /// real execution would continue after a client disconnect.
-pub struct PendingObservation<A: Send + 'static> {
-    node: Arc<Node<A>>,
+pub struct PendingObservation {
+    shadow: Arc<Shadow>,
     id: RecordId,
     state: Option<(ClaimSlot, OwnedSemaphorePermit)>,
+}
+
+impl PendingObservation {
+    /// Reports that the response has completed or failed.
+    pub fn finish(mut self, class: ResponseClass) {
+        self.submit(class);
+    }
+
+    fn submit(&mut self, class: ResponseClass) {
+        if let Some((slot, permit)) = self.state.take() {
+            self.shadow.push(self.id, ShadowEvent::Finished(slot, class, permit));
+        }
+    }
+}
+
+impl Drop for PendingObservation {
+    fn drop(&mut self) {
+        self.submit(ResponseClass::Completed);
+    }
 }
 
 /// Holds the claim if this request is granted one.
@@ -124,6 +158,13 @@ enum ShadowEvent {
 
 /// The pending events and counters of this process.
 pub(crate) struct Shadow {
+    store: StoreHandle,
+    clock: Arc<dyn Clock>,
+    store_time: Arc<StoreTime>,
+    owner: OwnerId,
+    settings: Settings,
+    /// The policy for existing records. It never probes or takes over, whatever the route's policy.
+    hold_policy: Policy,
     queues: Mutex<HashMap<RecordId, VecDeque<ShadowEvent>>>,
     pending: Arc<Semaphore>,
     concurrency: Semaphore,
@@ -136,19 +177,55 @@ pub(crate) struct Shadow {
 }
 
 impl Shadow {
-    /// `retry_for` limits how long releasing an abandoned claim is retried. Must be called within a
-    /// Tokio runtime.
-    pub(crate) fn new(store: StoreHandle, retry_for: Duration) -> Self {
+    /// Must be called within a Tokio runtime.
+    pub(crate) fn new(
+        store: StoreHandle,
+        clock: Arc<dyn Clock>,
+        store_time: Arc<StoreTime>,
+        owner: OwnerId,
+        settings: Settings,
+    ) -> Arc<Self> {
         let tasks = TaskTracker::new();
-        Self {
+        Arc::new(Self {
+            recorder: Recorder::new(store.clone(), tasks.clone(), settings.record_retry, 0),
+            store,
+            clock,
+            store_time,
+            owner,
+            settings,
+            hold_policy: Policy { on_unknown: OnUnknown::Hold, ..Policy::default() },
             queues: Mutex::default(),
             pending: Arc::new(Semaphore::new(MAX_PENDING)),
             concurrency: Semaphore::new(MAX_CONCURRENT),
-            recorder: Recorder::new(store, tasks.clone(), retry_for, 0),
             tasks,
             runtime: Handle::current(),
             counters: ShadowCounters::default(),
+        })
+    }
+
+    /// Lets the store create its schema for counts.
+    pub(crate) async fn prepare(&self) -> Result<(), StoreError> {
+        self.save_counts(&[]).await
+    }
+
+    pub(crate) fn count(&self, namespace: &Namespace, route: &str, kind: &'static str) {
+        self.counters.add(namespace, route, kind, self.clock.now());
+    }
+
+    /// Saves changed counts. After a failure, the next flush includes them again.
+    pub(crate) async fn flush(&self) {
+        let counts = self.counters.unwritten();
+        if counts.is_empty() {
+            return;
         }
+        match self.save_counts(&counts).await {
+            Ok(()) => self.counters.mark_written(&counts, self.clock.now()),
+            Err(error) => tracing::debug!(%error, "failed to save shadow counts; will retry"),
+        }
+    }
+
+    async fn save_counts(&self, counts: &[ShadowCount]) -> Result<(), StoreError> {
+        self.store.shadow_stats()?.save_shadow_counts(self.owner, counts).await
     }
 
     /// Waits until all queued events are processed.
@@ -156,54 +233,165 @@ impl Shadow {
         self.tasks.close();
         self.tasks.wait().await;
     }
-}
 
-impl<A: Send + 'static> Engine<A> {
-    /// Prepares the store for shadow counts. Call this before enabling a shadow route. An error
-    /// means that the store cannot serve one.
-    pub async fn prepare_shadow(&self) -> Result<(), StoreError> {
-        self.node.store.shadow_stats()?.save_shadow_counts(self.node.owner, &[]).await
-    }
-
-    /// Counts a shadow request whose outcome is already known.
-    pub fn count_shadow(&self, namespace: &Namespace, route: &str, outcome: ShadowOutcome) {
-        self.node.count_shadow(namespace, route, outcome.kind());
-    }
-
-    /// Starts observing a keyed request without waiting. If too many are pending, counts it as
-    /// missed and returns `None`.
-    pub fn observe(&self, request: ShadowRequest) -> Option<PendingObservation<A>> {
-        let Ok(permit) = Arc::clone(&self.node.shadow.pending).try_acquire_owned() else {
-            self.node.report_shadow(
-                request.identity.namespace(),
-                &request.policy,
-                &*request.on_outcome,
-                ShadowOutcome::Missed,
-            );
+    pub(crate) fn observe(self: &Arc<Self>, request: ShadowRequest) -> Option<PendingObservation> {
+        let Ok(permit) = Arc::clone(&self.pending).try_acquire_owned() else {
+            self.count(request.identity.namespace(), &request.policy.route, ShadowOutcome::Missed.kind());
+            (request.on_outcome)(ShadowOutcome::Missed);
             return None;
         };
-        let (id, slot) = (request.identity.id(), ClaimSlot::default());
-        self.node.push_shadow_event(id, ShadowEvent::Started(Box::new(request), Arc::clone(&slot)));
-        Some(PendingObservation { node: Arc::clone(&self.node), id, state: Some((slot, permit)) })
-    }
-}
-
-impl<A: Send + 'static> PendingObservation<A> {
-    /// Reports that the response has completed or failed.
-    pub fn finish(mut self, class: ResponseClass) {
-        self.submit(class);
+        let id = request.identity.id();
+        let slot = ClaimSlot::default();
+        self.push(id, ShadowEvent::Started(Box::new(request), Arc::clone(&slot)));
+        Some(PendingObservation { shadow: Arc::clone(self), id, state: Some((slot, permit)) })
     }
 
-    fn submit(&mut self, class: ResponseClass) {
-        if let Some((slot, permit)) = self.state.take() {
-            self.node.push_shadow_event(self.id, ShadowEvent::Finished(slot, class, permit));
+    fn push(self: &Arc<Self>, id: RecordId, event: ShadowEvent) {
+        let mut queues = self.queues.lock();
+        if let Some(queue) = queues.get_mut(&id) {
+            queue.push_back(event);
+            return;
+        }
+        queues.insert(id, VecDeque::from([event]));
+        self.tasks.spawn_on(Arc::clone(self).process_events(id), &self.runtime);
+    }
+
+    async fn process_events(self: Arc<Self>, id: RecordId) {
+        let mut queue = QueueGuard { shadow: &self, id, done: false };
+        while let Some(event) = queue.next() {
+            let _permit = self.concurrency.acquire().await;
+            match event {
+                ShadowEvent::Started(request, slot) => self.evaluate(*request, &slot).await,
+                ShadowEvent::Finished(slot, class, _pending) => {
+                    let claim = slot.lock().take();
+                    if let Some(claim) = claim {
+                        self.finish(claim, class).await;
+                    }
+                }
+            }
         }
     }
-}
 
-impl<A: Send + 'static> Drop for PendingObservation<A> {
-    fn drop(&mut self) {
-        self.submit(ResponseClass::Completed);
+    /// Makes a shadow claim and reports the outcome. If the claim is granted, reporting waits until
+    /// the request finishes.
+    async fn evaluate(&self, request: ShadowRequest, slot: &ClaimSlot) {
+        let ShadowRequest { identity, origin, policy, fingerprint, refingerprint, on_outcome } = request;
+        let namespace = identity.namespace().clone();
+        let report = |outcome: ShadowOutcome| {
+            self.count(&namespace, &policy.route, outcome.kind());
+            on_outcome(outcome);
+        };
+        let fingerprint = match fingerprint.await {
+            Ok(fingerprint) => fingerprint,
+            Err(code) => return report(ShadowOutcome::Reject(code)),
+        };
+        let claim_namespace =
+            if fault::broken("shadow_claims_are_real") { namespace.clone() } else { namespace.shadow() };
+        let mut claim = Claim {
+            identity: identity.with_namespace(claim_namespace),
+            token: random::token(),
+            owner: self.owner,
+            fingerprint,
+            origin,
+            lifetimes: policy.timing.lifetimes(self.settings.lease),
+            replaces: None,
+        };
+        let attempt = match self.acquire(&mut claim, &*refingerprint).await {
+            Ok(attempt) => attempt,
+            Err(outcome) => return report(outcome),
+        };
+        *slot.lock() = Some(ShadowClaim { id: claim.identity.id(), token: claim.token, namespace, policy, on_outcome });
+        if attempt == 1 {
+            self.track_key_scope(&identity, claim).await;
+        }
+    }
+
+    /// Requests a claim, renewing its token whenever it has to replace a record. Returns the attempt
+    /// number, or the outcome of a request that would not have executed.
+    async fn acquire(
+        &self,
+        claim: &mut Claim,
+        refingerprint: &(dyn Fn(&Recipe) -> Fingerprint + Send + Sync),
+    ) -> Result<u32, ShadowOutcome> {
+        for _ in 0..MAX_CLAIMS {
+            let requested_at = self.clock.elapsed();
+            let time_limit = self.settings.store_timeout;
+            let result = acquire_claim(&self.store, &self.recorder, claim.clone(), ClaimPurpose::Execute, time_limit);
+            let found = match result.await.map_err(|_| ShadowOutcome::StoreError)? {
+                ClaimResult::Granted { attempt, .. } => return Ok(attempt),
+                ClaimResult::Exists(found) => found,
+            };
+            let facts = DecisionContext {
+                request: RequestMatcher { fingerprint: &claim.fingerprint, refingerprint },
+                mode: &ExecutionMode::Immediate,
+                trust_clock: self.store_time.observe(found.now, requested_at),
+                waited: false,
+            };
+            let is_known = found.record.response_status != Some(UNKNOWN.as_u16());
+            let outcome = match decide(&found, &facts, &self.hold_policy) {
+                Decision::Reclaim(expected) => {
+                    claim.replaces = Some(expected);
+                    claim.token = random::token();
+                    continue;
+                }
+                Decision::Mismatch { .. } => ShadowOutcome::Mismatch,
+                Decision::WaitForOwner | Decision::Reply(SharedOutcome::Accepted { .. }) => ShadowOutcome::Wait,
+                Decision::Reply(SharedOutcome::Replayed { .. }) if is_known => ShadowOutcome::Replay,
+                Decision::Reply(SharedOutcome::Unreadable) => ShadowOutcome::StoreError,
+                Decision::Reply(_) | Decision::Probe { .. } => ShadowOutcome::Unknown,
+            };
+            return Err(outcome);
+        }
+        // The record keeps changing, so other nodes are executing it.
+        Err(ShadowOutcome::Wait)
+    }
+
+    /// Records and reports the outcome of a request that holds the claim.
+    async fn finish(&self, claim: ShadowClaim, class: ResponseClass) {
+        let ShadowClaim { id, token, namespace, policy, on_outcome } = claim;
+        let (predicted, outcome) = match class {
+            ResponseClass::Completed | ResponseClass::Declined => (ShadowOutcome::Execute, completed(KNOWN)),
+            ResponseClass::Failed => (ShadowOutcome::Fail, failed()),
+            // The next retry would have executed again.
+            ResponseClass::Unknown if matches!(policy.on_unknown, OnUnknown::Retry) => {
+                (ShadowOutcome::Unknown, failed())
+            }
+            ResponseClass::Unknown => (ShadowOutcome::Unknown, completed(UNKNOWN)),
+        };
+        let predicted = if self.record(id, token, outcome).await { predicted } else { ShadowOutcome::StoreError };
+        self.count(&namespace, &policy.route, predicted.kind());
+        on_outcome(predicted);
+    }
+
+    /// Counts a key that was first used in another scope. The first use is stored in a
+    /// scope-independent record whose fingerprint is derived from the operation ID.
+    async fn track_key_scope(&self, identity: &Identity, granted: Claim) {
+        let digest = std::array::from_fn(|index| identity.id().as_bytes()[index % 16]);
+        let fingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());
+        let any_scope = Scope::new("any", "any").expect("a valid scope");
+        let mut claim = Claim {
+            identity: Identity::new(identity.namespace().shadow_keys(), any_scope, identity.key().clone()),
+            token: random::token(),
+            fingerprint: fingerprint(&Recipe::default()),
+            replaces: None,
+            ..granted
+        };
+        match self.acquire(&mut claim, &fingerprint).await {
+            Ok(_) => _ = self.record(claim.identity.id(), claim.token, completed(KNOWN)).await,
+            Err(ShadowOutcome::Mismatch) => self.count(identity.namespace(), &claim.origin.route, OTHER_SCOPE),
+            Err(_) => {}
+        }
+    }
+
+    /// Records an outcome and returns whether the call succeeded. On failure, releases the claim in
+    /// the background so that it does not become `unknown`.
+    async fn record(&self, id: RecordId, token: Token, outcome: Outcome) -> bool {
+        let result = timeout(self.settings.store_timeout, self.store.record_outcome(id, token, outcome)).await;
+        let recorded = matches!(result, Ok(Ok(_)));
+        if !recorded {
+            self.recorder.abandon_claim(id, token, AbandonAction::Record(Event::Fail));
+        }
+        recorded
     }
 }
 
@@ -235,58 +423,12 @@ impl Drop for QueueGuard<'_> {
     }
 }
 
-impl<A: Send + 'static> Node<A> {
-    fn push_shadow_event(self: &Arc<Self>, id: RecordId, event: ShadowEvent) {
-        let mut queues = self.shadow.queues.lock();
-        if let Some(queue) = queues.get_mut(&id) {
-            queue.push_back(event);
-            return;
-        }
-        queues.insert(id, VecDeque::from([event]));
-        self.shadow.tasks.spawn_on(Arc::clone(self).process_shadow_events(id), &self.shadow.runtime);
-    }
+fn completed(status: StatusCode) -> Outcome {
+    let response =
+        RecordedResponse::new(status, &HeaderMap::new(), RecordedBody::NotStored, &RecordingPolicy::default());
+    Outcome { event: Event::Complete, response: Some(Arc::new(response)) }
+}
 
-    async fn process_shadow_events(self: Arc<Self>, id: RecordId) {
-        let mut queue = QueueGuard { shadow: &self.shadow, id, done: false };
-        while let Some(event) = queue.next() {
-            let _permit = self.shadow.concurrency.acquire().await;
-            match event {
-                ShadowEvent::Started(request, slot) => self.evaluate_shadow(*request, &slot).await,
-                ShadowEvent::Finished(slot, class, _pending) => {
-                    let claim = slot.lock().take();
-                    if let Some(claim) = claim {
-                        self.finish_shadow(claim, class).await;
-                    }
-                }
-            }
-        }
-    }
-
-    pub(crate) fn count_shadow(&self, namespace: &Namespace, route: &str, kind: &'static str) {
-        self.shadow.counters.add(namespace, route, kind, self.clock.now());
-    }
-
-    fn report_shadow(
-        &self,
-        namespace: &Namespace,
-        policy: &Policy,
-        on_outcome: &(dyn Fn(ShadowOutcome) + Send + Sync),
-        outcome: ShadowOutcome,
-    ) {
-        self.count_shadow(namespace, &policy.route, outcome.kind());
-        on_outcome(outcome);
-    }
-
-    /// Saves changed counts. After a failure, the next flush includes them again.
-    pub(crate) async fn flush_shadow(&self) {
-        let counts = self.shadow.counters.unwritten();
-        if counts.is_empty() {
-            return;
-        }
-        let Ok(stats) = self.store.shadow_stats() else { return };
-        match stats.save_shadow_counts(self.owner, &counts).await {
-            Ok(()) => self.shadow.counters.mark_written(&counts, self.clock.now()),
-            Err(error) => tracing::debug!(%error, "failed to save shadow counts; will retry"),
-        }
-    }
+const fn failed() -> Outcome {
+    Outcome { event: Event::Fail, response: None }
 }

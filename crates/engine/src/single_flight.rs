@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use metrics::Gauge;
-use oncekey_core::{Fingerprint, RecordId, RecordedResponse};
+use oncekey_core::{Fingerprint, RecordId};
+use oncekey_store::fault;
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
-use crate::{CallOutcome, fault};
+use crate::call::{CallOutcome, SharedOutcome};
 
 #[derive(Clone)]
 pub(crate) enum Phase {
@@ -22,49 +23,6 @@ pub(crate) enum Phase {
     /// The request is running without a claim.
     FailOpen,
     Finished(SharedOutcome),
-}
-
-/// The outcome sent to all waiters of a flight.
-#[derive(Clone)]
-pub(crate) enum SharedOutcome {
-    /// See [`CallOutcome::Replayed`].
-    Recorded {
-        response: Arc<RecordedResponse>,
-        waited: bool,
-        retryable: bool,
-    },
-    InProgress,
-    /// See [`CallOutcome::Accepted`].
-    Accepted {
-        newly_queued: bool,
-    },
-    NotExecuted,
-    /// See [`CallOutcome::Unknown`].
-    Unknown {
-        recoverable: bool,
-    },
-    Mismatch,
-    Overloaded,
-    QuotaExceeded,
-    StoreUnavailable,
-    Unreadable,
-}
-
-impl<A> From<SharedOutcome> for CallOutcome<A> {
-    fn from(outcome: SharedOutcome) -> Self {
-        match outcome {
-            SharedOutcome::Recorded { response, waited, retryable } => Self::Replayed { response, waited, retryable },
-            SharedOutcome::InProgress => Self::InProgress,
-            SharedOutcome::Accepted { newly_queued } => Self::Accepted { newly_queued },
-            SharedOutcome::NotExecuted => Self::NotExecuted,
-            SharedOutcome::Unknown { recoverable } => Self::Unknown { recoverable },
-            SharedOutcome::Mismatch => Self::Mismatch,
-            SharedOutcome::Overloaded => Self::Overloaded,
-            SharedOutcome::QuotaExceeded => Self::QuotaExceeded,
-            SharedOutcome::StoreUnavailable => Self::StoreUnavailable,
-            SharedOutcome::Unreadable => Self::Unreadable,
-        }
-    }
 }
 
 /// The concurrent calls for one record.
@@ -133,22 +91,24 @@ impl<A> Flight<A> {
         None
     }
 
-    fn add_successor(&self) -> (u64, oneshot::Receiver<CallOutcome<A>>) {
-        let (sender, receiver) = oneshot::channel();
+    /// Registers a waiter. Returns `None` at the node's limit or at `max_per_key`.
+    pub(crate) fn add_waiter<'a>(&'a self, limit: &'a WaiterLimit, max_per_key: usize) -> Option<Waiter<'a, A>> {
+        let permit = limit.try_acquire()?;
+        if !try_increment(&self.waiters, max_per_key) {
+            return None;
+        }
+        let (sender, reply) = oneshot::channel();
         let mut successors = self.successors.lock();
         successors.arrivals += 1;
         let arrival = successors.arrivals;
         successors.by_arrival.insert(arrival, sender);
-        (arrival, receiver)
+        Some(Waiter { flight: self, arrival, reply, _permit: permit })
     }
 }
 
-/// All flights of a process.
+/// A node's flights with the response type `A`.
 pub(crate) struct SingleFlight<A> {
     by_id: Mutex<HashMap<RecordId, Arc<Flight<A>>>>,
-    waiters: AtomicUsize,
-    max_waiters: AtomicUsize,
-    waiters_gauge: Gauge,
 }
 
 /// A call's role in a flight.
@@ -158,22 +118,8 @@ pub(crate) enum Role<A> {
 }
 
 impl<A> SingleFlight<A> {
-    pub(crate) fn new(max_waiters: usize, waiters_gauge: Gauge) -> Arc<Self> {
-        Arc::new(Self {
-            by_id: Mutex::new(HashMap::new()),
-            waiters: AtomicUsize::new(0),
-            max_waiters: max_waiters.into(),
-            waiters_gauge,
-        })
-    }
-
-    /// Changes the limit without evicting current waiters.
-    pub(crate) fn set_max_waiters(&self, max_waiters: usize) {
-        self.max_waiters.store(max_waiters, Ordering::Release);
-    }
-
-    pub(crate) fn waiters(&self) -> usize {
-        self.waiters.load(Ordering::Acquire)
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self { by_id: Mutex::default() })
     }
 
     /// Joins the record's flight, or starts one as its leader.
@@ -190,28 +136,34 @@ impl<A> SingleFlight<A> {
             }
         }
     }
+}
 
-    /// Registers a waiter outside any flight. Returns `None` at the global limit.
-    pub(crate) fn add_detached_waiter(self: &Arc<Self>) -> Option<DetachedWaiter<A>> {
-        let admitted = try_increment(&self.waiters, self.max_waiters.load(Ordering::Acquire));
-        admitted.then(|| {
-            self.waiters_gauge.increment(1.0);
-            DetachedWaiter(Arc::clone(self))
-        })
+/// Limits the number of waiting calls on a node, across all keys and response types.
+pub(crate) struct WaiterLimit {
+    count: AtomicUsize,
+    max: AtomicUsize,
+    gauge: Gauge,
+}
+
+impl WaiterLimit {
+    pub(crate) fn new(max: usize, gauge: Gauge) -> Self {
+        Self { count: AtomicUsize::new(0), max: max.into(), gauge }
     }
 
-    /// Registers a waiter. Returns `None` at the global or per-key limit.
-    pub(crate) fn add_waiter(self: &Arc<Self>, flight: &Arc<Flight<A>>, max_per_key: usize) -> Option<Waiter<A>> {
-        if !try_increment(&self.waiters, self.max_waiters.load(Ordering::Acquire)) {
-            return None;
-        }
-        if !try_increment(&flight.waiters, max_per_key) {
-            self.waiters.fetch_sub(1, Ordering::AcqRel);
-            return None;
-        }
-        let (arrival, reply) = flight.add_successor();
-        self.waiters_gauge.increment(1.0);
-        Some(Waiter { flights: Arc::clone(self), flight: Arc::clone(flight), arrival, reply })
+    /// Changes the limit without evicting current waiters.
+    pub(crate) fn set_max(&self, max: usize) {
+        self.max.store(max, Ordering::Release);
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.count.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn try_acquire(&self) -> Option<WaiterPermit<'_>> {
+        try_increment(&self.count, self.max.load(Ordering::Acquire)).then(|| {
+            self.gauge.increment(1.0);
+            WaiterPermit(self)
+        })
     }
 }
 
@@ -220,13 +172,13 @@ fn try_increment(counter: &AtomicUsize, max: usize) -> bool {
     result.is_ok()
 }
 
-/// Counts towards the global waiter limit without belonging to a flight.
-pub(crate) struct DetachedWaiter<A>(Arc<SingleFlight<A>>);
+/// Counts towards the [`WaiterLimit`] until dropped.
+pub(crate) struct WaiterPermit<'a>(&'a WaiterLimit);
 
-impl<A> Drop for DetachedWaiter<A> {
+impl Drop for WaiterPermit<'_> {
     fn drop(&mut self) {
-        self.0.waiters.fetch_sub(1, Ordering::AcqRel);
-        self.0.waiters_gauge.decrement(1.0);
+        self.0.count.fetch_sub(1, Ordering::AcqRel);
+        self.0.gauge.decrement(1.0);
     }
 }
 
@@ -241,6 +193,10 @@ pub(crate) struct LeaderGuard<A> {
 }
 
 impl<A> LeaderGuard<A> {
+    pub(crate) fn unknown_outcome(&self) -> SharedOutcome {
+        SharedOutcome::Unknown { recoverable: self.recoverable }
+    }
+
     /// Finishes the flight and sends `outcome` to its waiters.
     pub(crate) fn finish(mut self, outcome: SharedOutcome) {
         self.outcome = Some(outcome);
@@ -252,27 +208,25 @@ impl<A> Drop for LeaderGuard<A> {
         // Remove the flight first. New calls then go to the store, which already has the outcome.
         self.flights.by_id.lock().remove(&self.id);
         // No outcome means that the leader panicked or was aborted. Its claim is marked unknown.
-        let lost = SharedOutcome::Unknown { recoverable: self.recoverable };
-        self.flight.set_phase(Phase::Finished(self.outcome.take().unwrap_or(lost)));
+        let outcome = self.outcome.take().unwrap_or_else(|| self.unknown_outcome());
+        self.flight.set_phase(Phase::Finished(outcome));
     }
 }
 
 /// A waiter's registration in a flight, removed on drop.
-pub(crate) struct Waiter<A> {
-    flights: Arc<SingleFlight<A>>,
-    flight: Arc<Flight<A>>,
+pub(crate) struct Waiter<'a, A> {
+    flight: &'a Flight<A>,
     arrival: u64,
     /// Receives the outcome if this waiter takes over the claim.
     pub(crate) reply: oneshot::Receiver<CallOutcome<A>>,
+    _permit: WaiterPermit<'a>,
 }
 
-impl<A> Drop for Waiter<A> {
+impl<A> Drop for Waiter<'_, A> {
     fn drop(&mut self) {
         // A long flight can see many waiters, so stale entries must not accumulate.
         self.flight.successors.lock().by_arrival.remove(&self.arrival);
         self.flight.waiters.fetch_sub(1, Ordering::AcqRel);
-        self.flights.waiters.fetch_sub(1, Ordering::AcqRel);
-        self.flights.waiters_gauge.decrement(1.0);
     }
 }
 
@@ -293,31 +247,31 @@ mod tests {
 
     #[test]
     fn dropped_waiters_are_unregistered() {
-        let flights = SingleFlight::new(10, Gauge::noop());
-        let (_guard, flight) = flight(&flights);
+        let limit = WaiterLimit::new(10, Gauge::noop());
+        let (_guard, flight) = flight(&SingleFlight::new());
         for _ in 0..1000 {
-            drop(flights.add_waiter(&flight, 10).expect("below the waiter limit"));
+            drop(flight.add_waiter(&limit, 10).expect("below the waiter limit"));
         }
         assert_eq!(flight.successors.lock().by_arrival.len(), 0);
-        assert_eq!((flight.has_waiters(), flights.waiters.load(Ordering::Acquire)), (false, 0));
+        assert_eq!((flight.has_waiters(), limit.count()), (false, 0));
     }
 
     #[test]
     fn oldest_waiter_is_next_successor() {
-        let flights = SingleFlight::new(10, Gauge::noop());
-        let (_guard, flight) = flight(&flights);
+        let limit = WaiterLimit::new(10, Gauge::noop());
+        let (_guard, flight) = flight(&SingleFlight::new());
         let mut waiters: Vec<_> =
-            (0..3).map(|_| flights.add_waiter(&flight, 10).expect("below the waiter limit")).collect();
+            (0..3).map(|_| flight.add_waiter(&limit, 10).expect("below the waiter limit")).collect();
         drop(waiters.remove(0));
         let successor = flight.next_successor().expect("two waiters remain");
-        assert!(successor.send(CallOutcome::InProgress).is_ok());
+        assert!(successor.send(SharedOutcome::InProgress.into()).is_ok());
         assert!(waiters[0].reply.try_recv().is_ok());
         assert!(waiters[1].reply.try_recv().is_err());
     }
 
     #[test]
     fn dropped_leader_removes_flight_and_notifies_waiters() {
-        let flights = SingleFlight::new(10, Gauge::noop());
+        let flights = SingleFlight::new();
         let (guard, flight) = flight(&flights);
         drop(guard);
         assert!(flights.by_id.lock().is_empty());

@@ -5,15 +5,13 @@
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Event, RecordId};
-use oncekey_store::{BeginResult, StoreError, TransactionResult};
+use oncekey_store::{BeginResult, ClaimResult, StoreError, TransactionResult};
 use tokio::time::error::Elapsed;
 use tracing::Span;
 use tracing::field::Empty;
 
-use crate::call::{ExecutionResult, FailOpenResult};
-use crate::claim::ClaimOutcome;
-use crate::recorder::RecordStatus;
-use crate::single_flight::SharedOutcome;
+use crate::call::{ExecutionResult, SharedOutcome};
+use crate::claim::ClaimError;
 
 /// The target of all spans in oncekey's libraries, for use in subscriber filters. The spans are at
 /// level `INFO` and cost almost nothing when disabled.
@@ -66,93 +64,73 @@ pub(crate) fn finish_transaction(parent: &Span, id: RecordId) -> Span {
     step!("record" of id, in parent, oncekey.event = Empty)
 }
 
-/// Records a step's outcome. `failed` marks the span as an error.
-pub(crate) fn set_outcome(step: &Span, outcome: &'static str, failed: bool) {
-    step.record("oncekey.outcome", outcome);
-    if failed {
-        step.record("otel.status_code", "ERROR");
+pub(crate) fn set_outcome(span: &Span, outcome: &'static str) {
+    span.record("oncekey.outcome", outcome);
+}
+
+/// Sets the outcome and marks the span as an error.
+pub(crate) fn set_error(span: &Span, outcome: &'static str) {
+    set_outcome(span, outcome);
+    span.record("otel.status_code", "ERROR");
+}
+
+pub(crate) fn on_claim(span: &Span, result: &Result<ClaimResult, ClaimError>) {
+    match result {
+        Ok(ClaimResult::Granted { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
+        Ok(ClaimResult::Exists(_)) => set_outcome(span, "held"),
+        Err(error) => on_claim_error(span, *error),
     }
 }
 
-pub(crate) fn on_claim(claim: &Span, result: &ClaimOutcome) {
-    let (outcome, failed) = match result {
-        ClaimOutcome::Granted { attempt } => {
-            claim.record("oncekey.attempt", attempt);
-            ("granted", false)
-        }
-        ClaimOutcome::Exists(_) => ("held", false),
-        ClaimOutcome::Unavailable => ("unavailable", true),
-        ClaimOutcome::Lost => ("lost", true),
-        ClaimOutcome::Unreadable => ("unreadable", true),
-    };
-    set_outcome(claim, outcome, failed);
-}
-
 /// Records the first result of `begin`, or the result that ends a busy wait.
-pub(crate) fn on_begin(span: &Span, result: Result<&BeginResult, &SharedOutcome>) {
-    let (outcome, failed) = match result {
-        Ok(BeginResult::Open { attempt, .. }) => {
-            span.record("oncekey.attempt", attempt);
-            ("granted", false)
-        }
-        Ok(BeginResult::Exists(_)) => ("held", false),
-        Ok(BeginResult::Busy) => ("busy", false),
-        Err(SharedOutcome::Unreadable) => ("unreadable", true),
-        Err(_) => ("unavailable", true),
-    };
-    set_outcome(span, outcome, failed);
+pub(crate) fn on_begin(span: &Span, result: &Result<BeginResult, ClaimError>) {
+    match result {
+        Ok(BeginResult::Open { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
+        Ok(BeginResult::Exists(_)) => set_outcome(span, "held"),
+        Ok(BeginResult::Busy) => set_outcome(span, "busy"),
+        Err(error) => on_claim_error(span, *error),
+    }
 }
 
-/// Records the end of a wait for another node. `None` means that this node will claim again.
-pub(crate) fn on_remote_wait(wait: &Span, shared: Option<&SharedOutcome>) {
+fn on_claim_error(span: &Span, error: ClaimError) {
+    match error {
+        ClaimError::Unavailable => set_error(span, "unavailable"),
+        ClaimError::Expired => set_error(span, "lost"),
+        ClaimError::Unreadable => set_error(span, "unreadable"),
+    }
+}
+
+/// Records the end of a wait. `None` means that the call will try to claim again.
+pub(crate) fn on_wait(span: &Span, shared: Option<&SharedOutcome>) {
     let outcome = match shared {
         None => "again",
-        Some(SharedOutcome::Recorded { .. }) => "answered",
+        Some(SharedOutcome::Replayed { .. }) => "answered",
         Some(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => "in_progress",
         Some(SharedOutcome::Mismatch) => "mismatch",
         Some(_) => "unanswered",
     };
-    set_outcome(wait, outcome, false);
+    set_outcome(span, outcome);
 }
 
-pub(crate) fn on_execute<A>(execution: &Span, result: &ExecutionResult<A>) {
+pub(crate) fn on_execute<A>(span: &Span, result: &ExecutionResult<A>) {
     match result {
         ExecutionResult::Responded { class, .. } | ExecutionResult::Streaming { class, .. } => {
-            on_response(execution, *class)
+            on_response(span, *class);
         }
-        ExecutionResult::NotExecuted(_) => set_outcome(execution, "not_executed", true),
+        ExecutionResult::NotExecuted(_) => set_error(span, "not_executed"),
         ExecutionResult::Continuing { .. } | ExecutionResult::Deferred(_) | ExecutionResult::Ambiguous(_) => {
-            set_outcome(execution, "unknown", true);
+            set_error(span, "unknown");
         }
     }
 }
 
-pub(crate) fn on_response(execution: &Span, class: ResponseClass) {
-    let (outcome, failed) = match class {
-        ResponseClass::Completed => ("completed", false),
-        ResponseClass::Declined => ("declined", false),
-        ResponseClass::Failed => ("failed", false),
-        ResponseClass::Unknown => ("unknown", true),
-    };
-    set_outcome(execution, outcome, failed);
-}
-
-pub(crate) fn on_fail_open<A>(span: &Span, result: &FailOpenResult<A>) {
-    let (outcome, failed) = match result {
-        FailOpenResult::Responded(_) => ("answered", false),
-        FailOpenResult::NotExecuted(_) => ("not_executed", true),
-        FailOpenResult::Ambiguous(_) => ("unknown", true),
-    };
-    set_outcome(span, outcome, failed);
-}
-
-pub(crate) fn on_record(span: &Span, status: &RecordStatus) {
-    let (outcome, failed) = match status {
-        RecordStatus::Written => ("written", false),
-        RecordStatus::Fenced(_) => ("fenced", true),
-        RecordStatus::Abandoned => ("given_up", true),
-    };
-    set_outcome(span, outcome, failed);
+pub(crate) fn on_response(span: &Span, class: ResponseClass) {
+    match class {
+        ResponseClass::Completed => set_outcome(span, "completed"),
+        ResponseClass::Declined => set_outcome(span, "declined"),
+        ResponseClass::Failed => set_outcome(span, "failed"),
+        ResponseClass::Unknown => set_error(span, "unknown"),
+    }
 }
 
 /// `commits` is whether a commit was requested, or `None` if the deferred handler never ran.
@@ -163,14 +141,14 @@ pub(crate) fn on_transaction_finish(
 ) {
     span.record("oncekey.event", commits.map(|commits| if commits { "complete" } else { "roll_back" }));
     let rolls_back = commits == Some(false);
-    let (outcome, failed) = match result {
-        Ok(Ok(TransactionResult::Recorded { .. })) => ("written", rolls_back),
-        Ok(Ok(TransactionResult::RecordExists(_))) => ("held", false),
-        Ok(Ok(TransactionResult::RetryableConflict)) => ("again", false),
-        Ok(_) | Err(_) if rolls_back => ("rolled_back", false),
-        Ok(Ok(TransactionResult::RolledBack)) => ("rolled_back", true),
-        Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => ("unknown", true),
-        Ok(Err(_)) => ("unavailable", true),
-    };
-    set_outcome(span, outcome, failed);
+    match result {
+        Ok(Ok(TransactionResult::Recorded { .. })) if rolls_back => set_error(span, "written"),
+        Ok(Ok(TransactionResult::Recorded { .. })) => set_outcome(span, "written"),
+        Ok(Ok(TransactionResult::RecordExists(_))) => set_outcome(span, "held"),
+        Ok(Ok(TransactionResult::RetryableConflict)) => set_outcome(span, "again"),
+        Ok(_) | Err(_) if rolls_back => set_outcome(span, "rolled_back"),
+        Ok(Ok(TransactionResult::RolledBack)) => set_error(span, "rolled_back"),
+        Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => set_error(span, "unknown"),
+        Ok(Err(_)) => set_error(span, "unavailable"),
+    }
 }

@@ -35,6 +35,9 @@ impl StoreTime {
     }
 
     /// Records a reading and returns whether it can be trusted for expiry.
+    ///
+    /// `elapsed` must be taken before the store call, so that a result that is processed late cannot
+    /// lower the baseline for later readings.
     pub(crate) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         let mut readings = self.0.lock();

@@ -61,7 +61,7 @@
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
 //! - In [transactional mode](#transactional-mode), the handler's writes and the record commit
 //!   atomically, so an outcome never stays unknown for long.
-//! - Outside HTTP, [`Engine::once`] runs any async operation once, such as a job or a queue message.
+//! - Outside HTTP, [`Jobs::run`] runs any async operation once, such as a job or a queue message.
 //!
 //! # Transactional mode
 //!
@@ -110,7 +110,9 @@ pub use oncekey_store_sealed as encryption;
 pub use oncekey_tower as tower;
 
 pub use oncekey_core::{Key, Namespace, Scope, ScopeSource};
-pub use oncekey_engine::{Attempt, Engine, InvalidJobError, Job, JobOutcome, NotExecuted, Settings};
+pub use oncekey_engine::{
+    Attempt, Engine, InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder, NotExecuted, Settings,
+};
 pub use oncekey_store::{Fence, MemoryStore, Store, StoreError, SystemClock, TransactionHandle, TransactionalStore};
 #[cfg(feature = "tower")]
 pub use oncekey_tower::{

@@ -17,9 +17,9 @@ fn deliver(dir: &TempDir, messages: &[&str]) -> Vec<String> {
 fn message_is_handled_once_across_runs() {
     let dir = TempDir::new().unwrap();
     let first = deliver(&dir, &["m-1", "m-2", "m-1"]);
-    assert!(first[0].starts_with("m-1: invoice sent under ") && !first[0].ends_with("(earlier)"), "{first:?}");
-    assert_eq!(first[2], format!("{} (earlier)", first[0]));
+    assert!(first[0].starts_with("m-1: sent invoice ") && !first[0].ends_with("(replayed)"), "{first:?}");
+    assert_eq!(first[2], format!("{} (replayed)", first[0]));
     let second = deliver(&dir, &["m-2", "m-3"]);
-    assert_eq!(second[0], format!("{} (earlier)", first[1]));
-    assert!(second[1].starts_with("m-3: invoice sent under ") && !second[1].ends_with("(earlier)"), "{second:?}");
+    assert_eq!(second[0], format!("{} (replayed)", first[1]));
+    assert!(second[1].starts_with("m-3: sent invoice ") && !second[1].ends_with("(replayed)"), "{second:?}");
 }

@@ -5,47 +5,75 @@
 //! transaction ended. No lease check is needed, and a panic, a timeout or a shutdown all mean that
 //! nothing was executed.
 
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Event, RecordId, RecordedResponse};
 use oncekey_store::{
-    BeforeCommit, BeginResult, Claim, Outcome, StoreError, Transaction, TransactionAction, TransactionHandle,
-    TransactionResult, TransactionalStore,
+    BeginResult, Claim, Outcome, StoreError, Transaction, TransactionAction, TransactionHandle, TransactionResult,
+    TransactionalStore, fault,
 };
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{Instrument as _, Span};
 
-use super::{AttemptResult, Leader, Reply};
-use crate::execute::{Execution, send_reply};
-use crate::single_flight::{Phase, SharedOutcome};
-use crate::stopwatch::StopwatchGuard;
-use crate::{Attempt, CallOutcome, ExecutionResult, Stopwatch, fault, random, spans};
+use super::context::{Context, Next, Replies};
+use crate::attempt::Attempt;
+use crate::call::{CallOutcome, ExecutionResult, Handler, SharedOutcome};
+use crate::claim::ClaimError;
+use crate::stopwatch::{Stopwatch, StopwatchGuard};
+use crate::{backoff, spans};
 
 /// The retry limit for serialization failures and deadlocks.
 const MAX_CONFLICT_RETRIES: u32 = 10;
 
-/// The initial and maximum delay for polling a busy claim and for retrying after a conflict.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(200));
-
-/// Returns an exponential backoff with 50–100% jitter.
-fn backoff(tries: u32) -> Duration {
-    let max = BACKOFF.1.min(BACKOFF.0.saturating_mul(1 << tries.min(8)));
-    let [random, ..] = random::bits();
-    max / 2 + max / 2 * u32::from(random) / u32::from(u8::MAX)
+/// A leader's contention with other transactions, tracked across rounds.
+#[derive(Default)]
+pub(super) struct Contention {
+    conflicts: u32,
+    /// Set while another open transaction holds the claim.
+    busy: Option<BusyWait>,
 }
 
 /// The state of a wait for another open transaction, including the polls during it.
-pub(super) struct BusyWait {
+struct BusyWait {
     polls: u32,
     span: Span,
     /// Runs while the original caller waits.
     timer: Option<StopwatchGuard>,
 }
 
+impl Contention {
+    /// Gives a conflicting transaction time to finish.
+    pub(super) async fn back_off<A>(&self, cx: &Context<A>) {
+        cx.node.abort.run_until_cancelled(sleep(backoff::contention(self.conflicts))).await;
+    }
+
+    /// Sleeps before a busy claim is polled again. Breaks once no call is waiting.
+    pub(super) async fn wait_for_transaction<A>(&mut self, cx: &mut Context<A>) -> ControlFlow<Replies<A>> {
+        let busy = self.busy.get_or_insert_with(|| BusyWait {
+            polls: 0,
+            span: spans::wait(&cx.span, cx.id()),
+            timer: cx.caller.wait_timer.as_ref().map(Stopwatch::start),
+        });
+        let remaining = cx.wait_deadline().saturating_duration_since(Instant::now());
+        cx.node.abort.run_until_cancelled(sleep(backoff::contention(busy.polls).min(remaining))).await;
+        busy.polls += 1;
+        if cx.expire_caller() {
+            busy.timer = None;
+        }
+        if !cx.node.abort.is_cancelled() && (cx.caller.needs_reply() || cx.promote_waiter()) {
+            return Continue(());
+        }
+        spans::set_outcome(&busy.span, "in_progress");
+        self.busy = None;
+        Break(SharedOutcome::InProgress.into())
+    }
+}
+
+/// An [`ExecutionResult`] reduced to the cases that exist in a transaction.
 enum HandlerOutcome<A> {
     Responded {
         first: A,
@@ -61,10 +89,7 @@ enum HandlerOutcome<A> {
     Aborted,
 }
 
-/// Receives the handler's outcome, which a deferred handler produces only just before the commit.
-type Slot<A> = Arc<Mutex<Option<HandlerOutcome<A>>>>;
-
-impl<A: Send + 'static> HandlerOutcome<A> {
+impl<A> HandlerOutcome<A> {
     fn new(result: ExecutionResult<A>, id: RecordId) -> Self {
         let responded = |first, rest, response, class| {
             let class = if class == ResponseClass::Unknown { ResponseClass::Failed } else { class };
@@ -97,7 +122,7 @@ impl<A: Send + 'static> HandlerOutcome<A> {
     fn record_in_span(&self, execution: &Span) {
         match self {
             Self::Responded { class, .. } => spans::on_response(execution, *class),
-            Self::NotExecuted | Self::Aborted => spans::set_outcome(execution, "not_executed", true),
+            Self::NotExecuted | Self::Aborted => spans::set_error(execution, "not_executed"),
         }
     }
 
@@ -119,260 +144,176 @@ impl<A: Send + 'static> HandlerOutcome<A> {
     fn commits(&self) -> bool {
         !matches!(self.action(), TransactionAction::RollBack)
     }
+}
 
-    /// Whether the handler itself reported a failure.
-    fn is_error(&self) -> bool {
-        !matches!(self, Self::Responded { class: ResponseClass::Completed, .. })
+/// Begins a transaction. During a busy wait, the call is traced in the wait span, and any
+/// result except `Busy` ends the wait.
+pub(super) async fn begin<A>(
+    cx: &Context<A>,
+    transactions: &dyn TransactionalStore,
+    claim: Claim,
+    contention: &mut Contention,
+) -> Result<BeginResult, ClaimError> {
+    let id = cx.id();
+    let pending = timeout(cx.node.settings.store_timeout, transactions.begin(claim));
+    let span = contention.busy.as_ref().map_or_else(|| spans::claim(&cx.span, id), |busy| busy.span.clone());
+    let result = match pending.instrument(span.clone()).await {
+        Ok(Ok(result)) => Ok(result),
+        Ok(Err(StoreError::Corrupt(error))) => {
+            tracing::error!(parent: &cx.span, operation = %id, %error, "cannot read record");
+            Err(ClaimError::Unreadable)
+        }
+        Ok(Err(error)) => {
+            tracing::warn!(parent: &cx.span, operation = %id, %error, "cannot begin transaction");
+            Err(ClaimError::Unavailable)
+        }
+        Err(_) => {
+            tracing::warn!(parent: &cx.span, operation = %id, "beginning a transaction exceeded store_timeout");
+            Err(ClaimError::Unavailable)
+        }
+    };
+    if contention.busy.is_none() || !matches!(result, Ok(BeginResult::Busy)) {
+        spans::on_begin(&span, &result);
+        contention.busy = None;
+    }
+    result
+}
+
+/// Runs the handler in an open transaction, then commits or rolls back.
+pub(super) async fn run<A: Send + 'static>(
+    cx: &mut Context<A>,
+    transaction: Box<dyn Transaction>,
+    handler: Handler<A>,
+    mut attempt: Attempt,
+    contention: &mut Contention,
+) -> Next<A> {
+    let id = cx.id();
+    attempt.transaction = Some(TransactionHandle(transaction.handle()));
+    let span = spans::execute(&cx.span, id, &cx.policy.route, attempt.number);
+    let result = cx.run_handler(handler, attempt, cx.execution_deadline()).instrument(span.clone()).await;
+    let slot = Slot::default();
+    let action = choose_action(result, id, span, Arc::clone(&slot));
+    if fault::broken("answer_before_record")
+        && let Some(HandlerOutcome::Responded { first, class, .. }) = slot.lock().take()
+    {
+        cx.caller.send(CallOutcome::Executed { first, class });
+    }
+
+    let span = spans::finish_transaction(&cx.span, id);
+    fault::point("before_record").await;
+    let requested_at = cx.node.clock.elapsed();
+    let rolls_back = matches!(action, TransactionAction::RollBack);
+    let time_limit = if rolls_back { cx.node.settings.store_timeout } else { cx.node.settings.record_retry };
+    let result = timeout(time_limit, transaction.finish(action)).instrument(span.clone()).await;
+    let outcome = slot.lock().take();
+    let commits = outcome.as_ref().map(HandlerOutcome::commits);
+    spans::on_transaction_finish(&span, &result, commits);
+    drop(span);
+    fault::point("before_reply").await;
+
+    let commits = commits.unwrap_or(true);
+    match result {
+        Ok(Ok(TransactionResult::RecordExists(snapshot))) => Next::Decide { snapshot, requested_at },
+        Ok(Ok(TransactionResult::RetryableConflict)) => on_conflict(cx, outcome, contention),
+        Ok(Ok(TransactionResult::Recorded { .. })) if commits => on_commit(cx, outcome),
+        Ok(Ok(TransactionResult::Recorded { .. })) => {
+            tracing::error!(operation = %id, "transaction was committed instead of rolled back");
+            Next::reply(SharedOutcome::Unknown { recoverable: true })
+        }
+        Ok(Err(StoreError::MayHaveBeenApplied(error))) if rolls_back => {
+            tracing::error!(operation = %id, %error, "transaction may have been committed before its rollback");
+            Next::reply(SharedOutcome::Unknown { recoverable: true })
+        }
+        // Even a failed rollback leaves nothing committed.
+        Ok(_) | Err(_) if !commits => on_rollback(cx, outcome),
+        Ok(Ok(TransactionResult::RolledBack)) => {
+            tracing::error!(operation = %id, "transaction was rolled back instead of committed");
+            Next::reply(SharedOutcome::NotExecuted)
+        }
+        Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("unsettled_commits") => on_commit(cx, outcome),
+        Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
+            tracing::error!(operation = %id, %error, "cannot determine whether the transaction committed");
+            Next::reply(SharedOutcome::Unknown { recoverable: true })
+        }
+        Ok(Err(error)) => {
+            tracing::warn!(operation = %id, %error, "cannot commit transaction");
+            Next::reply(SharedOutcome::StoreUnavailable)
+        }
+        Err(_) => {
+            tracing::error!(operation = %id, "finishing a transaction exceeded record_retry");
+            Next::reply(SharedOutcome::Unknown { recoverable: true })
+        }
     }
 }
 
-fn finished<A>(finished: SharedOutcome) -> Execution<A> {
-    Execution::Finished { caller: Some(finished.clone().into()), shared: finished }
+/// Receives the handler's outcome, which a deferred handler produces only just before the commit.
+type Slot<A> = Arc<Mutex<Option<HandlerOutcome<A>>>>;
+
+/// Chooses how to finish the transaction. Ends the execution `span` once `slot` is filled.
+fn choose_action<A: Send + 'static>(
+    result: ExecutionResult<A>,
+    id: RecordId,
+    span: Span,
+    slot: Slot<A>,
+) -> TransactionAction {
+    let conclude = move |result, span: Span| {
+        let outcome = HandlerOutcome::new(result, id);
+        outcome.record_in_span(&span);
+        slot.lock().insert(outcome).action()
+    };
+    match result {
+        ExecutionResult::Deferred(deferred) => TransactionAction::BeforeCommit(Box::new(move |connection| {
+            conclude(span.in_scope(|| deferred(connection)), span)
+        })),
+        result => conclude(result, span),
+    }
 }
 
-impl<A: Send + 'static> Leader<A> {
-    /// Claims, executes and records in one transaction.
-    pub(super) async fn transact(
-        &mut self,
-        transactions: &dyn TransactionalStore,
-        claim: Claim,
-        reply: &mut Option<Reply<A>>,
-    ) -> AttemptResult<A> {
-        let (requested_at, replaces) = (self.node.clock.elapsed(), claim.replaces);
-        let (number, transaction) = match self.begin(transactions, claim).await {
-            Ok(BeginResult::Open { attempt, transaction }) => (attempt, transaction),
-            Ok(BeginResult::Exists(snapshot)) => return AttemptResult::Exists { snapshot, requested_at },
-            Ok(BeginResult::Busy) => return AttemptResult::Busy,
-            Err(shared) => return AttemptResult::Reply(shared),
-        };
-        let is_new = replaces.is_none_or(|expected| expected.expired);
-        self.on_granted(number, replaces);
-        self.guard.recoverable = true; // A retry finds out whether it committed.
-        fault::point("after_claim").await;
-        if is_new {
-            self.guard.flight.set_fingerprint(&self.call().fingerprint);
-        }
-        self.guard.flight.set_phase(Phase::Running);
-        let result = self.execute_in(transaction, number, reply).await;
-        match result {
-            AttemptResult::Executed(Execution::Released(_)) => AttemptResult::Executed(Execution::Released(replaces)),
-            AttemptResult::Executed(Execution::Finished {
-                shared: SharedOutcome::Recorded { retryable: false, .. },
-                ..
-            }) if is_new => {
-                self.count_new_record();
-                result
-            }
-            result => result,
+fn on_commit<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>) -> Next<A> {
+    match outcome {
+        Some(HandlerOutcome::Responded { first, rest, response, class }) => respond(cx, first, rest, response, class),
+        // Only an injected fault or a store bug gets here. A retry reads the record.
+        Some(HandlerOutcome::NotExecuted | HandlerOutcome::Aborted) | None => {
+            Next::reply(SharedOutcome::Unknown { recoverable: true })
         }
     }
+}
 
-    /// Begins a transaction. During a busy wait, the call is traced in the wait span, and any
-    /// result except `Busy` ends the wait.
-    async fn begin(
-        &mut self,
-        transactions: &dyn TransactionalStore,
-        claim: Claim,
-    ) -> Result<BeginResult, SharedOutcome> {
-        let id = self.guard.id;
-        let pending = timeout(self.node.settings.store_timeout, transactions.begin(claim));
-        let span = self.busy.as_ref().map_or_else(|| spans::claim(&self.span, id), |busy| busy.span.clone());
-        let result = match pending.instrument(span.clone()).await {
-            Ok(Ok(result)) => Ok(result),
-            Ok(Err(StoreError::Corrupt(error))) => {
-                tracing::error!(parent: &self.span, operation = %id, %error, "cannot read record");
-                Err(SharedOutcome::Unreadable)
-            }
-            Ok(Err(error)) => {
-                tracing::warn!(parent: &self.span, operation = %id, %error, "cannot begin transaction");
-                Err(SharedOutcome::StoreUnavailable)
-            }
-            Err(_) => {
-                tracing::warn!(parent: &self.span, operation = %id, "beginning a transaction exceeded store_timeout");
-                Err(SharedOutcome::StoreUnavailable)
-            }
-        };
-        if self.busy.is_none() || !matches!(result, Ok(BeginResult::Busy)) {
-            spans::on_begin(&span, result.as_ref());
-            self.busy = None;
+fn on_rollback<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>) -> Next<A> {
+    match outcome {
+        Some(HandlerOutcome::Responded { first, rest, response, .. }) => {
+            respond(cx, first, rest, response, ResponseClass::Failed)
         }
-        result
+        Some(HandlerOutcome::NotExecuted) => Next::HandOver(None),
+        Some(HandlerOutcome::Aborted) | None => Next::reply(SharedOutcome::NotExecuted),
     }
+}
 
-    async fn execute_in(
-        &mut self,
-        transaction: Box<dyn Transaction>,
-        number: u32,
-        reply: &mut Option<Reply<A>>,
-    ) -> AttemptResult<A> {
-        let id = self.guard.id;
-        let handle = Some(TransactionHandle(transaction.handle()));
-        let policy = Arc::clone(&self.policy);
-        let attempt =
-            Attempt { id, number, previous_state: self.previous_state, policy, transaction: handle, claim: None };
-        let slot = Slot::default();
-        let span = spans::execute(&self.span, id, &self.policy.route, number);
-        let action = match self.run_handler(attempt).instrument(span.clone()).await {
-            ExecutionResult::Deferred(deferred) => {
-                let slot = Arc::clone(&slot);
-                // The callback continues the execution span.
-                let callback: BeforeCommit = Box::new(move |connection| {
-                    let handled = HandlerOutcome::new(span.in_scope(|| deferred(connection)), id);
-                    handled.record_in_span(&span);
-                    let action = handled.action();
-                    *slot.lock() = Some(handled);
-                    action
-                });
-                TransactionAction::BeforeCommit(callback)
-            }
-            result => {
-                let handled = HandlerOutcome::new(result, id);
-                handled.record_in_span(&span);
-                drop(span);
-                let action = handled.action();
-                *slot.lock() = Some(handled);
-                action
-            }
-        };
-        if fault::broken("answer_before_record")
-            && let Some(HandlerOutcome::Responded { first, class, .. }) = slot.lock().take()
-        {
-            send_reply(reply, Some(CallOutcome::Executed { first, class }));
-        }
-        let span = spans::finish_transaction(&self.span, id);
-        fault::point("before_record").await;
-        let requested_at = self.node.clock.elapsed();
-        let settings = &self.node.settings;
-        let rolls_back = matches!(action, TransactionAction::RollBack);
-        let time_limit = if rolls_back { settings.store_timeout } else { settings.record_retry };
-        let result = timeout(time_limit, transaction.finish(action)).instrument(span.clone()).await;
-        let handled = slot.lock().take();
-        let commits = handled.as_ref().map(HandlerOutcome::commits);
-        spans::on_transaction_finish(&span, &result, commits);
-        drop(span);
-        let commits = commits.unwrap_or(true);
-        fault::point("before_reply").await;
-        match result {
-            Ok(Ok(TransactionResult::RecordExists(snapshot))) => AttemptResult::Exists { snapshot, requested_at },
-            Ok(Ok(TransactionResult::RetryableConflict)) => self.on_conflict(handled),
-            Ok(Ok(TransactionResult::Recorded { .. })) if commits => AttemptResult::Executed(self.on_commit(handled)),
-            Ok(Ok(TransactionResult::Recorded { .. })) => {
-                tracing::error!(operation = %id, "transaction was committed instead of rolled back");
-                AttemptResult::Executed(finished(SharedOutcome::Unknown { recoverable: true }))
-            }
-            Ok(Err(StoreError::MayHaveBeenApplied(error))) if rolls_back => {
-                tracing::error!(operation = %id, %error, "transaction may have been committed before its rollback");
-                AttemptResult::Executed(finished(SharedOutcome::Unknown { recoverable: true }))
-            }
-            // Even a failed rollback leaves nothing committed.
-            Ok(_) | Err(_) if !commits => AttemptResult::Executed(self.on_rollback(handled)),
-            Ok(Ok(TransactionResult::RolledBack)) => {
-                tracing::error!(operation = %id, "transaction was rolled back instead of committed");
-                AttemptResult::Executed(finished(SharedOutcome::NotExecuted))
-            }
-            Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("unsettled_commits") => {
-                AttemptResult::Executed(self.on_commit(handled))
-            }
-            Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
-                tracing::error!(operation = %id, %error, "cannot determine whether the transaction committed");
-                AttemptResult::Executed(finished(SharedOutcome::Unknown { recoverable: true }))
-            }
-            Ok(Err(error)) => {
-                tracing::warn!(operation = %id, %error, "cannot commit transaction");
-                AttemptResult::Executed(finished(SharedOutcome::StoreUnavailable))
-            }
-            Err(_) => {
-                tracing::error!(operation = %id, "finishing a transaction exceeded record_retry");
-                AttemptResult::Executed(finished(SharedOutcome::Unknown { recoverable: true }))
-            }
-        }
+/// Retries after a conflict. At the limit, returns the handler's error response, which probably
+/// describes the conflict. A success response is never returned, since nothing committed.
+fn on_conflict<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>, contention: &mut Contention) -> Next<A> {
+    if contention.conflicts < MAX_CONFLICT_RETRIES && !cx.node.abort.is_cancelled() {
+        contention.conflicts += 1;
+        return Next::RetryConflict;
     }
+    tracing::warn!(parent: &cx.span, operation = %cx.id(), "too many transaction conflicts; nothing was executed");
+    match outcome {
+        Some(HandlerOutcome::Responded { class, .. }) if class != ResponseClass::Completed => on_rollback(cx, outcome),
+        _ => Next::reply(SharedOutcome::StoreUnavailable),
+    }
+}
 
-    fn on_commit(&self, handled: Option<HandlerOutcome<A>>) -> Execution<A> {
-        match handled {
-            Some(HandlerOutcome::Responded { first, rest, response, class }) => {
-                self.respond(first, rest, response, class)
-            }
-            // Only an injected fault or a store bug gets here. A retry reads the record.
-            Some(HandlerOutcome::NotExecuted | HandlerOutcome::Aborted) | None => {
-                finished(SharedOutcome::Unknown { recoverable: true })
-            }
-        }
+/// Gives the handler's response to the caller and its recorded form to the waiters.
+fn respond<A>(
+    cx: &Context<A>,
+    first: A,
+    rest: Option<BoxFuture<'static, ()>>,
+    response: Arc<RecordedResponse>,
+    class: ResponseClass,
+) -> Next<A> {
+    if let Some(rest) = rest {
+        cx.node.spawn_abortable(rest);
     }
-
-    fn on_rollback(&self, handled: Option<HandlerOutcome<A>>) -> Execution<A> {
-        match handled {
-            Some(HandlerOutcome::Responded { first, rest, response, .. }) => {
-                self.respond(first, rest, response, ResponseClass::Failed)
-            }
-            Some(HandlerOutcome::NotExecuted) => Execution::Released(None),
-            Some(HandlerOutcome::Aborted) | None => finished(SharedOutcome::NotExecuted),
-        }
-    }
-
-    /// Builds the outcomes for the leader's caller and the waiters.
-    fn respond(
-        &self,
-        first: A,
-        rest: Option<BoxFuture<'static, ()>>,
-        response: Arc<RecordedResponse>,
-        class: ResponseClass,
-    ) -> Execution<A> {
-        if let Some(rest) = rest {
-            self.node.executions.spawn(self.node.abort.clone().run_until_cancelled_owned(rest));
-        }
-        let retryable = class == ResponseClass::Failed;
-        let shared = SharedOutcome::Recorded { response, waited: true, retryable };
-        Execution::Finished { caller: Some(CallOutcome::Executed { first, class }), shared }
-    }
-
-    /// Retries after a conflict. At the limit, returns the handler's error response, which probably
-    /// describes the conflict. A success response is never returned, since nothing committed.
-    fn on_conflict(&mut self, handled: Option<HandlerOutcome<A>>) -> AttemptResult<A> {
-        if self.conflict_retries < MAX_CONFLICT_RETRIES && !self.node.abort.is_cancelled() {
-            self.conflict_retries += 1;
-            return AttemptResult::RetryableConflict;
-        }
-        tracing::warn!(parent: &self.span, operation = %self.guard.id, "too many transaction conflicts; nothing was executed");
-        match handled {
-            Some(handled @ HandlerOutcome::Responded { .. }) if handled.is_error() => {
-                AttemptResult::Executed(self.on_rollback(Some(handled)))
-            }
-            _ => AttemptResult::Executed(finished(SharedOutcome::StoreUnavailable)),
-        }
-    }
-
-    /// Gives the conflicting transaction time to finish.
-    pub(super) async fn back_off(&self) {
-        self.node.abort.run_until_cancelled(sleep(backoff(self.conflict_retries))).await;
-    }
-
-    /// Sleeps before polling a busy claim again, without holding a connection or a permit. Returns
-    /// `false` once no caller is waiting.
-    pub(super) async fn wait_busy(&mut self, reply: &mut Option<Reply<A>>) -> bool {
-        let busy = self.busy.get_or_insert_with(|| BusyWait {
-            polls: 0,
-            span: spans::wait(&self.span, self.guard.id),
-            timer: self.wait_timer.as_ref().map(Stopwatch::start),
-        });
-        let polls = busy.polls;
-        busy.polls += 1;
-        let deadline = self.arrived + self.policy.timing.wait;
-        let remaining = deadline.saturating_duration_since(Instant::now());
-        let delay = if reply.is_some() { backoff(polls).min(remaining) } else { backoff(polls) };
-        self.node.abort.run_until_cancelled(sleep(delay)).await;
-        // The leader's caller is a duplicate here, so the `wait` timeout applies.
-        if reply.as_ref().is_some_and(|reply| reply.is_closed() || Instant::now() >= deadline) {
-            busy.timer = None;
-            send_reply(reply, Some(CallOutcome::InProgress));
-        }
-        if reply.is_none() && !self.node.abort.is_cancelled() {
-            *reply = self.next_successor();
-        }
-        let keep_waiting = reply.is_some() && !self.node.abort.is_cancelled();
-        if !keep_waiting && let Some(busy) = self.busy.take() {
-            spans::set_outcome(&busy.span, "in_progress", false);
-        }
-        keep_waiting
-    }
+    let waiters = SharedOutcome::Replayed { response, waited: true, retryable: class == ResponseClass::Failed };
+    Next::Finish(Replies { caller: Some(CallOutcome::Executed { first, class }), waiters })
 }

@@ -28,8 +28,8 @@ struct Total {
 
 impl ShadowCounters {
     pub(super) fn add(&self, namespace: &Namespace, route: &str, kind: &'static str, now: Timestamp) {
-        let (namespace, route, kind) = (namespace.clone(), route.to_owned(), kind.to_owned());
-        self.0.lock().entry(Key { namespace, route, kind, day: day(now) }).or_default().counted += 1;
+        let key = Key { namespace: namespace.clone(), route: route.to_owned(), kind: kind.to_owned(), day: day(now) };
+        self.0.lock().entry(key).or_default().counted += 1;
     }
 
     /// The totals that aren't written yet.

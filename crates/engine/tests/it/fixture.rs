@@ -6,7 +6,7 @@ use std::time::Duration;
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
-use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Settings};
+use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Jobs, Settings, SharedOutcome};
 use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
 use oncekey_store_test::{FaultyStore, START, advance_time, samples};
 use tokio::task::JoinHandle;
@@ -34,6 +34,11 @@ impl Fixture {
 
     pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine<u32> {
         Engine::start(store, self.clock.clone(), settings).await.expect("the node starts")
+    }
+
+    /// Starts a node that only runs jobs.
+    pub(crate) async fn jobs(&self) -> Jobs {
+        Jobs::builder(self.store.clone()).clock(self.clock.clone()).build().await.expect("the node starts")
     }
 
     /// Returns a handle to the same records with its own fault injection.
@@ -89,7 +94,17 @@ pub(crate) async fn join_outcomes(calls: Vec<JoinHandle<CallOutcome<u32>>>) -> V
 pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
     match outcome {
         CallOutcome::Executed { first, .. } => format!("first {first}"),
-        CallOutcome::Replayed { response, waited, .. } => {
+        CallOutcome::Started { first } => format!("started {first}"),
+        CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
+        CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
+        CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),
+        CallOutcome::Shared(outcome) => describe_shared(outcome),
+    }
+}
+
+fn describe_shared(outcome: &SharedOutcome) -> String {
+    match outcome {
+        SharedOutcome::Replayed { response, waited, .. } => {
             let body = match &response.body {
                 RecordedBody::Stored(body) => String::from_utf8_lossy(body).into_owned(),
                 RecordedBody::NotStored => "not stored".to_owned(),
@@ -97,21 +112,17 @@ pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
             };
             format!("{} {body}", if *waited { "waited" } else { "replay" })
         }
-        CallOutcome::Started { first } => format!("started {first}"),
-        CallOutcome::InProgress => "in progress".to_owned(),
-        CallOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
-        CallOutcome::Accepted { newly_queued: false } => "accepted before".to_owned(),
-        CallOutcome::Mismatch => "mismatch".to_owned(),
-        CallOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
-        CallOutcome::Unknown { recoverable: true } => "unknown for now".to_owned(),
-        CallOutcome::NotExecuted => "not executed".to_owned(),
-        CallOutcome::QuotaExceeded => "quota exceeded".to_owned(),
-        CallOutcome::Overloaded => "overloaded".to_owned(),
-        CallOutcome::StoreUnavailable => "store unavailable".to_owned(),
-        CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
-        CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
-        CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),
-        CallOutcome::Unreadable => "unreadable".to_owned(),
+        SharedOutcome::InProgress => "in progress".to_owned(),
+        SharedOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
+        SharedOutcome::Accepted { newly_queued: false } => "accepted before".to_owned(),
+        SharedOutcome::Mismatch => "mismatch".to_owned(),
+        SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
+        SharedOutcome::Unknown { recoverable: true } => "unknown for now".to_owned(),
+        SharedOutcome::NotExecuted => "not executed".to_owned(),
+        SharedOutcome::QuotaExceeded => "quota exceeded".to_owned(),
+        SharedOutcome::Overloaded => "overloaded".to_owned(),
+        SharedOutcome::StoreUnavailable => "store unavailable".to_owned(),
+        SharedOutcome::Unreadable => "unreadable".to_owned(),
     }
 }
 

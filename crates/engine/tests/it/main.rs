@@ -19,6 +19,7 @@ mod queue;
 mod quota;
 mod replay;
 mod retry_policy;
+mod shadow;
 mod shutdown;
 mod store_faults;
 mod streaming;

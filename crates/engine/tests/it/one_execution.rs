@@ -9,31 +9,17 @@ use crate::broken_store::{BrokenStore, StoreBug};
 use crate::fixture::{Fixture, count, join_outcomes, long_wait_policy, run_until_idle, settings, spawn};
 use crate::upstream::{Behavior, Upstream};
 
-/// Runs concurrent calls for one key against a slow upstream.
-async fn storm(callers: usize) -> (Arc<Upstream>, Vec<String>) {
+#[tokio::test(start_paused = true)]
+async fn five_hundred_duplicates_execute_once() {
     let (fixture, upstream) = (Fixture::new(), Upstream::new());
     let engine = fixture.node().await;
     let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let policy = Policy { max_waiters: callers, ..Policy::default() };
-    let calls = (0..callers).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
+    let policy = Policy { max_waiters: 500, ..Policy::default() };
+    let calls = (0..500).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
     gate.reached().await;
     run_until_idle().await;
     gate.open();
     let outcomes = join_outcomes(calls).await;
-    (upstream, outcomes)
-}
-
-#[tokio::test(start_paused = true)]
-async fn sixty_four_duplicates_execute_once() {
-    let (upstream, outcomes) = storm(64).await;
-    assert_eq!(upstream.runs(), 1);
-    assert_eq!(count(&outcomes, "first 1"), 1);
-    assert_eq!(count(&outcomes, "waited run 1"), 63);
-}
-
-#[tokio::test(start_paused = true)]
-async fn five_hundred_duplicates_execute_once() {
-    let (upstream, outcomes) = storm(500).await;
     assert_eq!(upstream.runs(), 1);
     assert_eq!(count(&outcomes, "first 1"), 1);
     assert_eq!(count(&outcomes, "waited run 1"), 499);

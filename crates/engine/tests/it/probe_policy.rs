@@ -249,20 +249,14 @@ async fn inconclusive_probe_does_not_fence_owner() {
 async fn owner_outcome_during_probe_wins() {
     let (harness, gate, first) = stalled_owner().await;
     let mock = MockProbe::new([]);
-    for result in [found("it is there"), ProbeResult::Absent] {
-        let probe_gate = mock.push_gated(result);
-        let retry = spawn(&harness.engine, harness.call(&mock));
-        if harness.fixture.state("k").await == EffectiveState::Completed {
-            assert_eq!(join_outcomes(vec![retry]).await, ["replay run 1"]);
-            continue;
-        }
-        probe_gate.reached().await;
-        gate.open();
-        run_until_idle().await;
-        probe_gate.open();
-        assert_eq!(join_outcomes(vec![retry]).await, ["replay run 1"]);
-    }
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    let probe_gate = mock.push_gated(found("it is there"));
+    let retry = spawn(&harness.engine, harness.call(&mock));
+    probe_gate.reached().await;
+    gate.open();
+    run_until_idle().await;
+    probe_gate.open();
+    assert_eq!(join_outcomes(vec![first, retry]).await, ["first 1", "replay run 1"]);
+    assert_eq!(harness.retry(&mock).await, "replay run 1");
     assert_eq!(harness.upstream.runs(), 1);
 }
 

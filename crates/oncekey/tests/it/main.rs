@@ -12,21 +12,21 @@ mod transactions;
 
 #[cfg(feature = "sqlite")]
 mod sqlite {
-    use std::sync::Arc;
     use std::time::Duration;
 
-    use oncekey::{Engine, Job, JobOutcome, Settings, StoreError, SystemClock};
+    use oncekey::{Job, Jobs, StoreError};
 
     #[tokio::test]
     async fn open_creates_database_and_preserves_records() {
         let dir = tempfile::tempdir().unwrap();
         for replayed in [false, true] {
             let store = oncekey::sqlite::open(dir.path().join("oncekey.db")).unwrap();
-            let engine = Engine::start(store, Arc::new(SystemClock), Settings::default()).await.unwrap();
+            let jobs = Jobs::builder(store).build().await.unwrap();
             let job = Job::new("job", "acc-1", "k").unwrap();
-            let outcome = engine.once(job, |_| async { Ok::<_, std::io::Error>("done") }).await;
-            assert_eq!(outcome, JobOutcome::Done { result: Some("done".into()), replayed });
-            assert_eq!(engine.shutdown(Duration::ZERO).await, 0);
+            let output = jobs.run(job, |_| async { Ok::<_, std::io::Error>("done") }).await.unwrap();
+            assert_eq!(output.result().unwrap(), "done");
+            assert_eq!(output.is_replayed(), replayed);
+            assert_eq!(jobs.shutdown(Duration::ZERO).await, 0);
         }
     }
 

@@ -10,7 +10,9 @@ use oncekey_core::policy::{OnStoreError, ResponseClass};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, Identity, RecordId, RecordedResponse};
-use oncekey_engine::{Call, CallOutcome, ExecutionMode, FailOpenHandler, FailOpenResult, Handler, Stopwatch};
+use oncekey_engine::{
+    Call, CallOutcome, ExecutionMode, FailOpenHandler, FailOpenResult, Handler, SharedOutcome, Stopwatch,
+};
 use oncekey_store::ReservedOperation;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -115,7 +117,9 @@ impl RequestContext {
         let call = self.build_call(inner, request, identity, fingerprint, &execution_timer);
         let result = self.shared.engine.run(Call { wait_timer: Arc::clone(&wait_timer), mode, ..call }).await;
         let (outcome, mut response) = match result {
-            CallOutcome::Accepted { newly_queued } => self.accepted_response(newly_queued, &sent, id, prefers_async),
+            CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
+                self.accepted_response(newly_queued, &sent, id, prefers_async)
+            }
             result => self.build_response(result, &sent, id),
         };
         metrics_guard.outcome = outcome;
@@ -231,7 +235,7 @@ impl RequestContext {
                 add_identity_headers(first.headers_mut(), sent, id);
                 return (OutcomeLabel::Accepted, first);
             }
-            CallOutcome::Replayed { response: recorded, waited, retryable } => {
+            CallOutcome::Shared(SharedOutcome::Replayed { response: recorded, waited, retryable }) => {
                 let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
                 let replay = ReplaySpan::new(id, &self.route().policy.route, recorded.trace);
                 let (outcome, mut response) = match self.replay(&recorded, retryable, sent, id) {
@@ -249,19 +253,29 @@ impl RequestContext {
                 return (outcome, response);
             }
             CallOutcome::FailOpen(result) => return (OutcomeLabel::Unguarded, self.fail_open_response(result, sent)),
-            CallOutcome::InProgress | CallOutcome::Accepted { .. } => {
+            CallOutcome::Shared(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => {
                 (OutcomeLabel::InProgress, Problem::new(Code::InProgress))
             }
-            CallOutcome::Mismatch => (OutcomeLabel::Mismatch, Problem::new(Code::KeyReused)),
-            CallOutcome::Unknown { recoverable: true } => (OutcomeLabel::Unknown, Problem::recoverable_unknown()),
-            CallOutcome::Unknown { recoverable: false } => (OutcomeLabel::Unknown, Problem::new(Code::OutcomeUnknown)),
-            CallOutcome::NotExecuted => (OutcomeLabel::Failed, Problem::new(Code::UpstreamUnreachable)),
-            CallOutcome::Overloaded => (OutcomeLabel::Rejected, Problem::new(Code::Overloaded)),
-            CallOutcome::QuotaExceeded => {
+            CallOutcome::Shared(SharedOutcome::Mismatch) => (OutcomeLabel::Mismatch, Problem::new(Code::KeyReused)),
+            CallOutcome::Shared(SharedOutcome::Unknown { recoverable: true }) => {
+                (OutcomeLabel::Unknown, Problem::recoverable_unknown())
+            }
+            CallOutcome::Shared(SharedOutcome::Unknown { recoverable: false }) => {
+                (OutcomeLabel::Unknown, Problem::new(Code::OutcomeUnknown))
+            }
+            CallOutcome::Shared(SharedOutcome::NotExecuted) => {
+                (OutcomeLabel::Failed, Problem::new(Code::UpstreamUnreachable))
+            }
+            CallOutcome::Shared(SharedOutcome::Overloaded) => (OutcomeLabel::Rejected, Problem::new(Code::Overloaded)),
+            CallOutcome::Shared(SharedOutcome::QuotaExceeded) => {
                 return (OutcomeLabel::Rejected, self.problem(&Problem::new(Code::QuotaExceeded), Some(sent)));
             }
-            CallOutcome::StoreUnavailable => (OutcomeLabel::StoreError, Problem::new(Code::StoreUnavailable)),
-            CallOutcome::Unreadable => (OutcomeLabel::StoreError, Problem::new(Code::RecordUnreadable)),
+            CallOutcome::Shared(SharedOutcome::StoreUnavailable) => {
+                (OutcomeLabel::StoreError, Problem::new(Code::StoreUnavailable))
+            }
+            CallOutcome::Shared(SharedOutcome::Unreadable) => {
+                (OutcomeLabel::StoreError, Problem::new(Code::RecordUnreadable))
+            }
         };
         (outcome, self.problem(&problem.with_operation_id(id), Some(sent)))
     }

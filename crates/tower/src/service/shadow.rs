@@ -137,7 +137,7 @@ struct RequestObserver {
 
 enum State {
     ReadingRequest,
-    AwaitingResponse(PendingObservation<Response<ResponseBody>>),
+    AwaitingResponse(PendingObservation),
     Done,
 }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use oncekey_engine::{Attempt, Engine, Job, JobOutcome, Settings};
+use oncekey_engine::{Attempt, Job, JobError};
 use oncekey_store_test::{FinishFault, RowBuffer, ScriptedTransactions};
 
 use crate::fixture::Fixture;
@@ -17,9 +17,7 @@ fn write(attempt: &Attempt) {
 #[tokio::test(start_paused = true)]
 async fn job_rows_and_record_commit_atomically() {
     let fixture = Fixture::new();
-    let engine: Engine<Bytes> = Engine::start(fixture.store.clone(), fixture.clock.clone(), Settings::default())
-        .await
-        .expect("the engine starts");
+    let jobs = fixture.jobs().await;
     let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
     let job = || Job::new("book", "acc-1", "m-1").expect("a job").transactional(transactions.clone());
 
@@ -27,12 +25,12 @@ async fn job_rows_and_record_commit_atomically() {
         write(&attempt);
         Err::<Bytes, _>(io::Error::other("out of stock"))
     };
-    assert_eq!(engine.once(job(), fails).await, JobOutcome::NotExecuted, "any error rolls back");
+    assert_eq!(jobs.run(job(), fails).await, Err(JobError::NotExecuted), "any error rolls back");
     let panics = |attempt: Attempt| async move {
         write(&attempt);
         if true { panic!("test panic") } else { Ok::<Bytes, io::Error>(Bytes::new()) }
     };
-    assert_eq!(engine.once(job(), panics).await, JobOutcome::NotExecuted);
+    assert_eq!(jobs.run(job(), panics).await, Err(JobError::NotExecuted));
     assert_eq!(transactions.rows(), [""; 0]);
 
     let succeeds = |attempt: Attempt| async move {
@@ -40,8 +38,10 @@ async fn job_rows_and_record_commit_atomically() {
         Ok::<_, io::Error>("booked")
     };
     transactions.fail_finish(FinishFault::ReplyLost);
-    assert_eq!(engine.once(job(), succeeds).await, JobOutcome::Unknown);
-    assert_eq!(engine.once(job(), succeeds).await, JobOutcome::Done { result: Some("booked".into()), replayed: true });
+    assert_eq!(jobs.run(job(), succeeds).await, Err(JobError::Unknown { recoverable: true }));
+    let output = jobs.run(job(), succeeds).await.unwrap();
+    assert!(output.is_replayed());
+    assert_eq!(output.result().unwrap(), "booked");
     assert_eq!(transactions.rows(), ["row"]);
 }
 
@@ -49,9 +49,7 @@ async fn job_rows_and_record_commit_atomically() {
 #[tokio::test(start_paused = true)]
 async fn leaked_transaction_handle_rolls_back() {
     let fixture = Fixture::new();
-    let engine: Engine<Bytes> = Engine::start(fixture.store.clone(), fixture.clock.clone(), Settings::default())
-        .await
-        .expect("the engine starts");
+    let jobs = fixture.jobs().await;
     let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
     let leaked = Arc::new(parking_lot::Mutex::new(None));
     let slot = Arc::clone(&leaked);
@@ -60,5 +58,5 @@ async fn leaked_transaction_handle_rolls_back() {
         async { Ok::<_, io::Error>("booked") }
     };
     let job = Job::new("book", "acc-1", "m-1").expect("a job").transactional(transactions);
-    assert_eq!(engine.once(job, handler).await, JobOutcome::NotExecuted);
+    assert_eq!(jobs.run(job, handler).await, Err(JobError::NotExecuted));
 }

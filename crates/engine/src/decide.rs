@@ -1,0 +1,272 @@
+//! Decides what a call does about an existing record.
+
+use std::sync::Arc;
+
+use oncekey_core::policy::{OnUnknown, Policy, RecoveryAction};
+use oncekey_core::{EffectiveState, State, effective_state};
+use oncekey_store::{ExpectedRecord, RecordSnapshot, fault};
+
+use crate::call::{ExecutionMode, RequestMatcher, SharedOutcome};
+
+/// The facts about a call that affect its [`Decision`].
+#[derive(Clone, Copy)]
+pub(crate) struct DecisionContext<'a> {
+    pub(crate) request: RequestMatcher<'a>,
+    pub(crate) mode: &'a ExecutionMode,
+    /// Whether the time in the snapshot may be used to expire the record.
+    pub(crate) trust_clock: bool,
+    /// Whether the call waited for the record's latest execution.
+    pub(crate) waited: bool,
+}
+
+#[derive(Debug)]
+pub(crate) enum Decision {
+    /// Reply without executing.
+    Reply(SharedOutcome),
+    /// The record belongs to a different request. If the recipes differ, waiters that match the
+    /// leader may still match the record.
+    Mismatch { recipe_differs: bool },
+    /// Replace the record with a new claim.
+    Reclaim(ExpectedRecord),
+    /// Probe the upstream. If the operation did not run and `may_execute` is set, reclaim the record.
+    Probe { expected: ExpectedRecord, may_execute: bool },
+    /// Another node is executing the operation.
+    WaitForOwner,
+}
+
+impl Decision {
+    /// Returns whether the call goes on although the operation is running or may have taken effect.
+    /// Such a call must never fail open.
+    pub(crate) fn may_have_run(&self) -> bool {
+        match self {
+            Self::WaitForOwner | Self::Probe { .. } => true,
+            Self::Reclaim(expected) => is_takeover(expected),
+            Self::Reply(_) | Self::Mismatch { .. } => false,
+        }
+    }
+}
+
+/// Returns whether the last attempt of a record that is being replaced may have taken effect.
+pub(crate) fn is_takeover(expected: &ExpectedRecord) -> bool {
+    !expected.expired && matches!(expected.state, State::Processing | State::Unknown)
+}
+
+/// Chooses the next action for a call that found a record. Does no I/O, clock reads or logging.
+///
+/// The order of the checks matters. An expired record is replaced even if it is unreadable, an
+/// unreadable record is never compared, and a different request learns nothing about the record.
+pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &Policy) -> Decision {
+    use EffectiveState::{Absent, Completed, Failed, Processing, Queued, Unknown};
+
+    let record = &found.record;
+    let state = effective_state(record, found.now, found.owner_alive, cx.trust_clock);
+    let expected = ExpectedRecord { token: record.token, state: record.state, expired: state == Absent };
+    let is_worker = matches!(cx.mode, ExecutionMode::Dequeued);
+    let accepted = Decision::Reply(SharedOutcome::Accepted { newly_queued: false });
+    let unknown = |recoverable| Decision::Reply(SharedOutcome::Unknown { recoverable });
+    let replay = |response| {
+        let response = Arc::clone(response);
+        Decision::Reply(SharedOutcome::Replayed { response, waited: cx.waited, retryable: state == Failed })
+    };
+
+    match (state, &found.response) {
+        (Absent, _) => Decision::Reclaim(expected),
+        _ if found.is_encrypted() => Decision::Reply(SharedOutcome::Unreadable),
+
+        // A worker starts queued records, recovers unknown ones and leaves the rest alone.
+        (Queued, _) if is_worker => Decision::Reclaim(expected),
+        (Processing | Completed | Failed, _) if is_worker => Decision::Reply(SharedOutcome::InProgress),
+
+        _ if !cx.request.matches(&record.fingerprint) => {
+            Decision::Mismatch { recipe_differs: cx.request.fingerprint.recipe() != record.fingerprint.recipe() }
+        }
+
+        (Completed, Some(response)) => replay(response),
+        (Completed, None) => Decision::Reply(SharedOutcome::Unreadable),
+
+        // Waiters share the failed response. Later calls execute again.
+        (Failed, Some(response)) if cx.waited => replay(response),
+        (Failed, _) => Decision::Reclaim(expected),
+
+        (Queued, _) => accepted,
+        (Processing, _) if matches!(cx.mode, ExecutionMode::Enqueue(_)) => accepted,
+        (Processing, _) => Decision::WaitForOwner,
+
+        // Only a new call applies the `on_unknown` policy (protocol rule E7).
+        (Unknown, _) if fault::broken("execute_lapsed") => Decision::Reclaim(expected),
+        (Unknown, _) if cx.waited => unknown(policy.can_recover(record.attempts)),
+        (Unknown, _) => match policy.recovery_action(record, found.now, cx.trust_clock) {
+            RecoveryAction::Execute => Decision::Reclaim(expected),
+            RecoveryAction::Probe { may_execute } => Decision::Probe { expected, may_execute },
+            RecoveryAction::Wait => unknown(true),
+            RecoveryAction::Hold if policy.on_unknown == OnUnknown::Retry && fault::broken("endless_attempts") => {
+                Decision::Reclaim(expected)
+            }
+            RecoveryAction::Hold => unknown(false),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use oncekey_core::record::Times;
+    use oncekey_core::{Fingerprint, OwnerId, Recipe, Record};
+    use oncekey_store::QueuedRequest;
+    use oncekey_store_test::{START, samples};
+
+    use super::*;
+
+    /// A deviation from the base case: a new, matching call finds a fresh record under `hold`.
+    #[derive(Clone, Copy, Debug)]
+    enum Given {
+        Expired,
+        Encrypted,
+        NoResponse,
+        Queued,
+        OwnerDead,
+        LastAttempt,
+        OtherRequest,
+        OtherRecipe,
+        Waited,
+        ClockAhead,
+        Enqueue,
+        Worker,
+        RetryPolicy,
+        /// The `probe` policy with a settle time in seconds.
+        ProbePolicy(u64),
+    }
+
+    fn snapshot(state: State) -> RecordSnapshot {
+        let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+        let deadline = START.after(claim.lifetimes.run);
+        let record = Record {
+            identity: claim.identity,
+            state,
+            token: claim.token,
+            owner: claim.owner,
+            fingerprint: claim.fingerprint,
+            origin: claim.origin,
+            lifetimes: claim.lifetimes,
+            times: Times { created: START, started: START, ended: None, deadline, expires: None },
+            response_status: None,
+            attempts: 1,
+            replays: 0,
+        };
+        RecordSnapshot { record, response: Some(samples::response("ok")), owner_alive: true, now: START }
+    }
+
+    fn describe_decision(state: State, given: &[Given]) -> &'static str {
+        let mut found = snapshot(state);
+        let mut digest = *found.record.fingerprint.digest();
+        let mut recipe = found.record.fingerprint.recipe().clone();
+        let mut policy = Policy::default();
+        let mut mode = ExecutionMode::Immediate;
+        let mut trust_clock = true;
+        let mut waited = false;
+        for given in given {
+            match *given {
+                Given::Expired => found.record.times.expires = Some(START),
+                Given::Encrypted => found.record.fingerprint = Fingerprint::encrypted(b"ciphertext"),
+                Given::NoResponse => found.response = None,
+                Given::Queued => found.record.owner = OwnerId::UNASSIGNED,
+                Given::OwnerDead => found.owner_alive = false,
+                Given::LastAttempt => found.record.attempts = policy.max_attempts,
+                Given::OtherRequest => digest[0] ^= 1,
+                Given::OtherRecipe => recipe = Recipe::default(),
+                Given::Waited => waited = true,
+                Given::ClockAhead => trust_clock = false,
+                Given::Enqueue => mode = ExecutionMode::Enqueue(QueuedRequest("request".into())),
+                Given::Worker => mode = ExecutionMode::Dequeued,
+                Given::RetryPolicy => policy.on_unknown = OnUnknown::Retry,
+                Given::ProbePolicy(settle) => {
+                    policy.on_unknown = OnUnknown::Probe { settle: Duration::from_secs(settle) }
+                }
+            }
+        }
+        let refingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());
+        let request = RequestMatcher { fingerprint: &refingerprint(&recipe), refingerprint: &refingerprint };
+        let decision = decide(&found, &DecisionContext { request, mode: &mode, trust_clock, waited }, &policy);
+        if let Decision::Reclaim(expected) | Decision::Probe { expected, .. } = &decision {
+            assert_eq!((expected.token, expected.state), (found.record.token, state));
+        }
+        match decision {
+            Decision::Reply(SharedOutcome::Replayed { retryable: true, .. }) => "share failure",
+            Decision::Reply(SharedOutcome::Replayed { waited: true, .. }) => "share response",
+            Decision::Reply(SharedOutcome::Replayed { .. }) => "replay",
+            Decision::Reply(SharedOutcome::Accepted { newly_queued: false }) => "accepted",
+            Decision::Reply(SharedOutcome::InProgress) => "in progress",
+            Decision::Reply(SharedOutcome::Unreadable) => "unreadable",
+            Decision::Reply(SharedOutcome::Unknown { recoverable: true }) => "unknown for now",
+            Decision::Reply(SharedOutcome::Unknown { recoverable: false }) => "unknown",
+            Decision::Reply(other) => panic!("unexpected reply {other:?}"),
+            Decision::Mismatch { recipe_differs: true } => "mismatch under other recipe",
+            Decision::Mismatch { recipe_differs: false } => "mismatch",
+            Decision::Reclaim(_) if decision.may_have_run() => "take over",
+            Decision::Reclaim(ExpectedRecord { expired: true, .. }) => "start anew",
+            Decision::Reclaim(_) => "retry",
+            Decision::Probe { may_execute: true, .. } => "probe, may execute",
+            Decision::Probe { may_execute: false, .. } => "probe only",
+            Decision::WaitForOwner => "wait",
+        }
+    }
+
+    #[test]
+    fn decision_table() {
+        use Given::*;
+        use State::*;
+
+        let table: &[(State, &[Given], &str)] = &[
+            (Completed, &[], "replay"),
+            (Completed, &[Waited], "share response"),
+            (Completed, &[Enqueue], "replay"),
+            (Completed, &[NoResponse], "unreadable"),
+            (Failed, &[], "retry"),
+            (Failed, &[Waited], "share failure"),
+            (Failed, &[Waited, NoResponse], "retry"),
+            (Processing, &[], "wait"),
+            (Processing, &[RetryPolicy], "wait"),
+            (Processing, &[Enqueue], "accepted"),
+            (Processing, &[Queued], "accepted"),
+            // Expiry comes first, but needs a trusted clock and a finished record.
+            (Completed, &[Expired, Encrypted, OtherRequest], "start anew"),
+            (Unknown, &[Expired], "start anew"),
+            (Completed, &[Expired, ClockAhead], "replay"),
+            (Processing, &[Expired], "wait"),
+            // An unreadable record is neither compared nor executed.
+            (Failed, &[Encrypted, OtherRequest], "unreadable"),
+            (Processing, &[Encrypted, Queued, Worker], "unreadable"),
+            // Requests are compared under the record's recipe, in every state.
+            (Completed, &[OtherRecipe], "replay"),
+            (Completed, &[OtherRequest, OtherRecipe], "mismatch under other recipe"),
+            (Completed, &[OtherRequest], "mismatch"),
+            (Failed, &[OtherRequest], "mismatch"),
+            (Processing, &[OtherRequest], "mismatch"),
+            (Processing, &[OtherRequest, Queued], "mismatch"),
+            (Unknown, &[OtherRequest, RetryPolicy], "mismatch"),
+            // Unknown outcomes follow the policy.
+            (Unknown, &[], "unknown"),
+            (Unknown, &[Waited], "unknown"),
+            (Unknown, &[RetryPolicy], "take over"),
+            (Unknown, &[RetryPolicy, Waited], "unknown for now"),
+            (Unknown, &[RetryPolicy, LastAttempt], "unknown"),
+            (Unknown, &[ProbePolicy(0)], "probe, may execute"),
+            (Unknown, &[ProbePolicy(60)], "probe only"),
+            (Unknown, &[ProbePolicy(0), ClockAhead], "probe only"),
+            (Processing, &[OwnerDead], "unknown"),
+            (Processing, &[OwnerDead, RetryPolicy], "take over"),
+            (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "unknown for now"),
+            // Workers act only on queued and unknown records.
+            (Processing, &[Worker, Queued], "take over"),
+            (Processing, &[Worker], "in progress"),
+            (Completed, &[Worker], "in progress"),
+            (Failed, &[Worker], "in progress"),
+            (Unknown, &[Worker], "unknown"),
+            (Unknown, &[Worker, RetryPolicy], "take over"),
+        ];
+        for &(state, given, expected) in table {
+            assert_eq!(describe_decision(state, given), expected, "{state} record with {given:?}");
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! Serves a call from the replay cache, or makes it the leader or a follower of a flight.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+
+use oncekey_core::RecordId;
+use oncekey_store::fault;
+use tokio::time::{Instant, sleep_until, timeout_at};
+use tracing::{Instrument as _, Span};
+
+use crate::call::{Call, CallOutcome, ExecutionMode, SharedOutcome};
+use crate::leader::Leader;
+use crate::node::Node;
+use crate::single_flight::{Flight, LeaderGuard, Phase, Role, SingleFlight};
+use crate::spans;
+
+/// Runs the calls of one response type on a node.
+///
+/// Dispatchers do not see each other's flights. If two of them get calls for the same record, the
+/// store grants one claim, exactly as it does for two nodes.
+pub(crate) struct Dispatcher<A> {
+    pub(crate) node: Arc<Node>,
+    pub(crate) flights: Arc<SingleFlight<A>>,
+}
+
+impl<A> Clone for Dispatcher<A> {
+    fn clone(&self) -> Self {
+        Self { node: Arc::clone(&self.node), flights: Arc::clone(&self.flights) }
+    }
+}
+
+/// A follower's outcome, or its call if the flight ended without an outcome that applies to it.
+type FollowResult<A> = ControlFlow<CallOutcome<A>, Box<Call<A>>>;
+
+impl<A: Send + 'static> Dispatcher<A> {
+    pub(crate) fn new(node: Arc<Node>) -> Self {
+        Self { node, flights: SingleFlight::new() }
+    }
+
+    pub(crate) async fn run(&self, mut call: Call<A>) -> CallOutcome<A> {
+        let arrived = Instant::now();
+        let deadline = arrived + call.policy.timing.wait;
+        let id = call.identity.id();
+        loop {
+            if let Some(outcome) = self.cached(id, &call) {
+                return outcome;
+            }
+            match self.flights.join(id, &call.fingerprint) {
+                Role::Leader(guard) => return self.lead(guard, call, arrived).await,
+                // Boxed to keep the leader's future small.
+                Role::Follower(flight) => match Box::pin(self.follow_traced(&flight, call, deadline)).await {
+                    Break(outcome) => return outcome,
+                    Continue(returned) => call = *returned,
+                },
+            }
+        }
+    }
+
+    fn cached(&self, id: RecordId, call: &Call<A>) -> Option<CallOutcome<A>> {
+        let cached = self.node.cache.get(id, self.node.clock.elapsed())?;
+        if !call.matcher().matches(&cached.fingerprint) {
+            return Some(SharedOutcome::Mismatch.into());
+        }
+        self.node.replays.count(id);
+        Some(SharedOutcome::Replayed { response: Arc::clone(&cached.response), waited: false, retryable: false }.into())
+    }
+
+    async fn lead(&self, guard: LeaderGuard<A>, call: Call<A>, arrived: Instant) -> CallOutcome<A> {
+        let deadline = arrived + call.policy.timing.answer_timeout;
+        let flight = Arc::clone(&guard.flight);
+        let recoverable = call.policy.can_recover(0) || call.transactions.is_some();
+        let (leader, mut receiver) = Leader::new(Arc::clone(&self.node), guard, call, arrived, Span::current());
+        // Boxed early because spawning would copy this large future several times.
+        let leader = Box::pin(leader.run(None));
+        if fault::broken("tie_to_client") {
+            leader.await;
+        } else {
+            self.node.executions.spawn(leader);
+        }
+        let outcome = match timeout_at(deadline, &mut receiver).await {
+            Ok(outcome) => outcome,
+            // No permit became available, so nothing was claimed.
+            Err(_) if flight.is_awaiting_permit() => return SharedOutcome::Overloaded.into(),
+            // A fail-open response cannot be replayed later, so keep waiting, up to `upstream_timeout`.
+            Err(_) if flight.is_failing_open() => receiver.await,
+            Err(_) => return SharedOutcome::InProgress.into(),
+        };
+        // A closed channel means that the leader panicked. Its guard marks the record unknown.
+        outcome.unwrap_or(SharedOutcome::Unknown { recoverable }.into())
+    }
+
+    async fn follow_traced(&self, flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+        let span = spans::wait(&Span::current(), call.identity.id());
+        let result = self.follow(flight, call, deadline).instrument(span.clone()).await;
+        match &result {
+            Continue(_) => spans::on_wait(&span, None),
+            Break(CallOutcome::Shared(outcome)) => spans::on_wait(&span, Some(outcome)),
+            Break(CallOutcome::Executed { .. }) => spans::set_outcome(&span, "inherited"),
+            Break(_) => spans::set_outcome(&span, "unanswered"),
+        }
+        result
+    }
+
+    async fn follow(&self, flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+        let compared_with = flight.fingerprint();
+        if !call.matcher().matches(&compared_with) || matches!(call.mode, ExecutionMode::Enqueue(_)) {
+            return follow_until_claimed(flight, call, deadline).await;
+        }
+        let id = call.identity.id();
+        let Some(mut waiter) = flight.add_waiter(&self.node.waiters, call.policy.max_waiters) else {
+            return Break(SharedOutcome::InProgress.into());
+        };
+        let _timer = call.wait_timer.start();
+        drop(call); // Waiters must not hold a request body.
+        let mut phase = flight.watch();
+        let mut may_succeed_leader = true;
+        loop {
+            if let Phase::Finished(shared) = phase.borrow_and_update().clone() {
+                // A successor receives its own outcome before the flight ends.
+                if let Ok(outcome) = waiter.reply.try_recv() {
+                    return Break(outcome);
+                }
+                // The record uses another recipe, and the body needed to recompute the fingerprint
+                // is gone. The client must retry.
+                if flight.fingerprint().recipe() != compared_with.recipe() {
+                    return Break(SharedOutcome::InProgress.into());
+                }
+                if matches!(shared, SharedOutcome::Replayed { .. }) {
+                    self.node.replays.count(id);
+                }
+                return Break(shared.into());
+            }
+            tokio::select! {
+                biased;
+                received = &mut waiter.reply, if may_succeed_leader => match received {
+                    Ok(outcome) => return Break(outcome),
+                    Err(_) => may_succeed_leader = false,
+                },
+                // The channel closes only after the flight has finished, which the check above handles.
+                _ = phase.changed() => {}
+                () = sleep_until(deadline) => return Break(SharedOutcome::InProgress.into()),
+            }
+        }
+    }
+}
+
+/// Waits until the record's fingerprint is known. The call retains its body because it may still
+/// match under the record's older recipe. An enqueue call returns as soon as the operation is
+/// running.
+async fn follow_until_claimed<A>(flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+    let mut phase = flight.watch();
+    let _timer = call.wait_timer.start();
+    loop {
+        // Cloned so that the lock is not held while fingerprinting.
+        let current = phase.borrow_and_update().clone();
+        match current {
+            Phase::Running | Phase::FailOpen if !call.matcher().matches(&flight.fingerprint()) => {
+                return Break(SharedOutcome::Mismatch.into());
+            }
+            Phase::Running if matches!(call.mode, ExecutionMode::Enqueue(_)) => {
+                return Break(SharedOutcome::Accepted { newly_queued: false }.into());
+            }
+            Phase::AwaitingPermit | Phase::Claiming | Phase::Running | Phase::FailOpen => {}
+            Phase::Finished(_) => return Continue(Box::new(call)),
+        }
+        if timeout_at(deadline, phase.changed()).await.is_err() {
+            return Break(SharedOutcome::InProgress.into());
+        }
+    }
+}

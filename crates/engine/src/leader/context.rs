@@ -1,0 +1,164 @@
+//! The state and result types that the leader shares with its steps.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use oncekey_core::RecordId;
+use oncekey_core::policy::Policy;
+use oncekey_store::{ExpectedRecord, RecordSnapshot};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout_at};
+use tracing::Span;
+
+use crate::attempt::{Attempt, NotExecuted};
+use crate::call::{CallOutcome, ExecutionResult, Handler, SharedOutcome};
+use crate::claim::ClaimError;
+use crate::node::Node;
+use crate::single_flight::LeaderGuard;
+use crate::stopwatch::Stopwatch;
+
+/// The surroundings of one flight. It holds no request data.
+pub(super) struct Context<A> {
+    pub(super) node: Arc<Node>,
+    pub(super) guard: LeaderGuard<A>,
+    pub(super) policy: Arc<Policy>,
+    pub(super) caller: Caller<A>,
+    /// The parent of the leader's spans. It is never entered, so that it ends with the response.
+    pub(super) span: Span,
+}
+
+impl<A> Context<A> {
+    pub(super) fn id(&self) -> RecordId {
+        self.guard.id
+    }
+
+    /// Makes the oldest waiter the leader's caller. Returns `false` if there is none.
+    pub(super) fn promote_waiter(&mut self) -> bool {
+        self.caller = Caller { reply: self.guard.flight.next_successor(), arrived: Instant::now(), wait_timer: None };
+        self.caller.needs_reply()
+    }
+
+    /// Returns when the caller stops waiting for another call's execution.
+    pub(super) fn wait_deadline(&self) -> Instant {
+        self.caller.arrived + self.policy.timing.wait
+    }
+
+    /// Replies "in progress" and returns `true` if the caller is gone or past its wait deadline.
+    pub(super) fn expire_caller(&mut self) -> bool {
+        let expired = !self.caller.is_listening() || Instant::now() >= self.wait_deadline();
+        if expired {
+            self.caller.send(SharedOutcome::InProgress.into());
+        }
+        expired
+    }
+
+    /// Returns the deadline of an execution that starts now.
+    pub(super) fn execution_deadline(&self) -> Instant {
+        Instant::now() + self.policy.timing.upstream_timeout
+    }
+
+    /// Calls the handler, unless the node is shutting down.
+    pub(super) async fn run_handler(
+        &self,
+        handler: Handler<A>,
+        attempt: Attempt,
+        deadline: Instant,
+    ) -> ExecutionResult<A> {
+        if self.node.abort.is_cancelled() {
+            return ExecutionResult::NotExecuted(NotExecuted::because("the node is shutting down"));
+        }
+        // Call the closure inside the future, because the call itself can panic.
+        self.supervise(deadline, async move { handler(attempt).await }).await.unwrap_or_else(ExecutionResult::Ambiguous)
+    }
+
+    /// Runs application code. A panic, a timeout or a shutdown is returned as a message to log.
+    pub(super) async fn supervise<T>(&self, deadline: Instant, handler: impl Future<Output = T>) -> Result<T, String> {
+        tokio::select! {
+            biased; // Prefer a finished result over cancellation.
+            result = timeout_at(deadline, AssertUnwindSafe(handler).catch_unwind()) => match result {
+                Ok(Ok(result)) => Ok(result),
+                Ok(Err(_)) => Err("the handler panicked".to_owned()),
+                Err(_) => Err("the handler exceeded upstream_timeout".to_owned()),
+            },
+            () = self.node.abort.cancelled() => Err("the node shut down during execution".to_owned()),
+        }
+    }
+}
+
+/// The call that the leader works for: the original one, or a waiter that succeeded it.
+pub(super) struct Caller<A> {
+    /// `None` once the reply is sent.
+    pub(super) reply: Option<oneshot::Sender<CallOutcome<A>>>,
+    /// When the call arrived or became the successor.
+    pub(super) arrived: Instant,
+    /// `None` for a successor, which runs its own timer.
+    pub(super) wait_timer: Option<Arc<Stopwatch>>,
+}
+
+impl<A> Caller<A> {
+    pub(super) fn needs_reply(&self) -> bool {
+        self.reply.is_some()
+    }
+
+    /// Returns whether a reply would still be received.
+    pub(super) fn is_listening(&self) -> bool {
+        self.reply.as_ref().is_some_and(|reply| !reply.is_closed())
+    }
+
+    /// Replies at most once. A closed receiver is fine, because a retry reads the record.
+    pub(super) fn send(&mut self, outcome: CallOutcome<A>) {
+        if let Some(reply) = self.reply.take() {
+            let _ = reply.send(outcome);
+        }
+    }
+}
+
+/// The replies that end a flight.
+pub(super) struct Replies<A> {
+    /// The outcome for the leader's caller. With `None`, the caller is treated like a waiter.
+    pub(super) caller: Option<CallOutcome<A>>,
+    pub(super) waiters: SharedOutcome,
+}
+
+impl<A> From<SharedOutcome> for Replies<A> {
+    fn from(outcome: SharedOutcome) -> Self {
+        Self { caller: None, waiters: outcome }
+    }
+}
+
+/// What the leader does after an attempt to claim and execute.
+pub(super) enum Next<A> {
+    Finish(Replies<A>),
+    /// A record exists. `requested_at` is this node's elapsed time from before it was read.
+    Decide {
+        snapshot: Box<RecordSnapshot>,
+        requested_at: Duration,
+    },
+    /// Nothing was executed, so try again for a waiter, replacing the given record.
+    HandOver(Option<ExpectedRecord>),
+    /// Another open transaction holds the claim.
+    WaitForTransaction,
+    /// The transaction was rolled back after a serialization failure or deadlock.
+    RetryConflict,
+    /// The store failed without revealing anything about the record.
+    TryFailOpen,
+}
+
+impl<A> Next<A> {
+    /// Finishes with the same outcome for all calls.
+    pub(super) fn reply(outcome: SharedOutcome) -> Self {
+        Self::Finish(outcome.into())
+    }
+}
+
+impl<A> From<ClaimError> for Next<A> {
+    fn from(error: ClaimError) -> Self {
+        match error {
+            ClaimError::Unavailable => Self::TryFailOpen,
+            ClaimError::Expired => Self::reply(SharedOutcome::StoreUnavailable),
+            ClaimError::Unreadable => Self::reply(SharedOutcome::Unreadable),
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Runs the handler under a granted claim and records its outcome.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use oncekey_core::policy::{Policy, ResponseClass};
+use oncekey_core::{Event, RecordedResponse, State, Token};
+use oncekey_store::{ExpectedRecord, Outcome, RecordSnapshot, RetrySchedule, WriteResult, fault};
+use tokio::time::timeout;
+use tracing::Instrument as _;
+
+use super::context::{Context, Next, Replies};
+use crate::attempt::Attempt;
+use crate::call::{CallOutcome, ExecutionResult, Handler, SharedOutcome};
+use crate::{backoff, spans};
+
+/// What a finished execution means for the record, the caller and the waiters.
+pub(super) struct Completion<A> {
+    record: Outcome,
+    caller: CallOutcome<A>,
+    waiters: SharedOutcome,
+    /// Reads the rest of a streamed response.
+    rest: Option<BoxFuture<'static, ()>>,
+}
+
+impl<A> Completion<A> {
+    fn new(cx: &Context<A>, result: ExecutionResult<A>) -> Self {
+        let unknown = |reason: &str| {
+            tracing::error!(operation = %cx.id(), reason, "the outcome is unknown");
+            Self::without_response(Event::MarkUnknown, cx.guard.unknown_outcome())
+        };
+        match result {
+            ExecutionResult::Responded { first, response, class } => Self::with_response(cx, first, response, class),
+            ExecutionResult::Streaming { first, response, class, rest } => {
+                Self { rest: Some(rest), ..Self::with_response(cx, first, response, class) }
+            }
+            ExecutionResult::NotExecuted(proof) => {
+                tracing::warn!(operation = %cx.id(), reason = %proof, "nothing was executed");
+                Self::without_response(Event::Fail, SharedOutcome::NotExecuted)
+            }
+            ExecutionResult::Continuing { .. } => unknown("the handler returned `Continuing` twice"),
+            ExecutionResult::Deferred(_) => unknown("the handler deferred its response outside a transaction"),
+            ExecutionResult::Ambiguous(reason) => unknown(&reason),
+        }
+    }
+
+    fn with_response(cx: &Context<A>, first: A, response: RecordedResponse, class: ResponseClass) -> Self {
+        let response = Arc::new(response);
+        let retryable = class == ResponseClass::Failed;
+        let replayed = SharedOutcome::Replayed { response: Arc::clone(&response), waited: true, retryable };
+        let (event, response, waiters) = match class {
+            ResponseClass::Completed | ResponseClass::Declined => (Event::Complete, Some(response), replayed),
+            ResponseClass::Failed => (Event::Fail, Some(response), replayed),
+            ResponseClass::Unknown => (Event::MarkUnknown, None, cx.guard.unknown_outcome()),
+        };
+        Self {
+            record: Outcome { event, response },
+            caller: CallOutcome::Executed { first, class },
+            waiters,
+            rest: None,
+        }
+    }
+
+    fn without_response(event: Event, waiters: SharedOutcome) -> Self {
+        Self { record: Outcome { event, response: None }, caller: waiters.clone().into(), waiters, rest: None }
+    }
+
+    pub(super) fn may_have_run(&self) -> bool {
+        !matches!(self.waiters, SharedOutcome::NotExecuted)
+    }
+
+    /// Returns when to retry a queued operation after attempt `number`, or `None` if it is finished.
+    /// Attempts that never reached the upstream are not counted (protocol rule L6).
+    pub(super) fn retry_schedule(&self, number: u32, policy: &Policy) -> Option<RetrySchedule> {
+        match &self.waiters {
+            SharedOutcome::NotExecuted => Some(RetrySchedule { delay: backoff::unreachable(), attempts: number - 1 }),
+            SharedOutcome::Replayed { response, retryable: true, .. } if number < policy.max_attempts => {
+                Some(RetrySchedule { delay: backoff::after_response(number, response), attempts: number })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the replies for an operation that went back to the queue instead of being recorded.
+    pub(super) fn into_requeued(self) -> Replies<A> {
+        Replies { caller: Some(self.caller), waiters: SharedOutcome::Accepted { newly_queued: false } }
+    }
+}
+
+/// Runs the handler to its end.
+pub(super) async fn run<A>(cx: &mut Context<A>, handler: Handler<A>, attempt: Attempt) -> Completion<A> {
+    let span = spans::execute(&cx.span, cx.id(), &cx.policy.route, attempt.number);
+    let deadline = cx.execution_deadline();
+    let mut result = cx.run_handler(handler, attempt, deadline).instrument(span.clone()).await;
+    if let ExecutionResult::Continuing { first, rest } = result {
+        // The caller gets the early response and fetches the final one from the record later.
+        cx.caller.send(CallOutcome::Started { first });
+        result = cx.supervise(deadline, rest).instrument(span.clone()).await.unwrap_or_else(ExecutionResult::Ambiguous);
+    }
+    spans::on_execute(&span, &result);
+    span.in_scope(|| Completion::new(cx, result))
+}
+
+/// Records the outcome before the reply is sent. After `record_timeout`, replies anyway and keeps
+/// retrying the write (protocol rules E2, D3).
+pub(super) async fn record<A>(cx: &mut Context<A>, token: Token, completion: Completion<A>) -> Next<A> {
+    let Completion { record: mut outcome, caller, mut waiters, rest } = completion;
+    let mut caller = Some(caller);
+    let id = cx.id();
+    let recorder = &cx.node.recorder;
+    let span = spans::record(&cx.span, id, outcome.event);
+    if let Some(reply) = caller.take_if(|_| fault::broken("answer_before_record")) {
+        cx.caller.send(reply);
+    }
+    fault::point("before_record").await;
+    let first_write = timeout(cx.policy.timing.record_timeout, recorder.write(id, token, outcome.clone()));
+    let first_write = first_write.instrument(span.clone()).await;
+    if let Some(rest) = rest {
+        cx.node.spawn_abortable(rest);
+    }
+    let result = if let Ok(result) = first_write {
+        result
+    } else {
+        tracing::warn!(parent: &cx.span, operation = %id, "outcome not recorded within record_timeout; responding anyway");
+        if let Some(reply) = caller.take() {
+            cx.caller.send(reply);
+        }
+        let reservation = recorder.reserve_bytes(&mut outcome);
+        if reservation.stripped {
+            waiters = SharedOutcome::InProgress; // Frees the body. Retries read the record.
+        }
+        recorder.write(id, token, outcome).instrument(span.clone()).await
+    };
+    match result {
+        Some(WriteResult::Written { .. }) => {
+            spans::set_outcome(&span, "written");
+            if matches!(waiters, SharedOutcome::NotExecuted) {
+                return Next::HandOver(Some(ExpectedRecord { token, state: State::Failed, expired: false }));
+            }
+        }
+        Some(WriteResult::Fenced(snapshot)) => {
+            spans::set_error(&span, "fenced");
+            if let Some(outcome) = snapshot.and_then(|snapshot| outcome_after_fencing(cx, *snapshot, token)) {
+                caller = Some(outcome.clone().into());
+                waiters = outcome;
+            } else if matches!(waiters, SharedOutcome::Replayed { .. }) {
+                // This response was not recorded, so it must not be replayed.
+                waiters = SharedOutcome::InProgress;
+            }
+        }
+        None => {
+            spans::set_error(&span, "given_up");
+            waiters = cx.guard.unknown_outcome();
+        }
+    }
+    Next::Finish(Replies { caller, waiters })
+}
+
+/// Returns the outcome of a record that an operator, a probe or another execution has taken over.
+///
+/// Returns `None` if the record belongs to a different request or still has this token. The
+/// execution's own result applies then.
+fn outcome_after_fencing<A>(cx: &Context<A>, snapshot: RecordSnapshot, token: Token) -> Option<SharedOutcome> {
+    if snapshot.record.token != token && snapshot.is_encrypted() {
+        return Some(SharedOutcome::Unreadable);
+    }
+    let RecordSnapshot { record, response, .. } = snapshot;
+    if record.token == token || record.fingerprint != cx.guard.flight.fingerprint() {
+        return None;
+    }
+    let recorded = |retryable| move |response| SharedOutcome::Replayed { response, waited: true, retryable };
+    match record.state {
+        State::Completed => response.map(recorded(false)),
+        State::Processing => Some(SharedOutcome::InProgress),
+        State::Failed => Some(response.map_or(SharedOutcome::InProgress, recorded(true))),
+        State::Unknown => Some(SharedOutcome::Unknown { recoverable: cx.policy.can_recover(record.attempts) }),
+    }
+}

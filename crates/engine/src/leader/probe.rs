@@ -1,0 +1,99 @@
+//! Resolves unknown outcomes by probing the upstream (protocol rule E7).
+//!
+//! The probe runs without a claim. Claiming first would fence off an owner that may still record
+//! the real outcome, and would reset the send time on every probe. The result is written with
+//! compare-and-set:
+//!
+//! - If the operation took effect, [`Store::resolve`](oncekey_store::Store::resolve) completes the
+//!   record only if it is still unknown. The new token fences off later writes.
+//! - If the operation is absent, a claim replaces the record only if its token and state are
+//!   unchanged. One node therefore executes, and an outcome recorded in the meantime wins. The
+//!   previous owner is fenced off and checks its claim before it sends anything.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+
+use oncekey_core::RecordedResponse;
+use oncekey_store::{ExpectedRecord, Resolution, ResolveResult, StoreError, fault};
+use tokio::time::timeout;
+
+use super::context::Context;
+use crate::call::{Call, ProbeResult, SharedOutcome};
+use crate::random;
+
+/// Probes the upstream and records the outcome if the operation took effect. `may_execute` is
+/// whether a "not found" result can be trusted.
+///
+/// Breaks with the outcome for all calls, or continues with the record that the next claim replaces.
+pub(super) async fn run<A>(
+    cx: &Context<A>,
+    call: &Call<A>,
+    expected: ExpectedRecord,
+    may_execute: bool,
+) -> ControlFlow<SharedOutcome, Option<ExpectedRecord>> {
+    let id = cx.id();
+    let unknown = Break(SharedOutcome::Unknown { recoverable: true });
+    let Some(probe) = &call.probe else {
+        tracing::warn!(parent: &cx.span, operation = %id, "the route uses the probe policy but has no probe");
+        return Break(SharedOutcome::Unknown { recoverable: false });
+    };
+    fault::point("before_probe").await;
+    let pending = probe.call(call.identity.clone());
+    let Some(result) = cx.node.abort.run_until_cancelled(pending).await else { return unknown };
+    fault::point("after_probe").await;
+    match result {
+        ProbeResult::Completed(response) => record_response(cx, response).await,
+        ProbeResult::Absent if may_execute || fault::broken("probe_early") => {
+            tracing::info!(parent: &cx.span, operation = %id, "probe found no operation; executing again");
+            Continue(Some(expected))
+        }
+        ProbeResult::Absent => {
+            tracing::info!(parent: &cx.span, operation = %id, "probe found no operation, but the policy does not allow another attempt now");
+            unknown
+        }
+        ProbeResult::Inconclusive(reason) => {
+            tracing::warn!(parent: &cx.span, operation = %id, reason, "probe was inconclusive");
+            unknown
+        }
+    }
+}
+
+/// An ambiguous write is retried once with the same token, which makes it idempotent.
+async fn record_response<A>(
+    cx: &Context<A>,
+    response: Arc<RecordedResponse>,
+) -> ControlFlow<SharedOutcome, Option<ExpectedRecord>> {
+    let id = cx.id();
+    let token = random::token();
+    for _ in 0..2 {
+        let resolution = Resolution::Completed { response: Arc::clone(&response), token };
+        match timeout(cx.node.settings.store_timeout, cx.node.store.resolve(id, resolution)).await {
+            Ok(Ok(ResolveResult::Done)) => {
+                tracing::info!(parent: &cx.span, operation = %id, "recorded outcome from probe");
+                fault::point("before_reply").await;
+                return Break(SharedOutcome::Replayed { response, waited: false, retryable: false });
+            }
+            // The record changed during the probe. The next claim reads it again.
+            Ok(Ok(ResolveResult::NotUnknown(_))) => return Continue(None),
+            // The record is gone or has expired by a clock that this node may not trust.
+            // Retrying would not help.
+            Ok(Ok(ResolveResult::NotFound)) => {
+                return Break(SharedOutcome::Unknown { recoverable: true });
+            }
+            Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
+                tracing::warn!(parent: &cx.span, operation = %id, %error, "probe outcome may not have been recorded");
+            }
+            Ok(Err(StoreError::Corrupt(error))) => {
+                tracing::error!(parent: &cx.span, operation = %id, %error, "cannot read record");
+                return Break(SharedOutcome::Unreadable);
+            }
+            Ok(Err(error)) => {
+                tracing::warn!(parent: &cx.span, operation = %id, %error, "cannot record probe outcome");
+                break;
+            }
+            Err(_) => break,
+        }
+    }
+    // The next retry probes again.
+    Break(SharedOutcome::StoreUnavailable)
+}
