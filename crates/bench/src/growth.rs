@@ -4,25 +4,24 @@
 //! phase alternates executions and sweeps, then reports table statistics.
 
 use std::fmt::Write as _;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_testkit::{PostgresServer, Process, Release};
+use oncekey_testkit::{PostgresServer, Release};
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
-use super::gateway::{start_gateway, start_plain};
-use super::load::{Clients, Keys};
-use super::postgres::{DbClient, SETTINGS, per};
-use super::report::{Outcome, command_line, cpus};
 use crate::Result;
+use crate::load::{CACHE_EXPIRY, Clients, Keys, SEND_ALL_TIMEOUT, send_all};
+use crate::postgres::{DbClient, SETTINGS};
+use crate::report::{Report, cpus};
+use crate::server::Server;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Config {
+pub(crate) struct Config {
     from: u64,
     up_to: u64,
     /// How long claims are measured at each size.
@@ -33,13 +32,13 @@ pub(super) struct Config {
 }
 
 impl Config {
-    pub(super) const fn up_to(self, up_to: u64) -> Self {
+    pub(crate) const fn up_to(self, up_to: u64) -> Self {
         Self { up_to, ..self }
     }
 }
 
 /// The configuration for real measurements.
-pub(super) const FULL: Config = Config {
+pub(crate) const FULL: Config = Config {
     from: 10_000,
     up_to: 10_000_000,
     duration: Duration::from_secs(10),
@@ -48,7 +47,7 @@ pub(super) const FULL: Config = Config {
 };
 
 /// The configuration for a smoke test.
-pub(super) const QUICK: Config = Config {
+pub(crate) const QUICK: Config = Config {
     from: 1000,
     up_to: 10_000,
     duration: Duration::from_secs(1),
@@ -57,9 +56,6 @@ pub(super) const QUICK: Config = Config {
 };
 
 const CLIENTS: usize = 32;
-const PRELOAD_TIMEOUT: Duration = Duration::from_mins(5);
-/// Slightly longer than the gateway's `cache_for`.
-const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
 
 /// Inserts `$1` realistic completed records with random IDs.
 const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, token, owner, claim_no, \
@@ -93,19 +89,18 @@ struct Cost {
 struct Harness<'a> {
     program: &'a Path,
     server: PostgresServer,
-    database: String,
+    url: String,
     db: DbClient,
     /// For filling the table on two connections at once.
     second_db: DbClient,
-    gateway: (Process, SocketAddr),
-    _upstream: Process,
+    gateway: Server,
+    _upstream: Server,
 }
 
 /// Runs the benchmark against a build of the gateway.
-pub(super) async fn run(program: &Path, config: &Config) -> Result<Outcome> {
+pub(crate) async fn run(program: &Path, config: &Config) -> Result<Report> {
     let harness = Harness::start(program).await?;
-    let keys = Arc::new(Keys::cold_once(config.sample_size));
-    Clients::connect(harness.gateway.1, CLIENTS, false).await?.drive(&keys, PRELOAD_TIMEOUT).await?;
+    send_all(harness.gateway.address, Keys::cold_once(config.sample_size)).await?;
     let mut sizes = Vec::new();
     let mut records = config.from;
     while records <= config.up_to {
@@ -121,13 +116,13 @@ pub(super) async fn run(program: &Path, config: &Config) -> Result<Outcome> {
 impl<'a> Harness<'a> {
     async fn start(program: &'a Path) -> Result<Self> {
         let settings = format!("{SETTINGS}shared_buffers = 1GB\nmax_wal_size = 8GB\n");
-        let server = spawn_blocking(move || PostgresServer::start_with(Release::V15, &settings, &[])).await??;
-        let database = server.database().await?;
-        let (upstream, address) = start_plain(Command::new(std::env::current_exe()?).arg("plain-upstream")).await?;
-        let gateway = start_gateway(program, address, &server.url(&database)).await?;
-        let db = DbClient::connect(&server, &database).await?;
-        let second_db = DbClient::connect(&server, &database).await?;
-        Ok(Self { program, server, database, db, second_db, gateway, _upstream: upstream })
+        let server = PostgresServer::start_with(Release::V15, &settings, &[])?;
+        let url = server.url(&server.database().await?);
+        let upstream = Server::upstream().await?;
+        let gateway = Server::gateway(program, upstream.address, &url, &[]).await?;
+        let db = DbClient::connect(&url).await?;
+        let second_db = DbClient::connect(&url).await?;
+        Ok(Self { program, server, url, db, second_db, gateway, _upstream: upstream })
     }
 
     /// Grows the table to `records` rows, in batches to keep transactions short.
@@ -146,7 +141,7 @@ impl<'a> Harness<'a> {
     }
 
     fn cpu(&self) -> Result<Duration> {
-        Ok(self.gateway.0.cpu_time()? + self.server.cpu_time()?)
+        Ok(self.gateway.process.cpu_time()? + self.server.cpu_time()?)
     }
 
     async fn measure(&self, records: u64, config: &Config) -> Result<SizeResult> {
@@ -159,13 +154,13 @@ impl<'a> Harness<'a> {
         let (claim, requests) = self.drive(Keys::fresh(format!("size-{records}")), false, config.duration).await?;
         let wal_per_claim = per(self.db.query_i64(wal).await? - before, requests);
         tokio::time::sleep(CACHE_EXPIRY).await;
-        let (replay, _) = self.drive(Keys::cold_once(config.sample_size), true, PRELOAD_TIMEOUT).await?;
+        let (replay, _) = self.drive(Keys::cold_once(config.sample_size), true, SEND_ALL_TIMEOUT).await?;
         let sweep = self.sweep(config).await?;
         Ok(SizeResult { records, claim, replay, sweep, wal_per_claim, table_per_record, indexes_per_record })
     }
 
     async fn drive(&self, keys: Keys, replayed: bool, duration: Duration) -> Result<(Cost, u64)> {
-        let mut clients = Clients::connect(self.gateway.1, CLIENTS, replayed).await?;
+        let mut clients = Clients::connect(self.gateway.address, CLIENTS, replayed).await?;
         let before = self.cpu()?;
         let measured = clients.drive(&Arc::new(keys), duration).await?;
         let cpu = self.cpu()?.saturating_sub(before);
@@ -179,13 +174,15 @@ impl<'a> Harness<'a> {
                       (SELECT claim_no FROM idempotency_keys WHERE account_id = 'filler' ORDER BY claim_no DESC LIMIT $1)";
         let expired = self.db.client.execute(expire, &[&i64::try_from(config.sample_size)?]).await?;
         let mut command = Command::new(self.program);
-        command.args(["sweep", "--store", &self.server.url(&self.database)]);
-        let (before, started) = (self.server.cpu_time()?, Instant::now());
+        command.args(["sweep", "--store", &self.url]);
+        let before = self.server.cpu_time()?;
+        let started = Instant::now();
         let output = spawn_blocking(move || command.output()).await??;
         if !output.status.success() {
             return Err(format!("sweep: {}", String::from_utf8_lossy(&output.stderr)).into());
         }
-        let (elapsed, cpu) = (started.elapsed(), self.server.cpu_time()?.saturating_sub(before));
+        let elapsed = started.elapsed();
+        let cpu = self.server.cpu_time()?.saturating_sub(before);
         let per_record =
             |time: Duration| Ok::<_, std::num::TryFromIntError>(per(i64::try_from(time.as_micros())?, expired));
         Ok(Cost { cpu: per_record(cpu)?, p50: per_record(elapsed)? })
@@ -217,14 +214,12 @@ impl<'a> Harness<'a> {
     }
 }
 
-fn report(sizes: &[SizeResult], churn: &Value) -> Outcome {
+fn report(sizes: &[SizeResult], churn: &Value) -> Report {
     let mut text = format!(
-        "`{}`: PostgreSQL 15, fsync on, shared_buffers 1 GB, {CLIENTS} clients, {} shared CPUs. CPU time is \
+        "PostgreSQL 15, fsync on, shared_buffers 1 GB, {CLIENTS} clients, {} shared CPUs. CPU time is \
          per request (gateway and server) or per swept record (server only). WAL covers a claim and its \
-         outcome, including full-page images after a checkpoint.{}\n\n",
-        command_line(),
+         outcome, including full-page images after a checkpoint.\n\n",
         cpus(),
-        if cfg!(debug_assertions) { " **Debug build: these results are not meaningful.**" } else { "" },
     );
     text.push_str("| records | claim CPU µs | p50 ms | replay CPU µs | p50 ms | sweep CPU µs | µs | WAL B/claim | table B | indexes B |\n");
     text.push_str("|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|\n");
@@ -252,9 +247,10 @@ fn report(sizes: &[SizeResult], churn: &Value) -> Outcome {
                 "table_bytes_per_record": size.table_per_record, "index_bytes_per_record": size.indexes_per_record })
         })
         .collect();
-    Outcome {
-        json: json!({ "benchmark": "growth", "command": command_line(), "release_build": !cfg!(debug_assertions),
-            "results": results, "churn": churn }),
-        markdown: text,
-    }
+    Report::new("growth", json!({ "results": results, "churn": churn }), &text)
+}
+
+#[expect(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
+fn per(total: i64, count: u64) -> f64 {
+    total as f64 / count as f64
 }

@@ -16,8 +16,14 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::plain::ORDER;
 use crate::Result;
+use crate::plain::ORDER;
+
+/// Slightly longer than the gateway's `cache_for`, so that older records come from the store.
+pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
+
+/// The time limit for sending a finite set of keys.
+pub(crate) const SEND_ALL_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// The order that every request places.
 const REQUEST: &[u8] =
@@ -25,7 +31,7 @@ const REQUEST: &[u8] =
 
 /// Which keys the requests carry.
 #[derive(Debug)]
-pub(super) struct Keys {
+pub(crate) struct Keys {
     kind: Kind,
     used: AtomicU64,
 }
@@ -39,27 +45,27 @@ enum Kind {
 }
 
 impl Keys {
-    pub(super) fn none() -> Self {
+    pub(crate) fn none() -> Self {
         Self::new(Kind::None)
     }
 
     /// Uses a new key for each request. `name` must be unique within the run.
-    pub(super) fn fresh(name: String) -> Self {
+    pub(crate) fn fresh(name: String) -> Self {
         Self::new(Kind::Fresh(name))
     }
 
     /// Cycles through the hot keys.
-    pub(super) fn hot(count: u64) -> Self {
+    pub(crate) fn hot(count: u64) -> Self {
         Self::new(Kind::Cycle(count))
     }
 
     /// Uses each hot key once, then stops.
-    pub(super) fn hot_once(count: u64) -> Self {
+    pub(crate) fn hot_once(count: u64) -> Self {
         Self::new(Kind::Once("hot", count))
     }
 
     /// Uses each cold key once, then stops.
-    pub(super) fn cold_once(count: u64) -> Self {
+    pub(crate) fn cold_once(count: u64) -> Self {
         Self::new(Kind::Once("old", count))
     }
 
@@ -88,7 +94,7 @@ impl Keys {
 
 /// Connected clients.
 #[derive(Debug)]
-pub(super) struct Clients {
+pub(crate) struct Clients {
     senders: Vec<SendRequest<Full<Bytes>>>,
     /// Whether every response must be a replay. If false, none may be.
     expect_replay: bool,
@@ -96,16 +102,17 @@ pub(super) struct Clients {
 }
 
 #[derive(Debug)]
-pub(super) struct Measurement {
-    pub(super) requests: u64,
-    pub(super) elapsed: Duration,
+pub(crate) struct Measurement {
+    pub(crate) requests: u64,
+    pub(crate) elapsed: Duration,
     /// Microseconds from sending a request to the end of its response.
-    pub(super) latency: Histogram<u64>,
+    pub(crate) latency: Histogram<u64>,
 }
 
 impl Clients {
-    pub(super) async fn connect(address: SocketAddr, count: usize, expect_replay: bool) -> Result<Self> {
-        let (mut senders, mut drivers) = (Vec::new(), JoinSet::new());
+    pub(crate) async fn connect(address: SocketAddr, count: usize, expect_replay: bool) -> Result<Self> {
+        let mut senders = Vec::new();
+        let mut drivers = JoinSet::new();
         for _ in 0..count {
             let stream = TcpStream::connect(address).await?;
             stream.set_nodelay(true)?;
@@ -117,7 +124,7 @@ impl Clients {
     }
 
     /// Sends requests for `duration` or until the keys are exhausted. Fails on an unexpected response.
-    pub(super) async fn drive(&mut self, keys: &Arc<Keys>, duration: Duration) -> Result<Measurement> {
+    pub(crate) async fn drive(&mut self, keys: &Arc<Keys>, duration: Duration) -> Result<Measurement> {
         let start = Instant::now();
         let mut running = JoinSet::new();
         for sender in self.senders.drain(..) {
@@ -131,6 +138,11 @@ impl Clients {
         }
         Ok(Measurement { requests: latency.len(), elapsed: start.elapsed(), latency })
     }
+}
+
+/// Executes each of a finite set of keys, so that they can be replayed.
+pub(crate) async fn send_all(address: SocketAddr, keys: Keys) -> Result {
+    Clients::connect(address, 32, false).await?.drive(&Arc::new(keys), SEND_ALL_TIMEOUT).await.map(drop)
 }
 
 async fn drive_one(

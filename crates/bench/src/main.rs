@@ -6,6 +6,7 @@
 
 #![allow(clippy::print_stdout, reason = "results are printed to stdout")]
 
+mod compare;
 mod gateway;
 mod growth;
 mod load;
@@ -15,6 +16,7 @@ mod plain;
 mod postgres;
 mod redis;
 mod report;
+mod server;
 mod transactions;
 mod workspace;
 
@@ -24,16 +26,17 @@ use std::process::ExitCode;
 
 use clap::{Parser, ValueEnum as _};
 
-use self::report::Outcome;
+use self::report::Report;
 
-type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+type Error = Box<dyn std::error::Error + Send + Sync>;
+type Result<T = ()> = std::result::Result<T, Error>;
 
 /// Runs the benchmarks and writes the results to target/bench/.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", disable_help_subcommand = true)]
 struct Arguments {
     #[command(subcommand)]
-    server: Option<Server>,
+    baseline: Option<Baseline>,
     /// The benchmark to run. Defaults to all except `growth`.
     name: Option<Name>,
     /// Run briefly with debug builds to check that the benchmark works. The results are not meaningful.
@@ -66,7 +69,7 @@ enum Name {
 
 /// Servers that a benchmark starts as child processes.
 #[derive(Debug, clap::Subcommand)]
-enum Server {
+enum Baseline {
     /// The reverse proxy that the gateway is compared with.
     #[command(hide = true)]
     PlainProxy {
@@ -81,10 +84,10 @@ enum Server {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let result = match &arguments.server {
-        Some(Server::PlainProxy { upstream, naive: None }) => plain::proxy(*upstream),
-        Some(Server::PlainProxy { upstream, naive: Some(store) }) => naive::proxy(*upstream, store),
-        Some(Server::PlainUpstream) => plain::upstream(),
+    let result = match &arguments.baseline {
+        Some(Baseline::PlainProxy { upstream, naive: None }) => plain::proxy(*upstream),
+        Some(Baseline::PlainProxy { upstream, naive: Some(store) }) => naive::proxy(*upstream, store),
+        Some(Baseline::PlainUpstream) => plain::upstream(),
         None => run(&arguments),
     };
     if let Err(error) = result {
@@ -106,27 +109,22 @@ fn run(arguments: &Arguments) -> Result {
         None if matches!(names[..], [Name::Transactions]) => PathBuf::new(),
         None => workspace::build(&["--package", "oncekey-cli"], !arguments.quick)?.join("oncekey"),
     };
-    let outcomes: Result<Vec<_>> = names.into_iter().map(|name| measure(name, &gateway, arguments)).collect();
-    report::write(&outcomes?)
+    let reports: Result<Vec<_>> =
+        names.into_iter().map(|name| runtime()?.block_on(measure(name, &gateway, arguments))).collect();
+    report::write(&reports?)
 }
 
-fn measure(name: Name, gateway: &Path, arguments: &Arguments) -> Result<Outcome> {
-    let (runtime, quick) = (runtime()?, arguments.quick);
+async fn measure(name: Name, gateway: &Path, arguments: &Arguments) -> Result<Report> {
+    let Arguments { quick, up_to, .. } = *arguments;
     match name {
-        Name::Gateway => runtime.block_on(gateway::run(gateway, if quick { &gateway::QUICK } else { &gateway::FULL })),
-        Name::Memory => runtime.block_on(memory::run(gateway, if quick { &memory::QUICK } else { &memory::FULL })),
-        Name::Postgres => {
-            runtime.block_on(postgres::run(gateway, if quick { &postgres::QUICK } else { &postgres::FULL }))
-        }
-        Name::Redis => runtime.block_on(redis::run(gateway, if quick { &postgres::QUICK } else { &postgres::FULL })),
+        Name::Gateway => gateway::run(gateway, if quick { gateway::QUICK } else { gateway::FULL }).await,
+        Name::Memory => memory::run(gateway, if quick { &memory::QUICK } else { &memory::FULL }).await,
+        Name::Postgres => postgres::run(gateway, if quick { compare::QUICK } else { compare::FULL }).await,
+        Name::Redis => redis::run(gateway, if quick { compare::QUICK } else { compare::FULL }).await,
         Name::Transactions => {
-            let config = if quick { &transactions::QUICK } else { &transactions::FULL };
-            runtime.block_on(transactions::run(config, !quick))
+            transactions::run(if quick { transactions::QUICK } else { transactions::FULL }, !quick).await
         }
-        Name::Growth => {
-            let config = if quick { growth::QUICK } else { growth::FULL.up_to(arguments.up_to) };
-            runtime.block_on(growth::run(gateway, &config))
-        }
+        Name::Growth => growth::run(gateway, &if quick { growth::QUICK } else { growth::FULL.up_to(up_to) }).await,
     }
 }
 

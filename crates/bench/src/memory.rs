@@ -11,28 +11,28 @@ use http::{Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
-use oncekey_testkit::{CountingUpstream, MemoryUsage, TempDir, raise_open_files};
+use oncekey_testkit::{CountingUpstream, MemoryUsage, raise_open_files};
 use serde_json::json;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::gateway::start_gateway;
-use super::report::{Outcome, command_line};
+use crate::report::Report;
+use crate::server::Server;
 use crate::{Result, workspace};
 
 #[derive(Debug)]
-pub(super) struct Config {
+pub(crate) struct Config {
     clients: usize,
     idle_time: Duration,
 }
 
 /// The configuration for real measurements.
-pub(super) const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10) };
+pub(crate) const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10) };
 
 /// The configuration for a smoke test.
-pub(super) const QUICK: Config = Config { clients: 200, idle_time: Duration::from_millis(500) };
+pub(crate) const QUICK: Config = Config { clients: 200, idle_time: Duration::from_millis(500) };
 
 const MIB: u64 = 1024 * 1024;
 
@@ -68,14 +68,12 @@ struct Measurement {
 }
 
 /// Runs the benchmark. Fails if a memory limit is exceeded or an order is not executed exactly once.
-pub(super) async fn run(program: &Path, config: &Config) -> Result<Outcome> {
+pub(crate) async fn run(program: &Path, config: &Config) -> Result<Report> {
     raise_open_files()?;
     let upstream = CountingUpstream::start().await;
-    let dir = workspace::target("bench");
-    std::fs::create_dir_all(&dir)?;
-    let store = TempDir::new_in(dir)?;
+    let store = workspace::data_dir()?;
     let store_url = format!("sqlite:{}", store.path().join("memory.db").display());
-    let (gateway, address) = start_gateway(program, upstream.address(), &store_url).await?;
+    let Server { process: gateway, address } = Server::gateway(program, upstream.address(), &store_url, &[]).await?;
     tokio::time::sleep(config.idle_time).await;
     let idle = gateway.memory()?;
 
@@ -175,17 +173,16 @@ async fn place_order(address: SocketAddr, number: usize, connection: Connection)
     Err(format!("{} did not succeed after {MAX_RETRIES} attempts", key(number)).into())
 }
 
-fn check_and_report(config: &Config, measured: &Measurement) -> Result<Outcome> {
+fn check_and_report(config: &Config, measured: &Measurement) -> Result<Report> {
     let Measurement { idle, loaded, retries: Retries { deferred, broken }, elapsed } = measured;
     let connections = PER_CONNECTION_LIMIT * config.clients as u64;
     let limit = IDLE_LIMIT + MAX_BUFFERED + connections;
     let megabytes = |bytes: u64| format!("{}.{} MB", bytes / 1_000_000, bytes / 100_000 % 10);
     let markdown = format!(
-        "`{}`: resident memory of the gateway, {} s after startup and at its peak with {} clients at once, each with a \
+        "Resident memory of the gateway, {} s after startup and at its peak with {} clients at once, each with a \
          body of 1 MiB and a unique key.\n\n\
          | | resident | limit |\n|---|---:|---:|\n| idle | {} | {} |\n| peak under load | {} | {} |\n\n\
          All {} orders executed once, in {:.0} s; {deferred} responses asked for a retry, {broken} connections broke.\n",
-        command_line(),
         config.idle_time.as_secs(),
         config.clients,
         megabytes(idle.resident),
@@ -200,10 +197,9 @@ fn check_and_report(config: &Config, measured: &Measurement) -> Result<Outcome> 
         return Err(format!("memory limit exceeded:\n{markdown}").into());
     }
     let json = json!({
-        "benchmark": "memory", "command": command_line(), "release_build": !cfg!(debug_assertions),
         "clients": config.clients, "resting_bytes": idle.resident, "resting_bound": IDLE_LIMIT,
         "peak_bytes": loaded.peak, "peak_bound": limit, "seconds": elapsed.as_secs_f64(), "put_off": deferred,
         "broken_connections": broken,
     });
-    Ok(Outcome { json, markdown })
+    Ok(Report::new("memory", json, &markdown))
 }

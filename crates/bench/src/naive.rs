@@ -7,6 +7,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::uri::Authority;
 use http::{HeaderName, Request, Response};
 use http_body_util::{BodyExt, Full};
@@ -15,18 +16,18 @@ use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinSet;
 use tokio_postgres::{Client, NoTls, Statement};
 
-use super::plain::{Error, forward, pool, serve};
 use crate::Result;
+use crate::plain::{Pool, forward, pool, serve};
 
-pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS naive_keys (
+pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS naive_keys (
     id BIGSERIAL PRIMARY KEY, account_id TEXT NOT NULL, idempotency_key TEXT NOT NULL, request_hash TEXT NOT NULL,
     status TEXT NOT NULL, response_status INTEGER, response_body BYTEA, created_at TIMESTAMPTZ NOT NULL DEFAULT now(),
     expires_at TIMESTAMPTZ NOT NULL DEFAULT now() + interval '48 hours', UNIQUE (account_id, idempotency_key));
     CREATE INDEX IF NOT EXISTS naive_keys_expires_at ON naive_keys (expires_at)";
 
-pub(super) const INSERT: &str = "INSERT INTO naive_keys (account_id, idempotency_key, request_hash, status) \
+pub(crate) const INSERT: &str = "INSERT INTO naive_keys (account_id, idempotency_key, request_hash, status) \
     VALUES ($1, $2, repeat('a', 64), 'processing') ON CONFLICT DO NOTHING";
-pub(super) const UPDATE: &str = "UPDATE naive_keys SET status = 'completed', response_status = $3, response_body = $4 \
+pub(crate) const UPDATE: &str = "UPDATE naive_keys SET status = 'completed', response_status = $3, response_body = $4 \
     WHERE account_id = $1 AND idempotency_key = $2";
 
 /// More connections do not help on two cores.
@@ -46,18 +47,18 @@ struct Connections {
 }
 
 impl Connections {
-    async fn take(&self) -> std::result::Result<PreparedConnection, Error> {
+    async fn take(&self) -> Result<PreparedConnection> {
         self.free.lock().await.recv().await.ok_or_else(|| "no connections".into())
     }
 
-    async fn insert(&self, account: &str, key: &str) -> std::result::Result<(), Error> {
+    async fn insert(&self, account: &str, key: &str) -> Result {
         let connection = self.take().await?;
         let inserted = connection.client.execute(&connection.insert, &[&account, &key]).await?;
         self.release.send(connection).await?;
         if inserted == 1 { Ok(()) } else { Err("the key already exists".into()) }
     }
 
-    async fn update(&self, account: &str, key: &str, status: u16, body: &[u8]) -> std::result::Result<(), Error> {
+    async fn update(&self, account: &str, key: &str, status: u16, body: &[u8]) -> Result {
         let connection = self.take().await?;
         let status = i32::from(status);
         connection.client.execute(&connection.update, &[&account, &key, &status, &body]).await?;
@@ -78,22 +79,21 @@ pub(crate) fn proxy(upstream: SocketAddr, store: &str) -> Result {
             let (insert, update) = (client.prepare(INSERT).await?, client.prepare(UPDATE).await?);
             release.send(PreparedConnection { client, insert, update }).await?;
         }
-        let (pool, connections) = (pool(), Connections { release, free: Arc::new(Mutex::new(free)) });
+        let pool = pool();
+        let connections = Connections { release, free: Arc::new(Mutex::new(free)) };
         serve(move |request| handle(connections.clone(), pool.clone(), authority.clone(), request)).await
     })
 }
 
-type Pool = hyper_util::client::legacy::Client<hyper_util::client::legacy::connect::HttpConnector, Full<bytes::Bytes>>;
-
 async fn handle(
     connections: Connections,
-    pool: Pool,
+    pool: Pool<Full<Bytes>>,
     authority: Authority,
     request: Request<Incoming>,
-) -> std::result::Result<Response<Full<bytes::Bytes>>, Error> {
+) -> Result<Response<Full<Bytes>>> {
     let (head, body) = request.into_parts();
     let body = body.collect().await?.to_bytes();
-    let header = |name: &'static str| -> std::result::Result<String, Error> {
+    let header = |name: &'static str| -> Result<String> {
         let value = head.headers.get(HeaderName::from_static(name)).ok_or("missing key or account header")?;
         Ok(value.to_str()?.to_owned())
     };

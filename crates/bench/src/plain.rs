@@ -16,16 +16,15 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use crate::Result;
+use crate::{Error, Result};
 
 /// The prefix of the readiness line, which ends with the address.
-pub(super) const READY: &str = "listening on ";
+pub(crate) const READY: &str = "listening on ";
 
 /// The upstream's response body: a realistic order of about 200 bytes.
-pub(super) const ORDER: &[u8] = br#"{"order_id":"9f1c2d3e-4b5a-6978-8796-a5b4c3d2e1f0","account_id":"bench","amount":1200,"currency":"EUR","items":[{"sku":"tea-green-100","qty":2},{"sku":"cup-white","qty":1}],"status":"created"}"#;
+pub(crate) const ORDER: &[u8] = br#"{"order_id":"9f1c2d3e-4b5a-6978-8796-a5b4c3d2e1f0","account_id":"bench","amount":1200,"currency":"EUR","items":[{"sku":"tea-green-100","qty":2},{"sku":"cup-white","qty":1}],"status":"created"}"#;
 
-type Pool<B> = Client<HttpConnector, B>;
-pub(super) type Error = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type Pool<B> = Client<HttpConnector, B>;
 
 /// Runs the upstream until it is killed.
 pub(crate) fn upstream() -> Result {
@@ -42,13 +41,13 @@ pub(crate) fn proxy(upstream: SocketAddr) -> Result {
 }
 
 /// Pooled connections to an upstream.
-pub(super) fn pool<B: Body<Data: Send> + Send>() -> Pool<B> {
+pub(crate) fn pool<B: Body<Data: Send> + Send>() -> Pool<B> {
     let mut connector = HttpConnector::new();
     connector.set_nodelay(true);
     Client::builder(TokioExecutor::new()).build(connector)
 }
 
-async fn create_order(request: Request<Incoming>) -> std::result::Result<Response<Full<Bytes>>, Error> {
+async fn create_order(request: Request<Incoming>) -> Result<Response<Full<Bytes>>> {
     // The body is read, as any application would.
     request.into_body().collect().await?;
     let mut response = Response::new(Full::new(Bytes::from_static(ORDER)));
@@ -57,11 +56,11 @@ async fn create_order(request: Request<Incoming>) -> std::result::Result<Respons
     Ok(response)
 }
 
-pub(super) async fn forward<B>(
+pub(crate) async fn forward<B>(
     pool: Pool<B>,
     authority: Authority,
     mut request: Request<B>,
-) -> std::result::Result<Response<Incoming>, Error>
+) -> Result<Response<Incoming>>
 where
     B: Body<Data: Send, Error: Into<Error>> + Send + Unpin + 'static,
 {
@@ -75,10 +74,10 @@ where
 }
 
 /// Serves HTTP/1.1 on a free loopback port until killed. Prints the address to stdout.
-pub(super) async fn serve<A, F, B>(handler: A) -> Result
+pub(crate) async fn serve<A, F, B>(handler: A) -> Result
 where
     A: Fn(Request<Incoming>) -> F + Clone + Send + 'static,
-    F: Future<Output = std::result::Result<Response<B>, Error>> + Send + 'static,
+    F: Future<Output = Result<Response<B>>> + Send + 'static,
     B: Body<Data = Bytes, Error: Into<Error>> + Send + 'static,
 {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;

@@ -3,15 +3,24 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use oncekey_testkit::TempDir;
+
 use crate::Result;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in crates/bench")
 }
 
-/// Returns a path inside the workspace's `target` directory.
-pub(crate) fn target(path: &str) -> PathBuf {
-    root().join("target").join(path)
+/// Creates and returns `target/bench`.
+pub(crate) fn output_dir() -> Result<PathBuf> {
+    let dir = root().join("target/bench");
+    std::fs::create_dir_all(&dir)?;
+    Ok(dir)
+}
+
+/// Creates a directory on the workspace's disk. The system's temporary directory is often in memory.
+pub(crate) fn data_dir() -> Result<TempDir> {
+    Ok(TempDir::new_in(output_dir()?)?)
 }
 
 /// Runs `cargo build` with the `dist` or the `dev` profile and returns the output directory.

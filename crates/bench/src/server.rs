@@ -1,0 +1,56 @@
+//! Starts the processes that a benchmark sends requests to.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+
+use oncekey_testkit::{Process, free_address};
+
+use crate::Result;
+use crate::plain::READY;
+
+/// A running HTTP server. Killed on drop.
+pub(crate) struct Server {
+    pub(crate) process: Process,
+    pub(crate) address: SocketAddr,
+}
+
+impl Server {
+    /// Starts a program that prints [`READY`] and its address.
+    pub(crate) async fn start(command: &mut Command) -> Result<Self> {
+        let process = Process::start(command)?;
+        let address = process.stdout().wait_for(READY).await?.trim_start_matches(READY).parse()?;
+        Ok(Self { process, address })
+    }
+
+    pub(crate) async fn upstream() -> Result<Self> {
+        Self::start(Command::new(std::env::current_exe()?).arg("plain-upstream")).await
+    }
+
+    pub(crate) async fn plain_proxy(upstream: SocketAddr, options: &[&str]) -> Result<Self> {
+        let mut command = Command::new(std::env::current_exe()?);
+        Self::start(command.args(["plain-proxy", &upstream.to_string()]).args(options)).await
+    }
+
+    /// Starts the gateway with default settings, except for those in `env`.
+    pub(crate) async fn gateway(
+        program: &Path,
+        upstream: SocketAddr,
+        store: &str,
+        env: &[(&str, &str)],
+    ) -> Result<Self> {
+        let (address, admin) = (free_address()?, free_address()?);
+        let mut command = Command::new(program);
+        command.args(["serve", "--upstream", &format!("http://{upstream}"), "--store", store]);
+        command.args(["--listen", &address.to_string(), "--admin", &admin.to_string()]);
+        // The user's settings must not affect the measurement.
+        for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ONCEKEY_")) {
+            command.env_remove(name);
+        }
+        // A stalled store should show up as latency instead of an in-progress response.
+        command.env("ONCEKEY_WAIT", "20s").envs(env.iter().copied());
+        let mut process = Process::start(&mut command)?;
+        process.wait_until_ready(admin, "/readyz").await?;
+        Ok(Self { process, address })
+    }
+}
