@@ -162,7 +162,8 @@ fn truncated_or_padded_body_is_raw() {
 
 /// Whether a JSON body is fingerprinted without being decoded.
 fn is_raw(coding: &'static str, body: &[u8]) -> bool {
-    let (headers, recipe) = (headers(&coding_headers(coding)), Recipe::default());
+    let headers = headers(&coding_headers(coding));
+    let recipe = Recipe::default();
     let decoded = Body::decode(&headers, body, 1 << 20).unwrap();
     let operation =
         RequestParts { method: &http::Method::POST, path: "/", query: None, headers: &headers, body: &decoded };

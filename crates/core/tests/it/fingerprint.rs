@@ -276,13 +276,13 @@ fn empty_query_matches_absent_query() {
 }
 
 /// Generates decoded pairs of arbitrary bytes, biased toward repeated names.
-pub(crate) fn pairs() -> impl Strategy<Value = Vec<(Vec<u8>, Vec<u8>)>> {
+fn pairs() -> impl Strategy<Value = Vec<(Vec<u8>, Vec<u8>)>> {
     let bytes = prop::collection::vec(prop_oneof![prop::sample::select(b"ab &=+%\xff\0".to_vec()), any::<u8>()], 0..3);
     prop::collection::vec((bytes.clone(), bytes), 0..5)
 }
 
 /// Renders `pairs` as a query, using `choices` to vary how each byte is escaped.
-pub(crate) fn render(pairs: &[(Vec<u8>, Vec<u8>)], choices: &[u8]) -> String {
+fn render(pairs: &[(Vec<u8>, Vec<u8>)], choices: &[u8]) -> String {
     let mut picks = choices.iter().cycle();
     let mut render_bytes = |bytes: &[u8]| {
         bytes.iter().fold(String::new(), |text, byte| match (picks.next().unwrap() % 3, byte) {
@@ -297,7 +297,7 @@ pub(crate) fn render(pairs: &[(Vec<u8>, Vec<u8>)], choices: &[u8]) -> String {
     pairs.collect::<Vec<_>>().join("&")
 }
 
-pub(crate) fn sorted(mut pairs: Vec<(Vec<u8>, Vec<u8>)>) -> Vec<(Vec<u8>, Vec<u8>)> {
+fn sorted(mut pairs: Vec<(Vec<u8>, Vec<u8>)>) -> Vec<(Vec<u8>, Vec<u8>)> {
     pairs.sort_by(|a, b| a.0.cmp(&b.0));
     pairs
 }
@@ -326,7 +326,8 @@ proptest! {
     ) {
         let mut headers = HeaderMap::new();
         headers.insert("content-type", HeaderValue::from_bytes(&content_type).unwrap());
-        let (recipe, longer) = (Recipe::default(), [&body[..], b"x"].concat());
+        let recipe = Recipe::default();
+        let longer = [&body[..], b"x"].concat();
         let [body, longer] = [&body, &longer].map(|body| Body::decode(&headers, body, MAX_BODY).unwrap());
         let query = query.as_deref();
         let operation = RequestParts { method: &Method::POST, path: &path, query, headers: &headers, body: &body };

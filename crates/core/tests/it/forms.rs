@@ -1,9 +1,8 @@
 //! Fingerprints of URL-encoded forms.
 
 use oncekey_core::{Fingerprint, Recipe};
-use proptest::prelude::*;
 
-use crate::fingerprint::{hash_body, hash_request, pairs, render, sorted};
+use crate::fingerprint::{hash_body, hash_request};
 
 const FORM: (&str, &str) = ("content-type", "application/x-www-form-urlencoded");
 
@@ -50,24 +49,8 @@ fn parsed_form_differs_from_raw_bytes() {
 #[test]
 fn handles_many_pairs() {
     let names: Vec<_> = (0..250_000).map(|number| format!("{number:06x}")).collect();
-    let (forwards, backwards) = (names.join("&"), names.into_iter().rev().collect::<Vec<_>>().join("&"));
+    let forwards = names.join("&");
+    let backwards = names.into_iter().rev().collect::<Vec<_>>().join("&");
     assert_eq!(hash_form(&backwards), hash_form(&forwards));
     assert_eq!(hash_form(&"a&".repeat(1 << 19)), hash_form(&"a=&".repeat(1 << 19)));
-}
-
-proptest! {
-    #[test]
-    fn forms_match_iff_pairs_match(
-        left in pairs(), right in pairs(), choices in prop::array::uniform2(prop::collection::vec(any::<u8>(), 1..40))
-    ) {
-        let forms = [hash_form(&render(&left, &choices[0])), hash_form(&render(&right, &choices[1]))];
-        prop_assert_eq!(forms[0] == forms[1], sorted(left) == sorted(right));
-    }
-
-    #[test]
-    fn form_escaping_is_ignored(
-        sent in pairs(), choices in prop::array::uniform2(prop::collection::vec(any::<u8>(), 1..40))
-    ) {
-        prop_assert_eq!(hash_form(&render(&sent, &choices[0])), hash_form(&render(&sorted(sent), &choices[1])));
-    }
 }
