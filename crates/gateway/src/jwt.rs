@@ -3,7 +3,6 @@
 //! Keys are held in memory and refreshed in the background, so requests never wait for the JWKS
 //! endpoint. An unreadable key set, or one without usable keys, never replaces a working one.
 
-mod cache;
 mod fetch;
 mod keys;
 mod refresh;
@@ -17,9 +16,10 @@ use std::time::Duration;
 use oncekey_config::{Jwks, JwtConfig};
 use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use crate::error::GatewayError;
-pub(crate) use cache::VerifierCache;
 use fetch::Fetcher;
 pub(crate) use fetch::read_file;
 pub(crate) use keys::KeySet;
@@ -44,9 +44,9 @@ async fn start(
     let fetcher = Fetcher::new(&config.jwks).map_err(GatewayError::other)?;
     let deadline = Instant::now() + timeout;
     let (text, keys) = loop {
-        let fetched = fetcher.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
-        match fetched {
-            Ok(fetched) => break fetched,
+        let result = fetcher.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
+        match result {
+            Ok(result) => break result,
             Err(error) => {
                 let message = format!("jwt.jwks: {}: {error}", config.jwks);
                 if matches!(config.jwks, Jwks::File(_)) {
@@ -63,4 +63,45 @@ async fn start(
     let verifier = Arc::new(JwtVerifier::new(config, keys, clock));
     let refresher = Refresher::new(&verifier, fetcher, text);
     Ok((verifier, refresher))
+}
+
+/// Creates verifiers, spawns their refresh tasks and remembers the current one.
+pub(crate) struct VerifierCache {
+    clock: Arc<dyn Clock>,
+    tasks: TaskTracker,
+    stop: CancellationToken,
+    current: Option<(JwtConfig, Arc<JwtVerifier>)>,
+}
+
+impl VerifierCache {
+    /// Creates an empty cache. Refresh tasks run on `tasks` until `stop` is cancelled.
+    pub(crate) fn new(clock: Arc<dyn Clock>, tasks: TaskTracker, stop: CancellationToken) -> Self {
+        Self { clock, tasks, stop, current: None }
+    }
+
+    /// Returns a verifier for `config`.
+    ///
+    /// If `config` is unchanged, the current verifier is reused and refreshed in the background, so
+    /// an unavailable issuer does not block a reload. Cancel safe: nothing changes until
+    /// [`Self::commit`] is called.
+    pub(crate) async fn prepare(
+        &self,
+        config: Option<&JwtConfig>,
+        timeout: Duration,
+    ) -> Result<Option<Arc<JwtVerifier>>, GatewayError> {
+        let Some(config) = config else { return Ok(None) };
+        if let Some((_, verifier)) = self.current.as_ref().filter(|(current, _)| current == config) {
+            verifier.request_refresh();
+            return Ok(Some(Arc::clone(verifier)));
+        }
+        let (verifier, refresher) = start(config, Arc::clone(&self.clock), timeout).await?;
+        // The task exits when the last route using this verifier is dropped.
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(refresher.run()));
+        Ok(Some(verifier))
+    }
+
+    /// Makes a prepared verifier the current one.
+    pub(crate) fn commit(&mut self, config: Option<&JwtConfig>, verifier: Option<&Arc<JwtVerifier>>) {
+        self.current = config.cloned().zip(verifier.map(Arc::clone));
+    }
 }

@@ -26,9 +26,9 @@ use tokio_util::task::TaskTracker;
 use crate::error::GatewayError;
 use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::VerifierCache;
+use crate::process::{SignalAction, Signals, raise_descriptor_limit};
 use crate::reload::Reloader;
 use crate::service::ServiceFactory;
-use crate::signals::{SignalAction, Signals};
 use crate::{store_factory, tap};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -75,7 +75,7 @@ pub async fn run(
 ) -> Result<(), GatewayError> {
     let config = &running.config;
     let mut signals = Signals::listen(sources.is_some())?;
-    server::raise_descriptor_limit();
+    raise_descriptor_limit();
     let metrics = install_metrics().map_err(GatewayError::other)?;
     publish_build(VERSION);
     publish_reload(true);

@@ -13,6 +13,7 @@
 //! This crate does not read configuration files or handle idempotency keys. `oncekey-gateway` fills in
 //! the option structs and puts the idempotency layer between the two sides.
 
+mod client_info;
 mod drain;
 mod headers;
 #[cfg(test)]

@@ -4,15 +4,15 @@ pub(crate) mod frames;
 
 use std::future::Future;
 use std::net::SocketAddr;
-use std::time::Duration;
 
+use oncekey_testkit::TEST_TIMEOUT;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::task::TaskTracker;
 
-/// Awaits `future` and panics after 20 seconds.
+/// Awaits `future` and panics after [`TEST_TIMEOUT`].
 pub(crate) async fn with_timeout<F: Future>(future: F) -> F::Output {
-    tokio::time::timeout(Duration::from_secs(20), future).await.expect("future should complete before the timeout")
+    tokio::time::timeout(TEST_TIMEOUT, future).await.expect("future should complete before the timeout")
 }
 
 /// Starts an upstream that calls `serve` with each connection and its zero-based index.

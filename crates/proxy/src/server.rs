@@ -10,12 +10,9 @@
 mod activity;
 mod body;
 mod connection;
-mod descriptors;
 mod dispatch;
 mod driver;
-mod errors;
 mod handler;
-mod handshake;
 mod limiter;
 mod progress;
 mod socket;
@@ -25,90 +22,41 @@ mod streams;
 mod tests;
 mod validate;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Extensions, HeaderValue, Request, Response};
-use oncekey_tower::{BodyError, ResponseBody};
+use http::Extensions;
 use tokio::net::{TcpListener, TcpStream};
-use tower::Service;
 
 pub use self::body::{ClientBody, ClientBodyError};
+pub use self::connection::ServerOptions;
 use self::connection::{Client, Protocol, Server};
-pub use self::descriptors::raise_descriptor_limit;
-pub use self::errors::ErrorResponses;
-pub use self::handler::{Handler, SharedHandler};
-pub use self::handshake::TlsInfo;
+pub use self::handler::{ErrorResponses, Handler, HttpService, SharedHandler};
 use self::limiter::ConnectionPermit;
 pub use self::validate::validate_http1;
+pub use crate::client_info::TlsInfo;
 use crate::drain::Drain;
 use crate::tls::ListenerTls;
 
 /// Delay before accepting again when the process is out of file descriptors.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// Limits and timeouts for client connections.
-#[derive(Clone, Debug)]
-pub struct ServerOptions {
-    /// Maximum number of concurrent connections.
-    pub max_connections: usize,
-    /// Maximum number of concurrent streams per HTTP/2 connection.
-    pub max_streams: u32,
-    /// Maximum size of a request head, in bytes.
-    pub max_header_bytes: usize,
-    /// Maximum number of headers per request.
-    pub max_headers: usize,
-    /// Timeout for reading a request head, measured from its first byte.
-    pub head_timeout: Duration,
-    /// Maximum time between two chunks of a request body.
-    pub body_timeout: Duration,
-    /// Maximum time that writing a response may stall.
-    pub write_timeout: Duration,
-    /// Maximum time a connection stays open without a request.
-    pub idle_timeout: Duration,
-}
-
-/// Request extension that holds the client's IP address.
-#[derive(Clone, Debug)]
-pub(crate) struct ClientAddress(HeaderValue);
-
-impl ClientAddress {
-    fn new(peer: IpAddr) -> Self {
-        Self(HeaderValue::from_str(&peer.to_canonical().to_string()).expect("an IP address is visible ASCII"))
-    }
-
-    /// Returns the address formatted for `X-Forwarded-For`.
-    pub(crate) fn as_value(&self) -> &HeaderValue {
-        &self.0
-    }
-}
-
 /// Spawns a task on `drain` that serves `listener` until shutdown, using TLS if configured.
 ///
-/// The service receives requests in origin form, with a valid `Host`, the original HTTP version, a
-/// `ClientAddress` extension and a streaming body. A service error becomes a problem response. A
-/// panic closes the connection.
-pub fn serve<S>(
+/// The service receives requests in origin form, with a valid `Host`, the original HTTP version and
+/// a streaming body. A service error becomes a problem response. A panic closes the connection.
+pub fn serve<S: HttpService>(
     listener: TcpListener,
     tls: Option<Arc<ListenerTls>>,
     handler: SharedHandler<S>,
     options: &ServerOptions,
     drain: &Drain,
-) where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-{
+) {
     drain.spawn(accept(listener, tls, Server::new(handler, options.clone(), drain.clone())));
 }
 
-async fn accept<S>(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server<S>)
-where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-{
+async fn accept<S: HttpService>(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server<S>) {
     let stopping = server.drain.stop_token();
     let accept_loop = async {
         loop {
@@ -132,25 +80,38 @@ where
 }
 
 /// Serves a plaintext or TLS connection and releases its permit afterwards.
-async fn serve_connection<S>(
+async fn serve_connection<S: HttpService>(
     server: Server<S>,
     tls: Option<Arc<ListenerTls>>,
     stream: TcpStream,
     peer: SocketAddr,
     permit: ConnectionPermit,
-) where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-{
+) {
     // Nagle's algorithm would delay the last packet of a response.
     let _ = stream.set_nodelay(true);
     match tls {
         None => server.serve(Client { stream, peer, protocol: Protocol::Detect, extensions: Extensions::new() }).await,
         // Box the TLS future so that idle plaintext connections stay small.
-        Some(tls) => Box::pin(handshake::serve_tls(server, tls, stream, peer)).await,
+        Some(tls) => Box::pin(serve_tls(server, tls, stream, peer)).await,
     }
     drop(permit);
+}
+
+/// Performs the handshake and serves the connection. A timeout or shutdown cancels the handshake,
+/// which is safe because no request has been read.
+async fn serve_tls<S: HttpService>(server: Server<S>, tls: Arc<ListenerTls>, stream: TcpStream, peer: SocketAddr) {
+    match server.drain.stop_token().run_until_cancelled(tls.accept(stream)).await {
+        None => {}
+        // Scanners and health checks cause this constantly, so log at debug level.
+        Some(Err(error)) => tracing::debug!(%error, "client TLS handshake failed"),
+        Some(Ok(stream)) => {
+            let alpn = stream.get_ref().1.alpn_protocol();
+            let protocol = if alpn == Some(b"h2") { Protocol::Http2 } else { Protocol::Http1 };
+            let mut extensions = Extensions::new();
+            extensions.insert(TlsInfo::new(&stream));
+            server.serve(Client { stream, peer, protocol, extensions }).await;
+        }
+    }
 }
 
 /// Returns whether `accept` failed because the client disconnected. Other errors, such as running

@@ -15,26 +15,24 @@ mod reload;
 mod tests;
 mod upstream;
 
-use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
-use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_platform_verifier::BuilderVerifierExt as _;
+use tokio::sync::watch;
 
 pub use identity::IdentityError;
 pub(crate) use identity::identity;
 pub use listener::{ListenerTls, ListenerTlsOptions};
-pub use reload::watch_files;
+pub use pem::TlsDiagnostic;
+use pem::provider;
+use reload::ReloadResult;
 pub(crate) use upstream::describe_error;
 pub use upstream::{UpstreamTls, UpstreamTlsOptions};
 
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(aws_lc_rs::default_provider())
-}
-
-/// Builds the client configuration for probes and trace export. System roots are loaded only if
-/// `secure` is set, since a container may have none.
+/// Builds the client configuration for auxiliary HTTP clients, such as probes. System roots are
+/// loaded only if `secure` is set, since a container may have none.
 pub fn client_config(secure: bool) -> Result<ClientConfig, rustls::Error> {
     let tls = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
     let tls = if secure { tls.with_platform_verifier()? } else { tls.with_root_certificates(RootCertStore::empty()) };
@@ -50,19 +48,31 @@ pub struct Tls {
     pub upstream: Option<Arc<UpstreamTls>>,
 }
 
-/// An error or warning about a TLS file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TlsDiagnostic {
-    /// The setting that refers to the file.
-    pub setting: &'static str,
-    /// A one-sentence description that includes the path.
-    pub message: String,
-    /// The file could not be read. It may still exist on the deployment host.
-    pub unreadable: bool,
+impl Tls {
+    /// Adopts newly loaded configurations. Enabling or disabling TLS on the listener requires a restart.
+    pub fn update_from(&mut self, fresh: Self) {
+        if let (Some(running), Some(fresh)) = (&self.listener, &fresh.listener) {
+            running.update_from(fresh);
+        }
+        self.upstream = fresh.upstream;
+    }
+
+    /// Reloads changed listener and upstream files with blocking I/O.
+    fn reload(&self) -> [ReloadResult; 2] {
+        let listener = self.listener.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
+        let upstream = self.upstream.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
+        [listener, upstream]
+    }
 }
 
-impl fmt::Display for TlsDiagnostic {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.setting, self.message)
+const POLL_INTERVAL: Duration = Duration::from_mins(1);
+
+/// Polls the files every minute so that renewed certificates apply without a reload signal.
+pub async fn watch_files(tls: watch::Receiver<Tls>) {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let tls = tls.borrow().clone();
+        // A hung file system must not block a runtime worker thread.
+        let _ = tokio::task::spawn_blocking(move || tls.reload()).await;
     }
 }

@@ -6,18 +6,41 @@
 //!
 //! The client never follows redirects or decompresses bodies. It retries a request only if no byte
 //! of it was sent.
+//!
+//! # Example
+//!
+//! ```no_run
+//! use std::sync::Arc;
+//!
+//! use oncekey_proxy::Drain;
+//! use oncekey_proxy::upstream::{Upstream, UpstreamError, UpstreamOptions};
+//! use oncekey_store::SystemClock;
+//! use tower::ServiceExt;
+//!
+//! # async fn forward(request: http::Request<oncekey_tower::RequestBody>) -> Result<(), http::Error> {
+//! let options = UpstreamOptions::new("127.0.0.1:3000".parse()?);
+//! let upstream = Upstream::new(options, Arc::new(SystemClock), Drain::new());
+//! match upstream.oneshot(request).await {
+//!     Ok(response) => println!("{}", response.status()),
+//!     Err(UpstreamError::NotSent(_)) => println!("safe to retry"),
+//!     Err(UpstreamError::Interrupted(_)) => println!("the outcome is unknown"),
+//! }
+//! # Ok(())
+//! # }
+//! ```
 
 mod body;
 mod connect;
+mod error;
 mod http2;
 mod negotiate;
+mod options;
 mod pool;
 mod request;
 mod response;
 #[cfg(test)]
 mod tests;
 mod transport;
-mod tunnel;
 
 use std::future::Future;
 use std::pin::Pin;
@@ -25,123 +48,22 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::uri::Authority;
-use http::{HeaderMap, HeaderValue, Request, Response};
+use http::{HeaderValue, Request, Response};
 use hyper::ext::ReasonPhrase;
-use oncekey_core::TraceContext;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::{BodyError, NotExecutedFlag, RequestBody};
+use oncekey_tower::{NotExecutedFlag, RequestBody};
 
 pub use self::body::UpstreamBody;
-use self::negotiate::ProtocolOffer;
+use self::error::SendError;
+pub use self::error::UpstreamError;
+pub use self::options::{HttpVersion, KeepAlive, TraceHooks, UpstreamOptions};
 use self::request::PreparedRequest;
 pub use self::request::persist_client_info;
-use self::transport::{RawResponse, ReadyConnection, SendError, Transport};
+use self::response::ResponseContext;
+use self::transport::{RawResponse, ReadyConnection, Transport};
 use crate::drain::Drain;
 pub use crate::headers::ProtectedHeaders;
-use crate::tls::UpstreamTls;
-
-/// The HTTP version for upstream connections.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HttpVersion {
-    /// HTTP/1.1, unless the upstream negotiates HTTP/2 through ALPN.
-    Auto,
-    /// HTTP/1.1.
-    Http1,
-    /// HTTP/2 only: with prior knowledge over plain TCP, negotiated through ALPN over TLS.
-    Http2,
-}
-
-/// Connects upstream requests to a tracing system. Both functions run inside the request's span.
-#[derive(Clone, Copy, Debug)]
-pub struct TraceHooks {
-    /// Writes the current span's context into the headers of an outgoing request.
-    pub inject: fn(&mut HeaderMap),
-    /// Returns the context to store with a recorded response, so that replays can link to it.
-    pub execution_context: fn() -> Option<TraceContext>,
-}
-
-impl Default for TraceHooks {
-    /// Forwards the client's trace headers unchanged and stores no context.
-    fn default() -> Self {
-        Self { inject: |_| {}, execution_context: || None }
-    }
-}
-
-/// HTTP/2 PING settings. A connection closes if a PING is not acknowledged within `timeout`.
-#[derive(Clone, Copy, Debug)]
-pub struct KeepAlive {
-    /// Time between PINGs.
-    pub interval: Duration,
-    /// How long to wait for the acknowledgement.
-    pub timeout: Duration,
-}
-
-/// The upstream's address and connection settings.
-#[derive(Clone, Debug)]
-pub struct UpstreamOptions {
-    /// Host and port. The port defaults to 80, or 443 with TLS.
-    pub authority: Authority,
-    /// The HTTP version to use.
-    pub http: HttpVersion,
-    /// The TLS configuration for an `https` upstream.
-    pub tls: Option<Arc<UpstreamTls>>,
-    /// Connections idle for this long are not reused.
-    pub idle_timeout: Duration,
-    /// Connect timeout for unprotected requests. Keyed requests use their route's timeout.
-    pub connect_timeout: Duration,
-    /// Response head timeout for unprotected requests. A client's EOF does not cancel a request, so
-    /// nothing else would end the wait for a hung upstream. The caller times keyed requests.
-    pub head_timeout: Duration,
-    /// Maximum number of idle HTTP/1.1 connections.
-    pub max_idle: usize,
-    /// Maximum number of HTTP/2 connections per pool. At the limit, requests wait for a free stream.
-    pub max_connections: usize,
-    /// Keep-alive for HTTP/2 connections that have open streams.
-    pub keep_alive: KeepAlive,
-    /// The key and scope headers of all routes, which `Connection` cannot remove.
-    pub protected: ProtectedHeaders,
-    /// Trace context propagation.
-    pub traces: TraceHooks,
-}
-
-impl UpstreamOptions {
-    /// Returns the default options for `authority`.
-    pub fn new(authority: Authority) -> Self {
-        Self {
-            authority,
-            http: HttpVersion::Auto,
-            tls: None,
-            idle_timeout: Duration::from_secs(1),
-            connect_timeout: Duration::from_secs(5),
-            head_timeout: Duration::from_mins(10),
-            max_idle: 512,
-            max_connections: 512,
-            // By default, gRPC servers allow one PING every five minutes.
-            keep_alive: KeepAlive { interval: Duration::from_secs(310), timeout: Duration::from_secs(20) },
-            protected: ProtectedHeaders::default(),
-            traces: TraceHooks::default(),
-        }
-    }
-}
-
-/// A failure to get a complete response from the upstream.
-#[derive(Debug, thiserror::Error)]
-pub enum UpstreamError {
-    /// The request was not sent, or the upstream provably did not process it.
-    #[error("the upstream did not receive or did not process the request")]
-    NotSent(#[source] NotExecuted),
-    /// The request may have been sent, so its outcome is unknown.
-    #[error("the upstream request was interrupted")]
-    Interrupted(#[source] BodyError),
-}
-
-impl UpstreamError {
-    fn interrupted(cause: impl Into<BodyError>) -> Self {
-        Self::Interrupted(cause.into())
-    }
-}
 
 /// A client for the upstream. Clones share the connection pools.
 #[derive(Clone)]
@@ -227,7 +149,8 @@ impl Shared {
             let result = tokio::time::timeout(self.head_timeout, sent).await;
             result.map_err(|_| UpstreamError::interrupted("timed out waiting for the upstream response"))??
         };
-        response::receive(response, upgrade, self)
+        let context = ResponseContext { pool: &self.transport.pool, protected: &self.protected, drain: &self.drain };
+        response::receive(response, upgrade, &context)
     }
 
     /// Sends the request, preferring the `idle` connection. If the request is returned unsent,
@@ -237,7 +160,7 @@ impl Shared {
         mut idle: Option<ReadyConnection>,
         mut request: Request<RequestBody>,
         attempt: Option<&Attempt>,
-        offer: ProtocolOffer,
+        offer: HttpVersion,
     ) -> Result<RawResponse, UpstreamError> {
         for _ in 0..2 {
             let connection = match idle.take() {

@@ -24,7 +24,7 @@ pub(crate) struct KeySet(Vec<Key>);
 struct Key {
     id: Option<String>,
     algorithms: Vec<Algorithm>,
-    decoding_key: DecodingKey,
+    material: DecodingKey,
 }
 
 #[derive(Deserialize)]
@@ -60,7 +60,7 @@ impl KeySet {
     ) -> impl Iterator<Item = &'a DecodingKey> {
         let matches_id = move |key: &&Key| id.is_none() || key.id.is_none() || key.id.as_deref() == id;
         let matches_algorithm = move |key: &&Key| key.algorithms.contains(&algorithm);
-        self.0.iter().filter(matches_id).filter(matches_algorithm).map(|key| &key.decoding_key)
+        self.0.iter().filter(matches_id).filter(matches_algorithm).map(|key| &key.material)
     }
 }
 
@@ -83,7 +83,7 @@ impl Key {
                 "an HMAC secret in the key set is shorter than {MIN_SECRET_BYTES} bytes and may be guessable"
             );
         }
-        Some(Self { id: jwk.common.key_id.clone(), algorithms, decoding_key: key })
+        Some(Self { id: jwk.common.key_id.clone(), algorithms, material: key })
     }
 }
 

@@ -11,14 +11,18 @@ use super::fetch::Fetcher;
 use super::keys::KeySet;
 use super::verify::JwtVerifier;
 
-/// Refresh intervals for a URL: after a success and after a failure.
-const URL_INTERVALS: (Duration, Duration) = (Duration::from_mins(5), Duration::from_secs(30));
+/// Refresh interval for a URL.
+const URL_INTERVAL: Duration = Duration::from_mins(5);
+
+/// Refresh interval for a URL after a failure.
+const URL_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 const FILE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Initial and maximum backoff between refreshes. It doubles whenever a requested refresh finds no
 /// change, so invalid tokens cannot flood the JWKS endpoint.
-const BACKOFF: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
 /// A background task that refreshes the keys for as long as their verifier is in use.
 pub(crate) struct Refresher {
@@ -41,7 +45,7 @@ pub(super) enum RefreshResult {
 impl Refresher {
     pub(super) fn new(verifier: &Arc<JwtVerifier>, fetcher: Fetcher, text: Vec<u8>) -> Self {
         let (verifier, refresh_requested) = (Arc::downgrade(verifier), Arc::clone(&verifier.refresh_requested));
-        Self { verifier, refresh_requested, fetcher, text, backoff: BACKOFF.0 }
+        Self { verifier, refresh_requested, fetcher, text, backoff: MIN_BACKOFF }
     }
 
     /// Runs until cancelled or until the verifier is dropped, for example after a reload.
@@ -51,15 +55,15 @@ impl Refresher {
             let started = Instant::now();
             let interval = match result {
                 _ if self.fetcher.is_file() => FILE_INTERVAL,
-                RefreshResult::Failed => URL_INTERVALS.1,
-                RefreshResult::Changed | RefreshResult::Unchanged => URL_INTERVALS.0,
+                RefreshResult::Failed => URL_RETRY_INTERVAL,
+                RefreshResult::Changed | RefreshResult::Unchanged => URL_INTERVAL,
             };
             let requested = timeout_at(started + interval, self.refresh_requested.notified()).await.is_ok();
             sleep_until(started + self.backoff.min(interval)).await;
             result = self.refresh().await;
             self.backoff = match result {
-                RefreshResult::Changed => BACKOFF.0,
-                RefreshResult::Unchanged | RefreshResult::Failed if requested => BACKOFF.1.min(self.backoff * 2),
+                RefreshResult::Changed => MIN_BACKOFF,
+                RefreshResult::Unchanged | RefreshResult::Failed if requested => MAX_BACKOFF.min(self.backoff * 2),
                 RefreshResult::Unchanged | RefreshResult::Failed => self.backoff,
             };
         }

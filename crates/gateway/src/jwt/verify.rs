@@ -8,12 +8,12 @@ use arc_swap::ArcSwap;
 use http::header::AUTHORIZATION;
 use http::request;
 use jsonwebtoken::{Header, Validation};
+use oncekey_config::JwtConfig;
 use oncekey_store::Clock;
 use oncekey_tower::{InvalidScope, ScopeExtractor};
 use serde_json::{Map, Value};
 use tokio::sync::Notify;
 
-use super::JwtConfig;
 use super::keys::KeySet;
 
 type Claims = Map<String, Value>;
@@ -74,7 +74,8 @@ impl JwtVerifier {
     /// A missing token or claim yields no value. An invalid token is an error, because falling back
     /// to another source would turn a retry with an expired token into a new operation.
     pub(crate) fn extractor(self: &Arc<Self>, source: &str, claim: &str) -> ScopeExtractor {
-        let (verifier, claim) = (Arc::clone(self), claim.to_owned());
+        let verifier = Arc::clone(self);
+        let claim = claim.to_owned();
         ScopeExtractor::new(source, move |head| verifier.extract_scope(head, &claim))
     }
 

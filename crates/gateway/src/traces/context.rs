@@ -83,7 +83,9 @@ impl Injector for HeaderInjector<'_> {
 
 /// Returns the span context for a link to a recorded execution.
 pub(super) fn link_context(execution: TraceContext) -> SpanContext {
-    let (trace, span) = (execution.trace_id(), execution.span_id());
-    let (trace, span) = (TraceId::from_bytes(trace), SpanId::from_bytes(span));
+    let trace = execution.trace_id();
+    let span = execution.span_id();
+    let trace = TraceId::from_bytes(trace);
+    let span = SpanId::from_bytes(span);
     SpanContext::new(trace, span, TraceFlags::SAMPLED, true, TraceState::NONE)
 }

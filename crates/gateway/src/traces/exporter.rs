@@ -9,7 +9,7 @@ use opentelemetry::KeyValue;
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
-use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData, SpanExporter as Exports};
+use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData};
 use tokio::runtime::Handle;
 
 use super::variables::{ExporterConfig, Transport};
@@ -70,7 +70,7 @@ impl RuntimeExporter {
     }
 }
 
-impl Exports for RuntimeExporter {
+impl opentelemetry_sdk::trace::SpanExporter for RuntimeExporter {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
         let exporter = Arc::clone(&self.exporter);
         let result = self.runtime.spawn(async move { exporter.export(batch).await }).await;

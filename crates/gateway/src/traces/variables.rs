@@ -41,11 +41,9 @@ pub(super) struct ExporterConfig {
 
 /// Reads the exporter settings. Returns `None` unless an endpoint is set or `OTEL_TRACES_EXPORTER` is `otlp`.
 pub(super) fn read(environment: &Environment) -> Result<Option<ExporterConfig>, String> {
-    let var = |name| Ok::<_, String>(environment.get(name)?.map(str::trim).filter(|value| !value.is_empty()));
+    let var = |name: &str| Ok::<_, String>(environment.get(name)?.map(str::trim).filter(|value| !value.is_empty()));
     let otlp_var = |name: &str| -> Result<_, String> {
-        let (traces, all) = (format!("OTEL_EXPORTER_OTLP_TRACES_{name}"), format!("OTEL_EXPORTER_OTLP_{name}"));
-        let value = environment.get(&traces)?.or(environment.get(&all)?);
-        Ok(value.map(str::trim).filter(|value| !value.is_empty()))
+        Ok(var(&format!("OTEL_EXPORTER_OTLP_TRACES_{name}"))?.or(var(&format!("OTEL_EXPORTER_OTLP_{name}"))?))
     };
     let endpoint = otlp_var("ENDPOINT")?;
     let disabled = var("OTEL_SDK_DISABLED")?.is_some_and(|value| value.eq_ignore_ascii_case("true"));
@@ -108,6 +106,7 @@ mod tests {
         assert_eq!(enabled(Environment::from([("OTEL_EXPORTER_OTLP_ENDPOINT", " ")])), Ok(false));
         assert_eq!(enabled(Environment::from([("OTEL_TRACES_EXPORTER", "otlp")])), Ok(true));
         assert_eq!(enabled(Environment::from([ENDPOINT])), Ok(true));
+        assert_eq!(enabled(Environment::from([ENDPOINT, ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "")])), Ok(true));
         assert_eq!(enabled(Environment::from([ENDPOINT, ("OTEL_TRACES_EXPORTER", "none")])), Ok(false));
         assert_eq!(enabled(Environment::from([ENDPOINT, ("OTEL_SDK_DISABLED", "true")])), Ok(false));
     }

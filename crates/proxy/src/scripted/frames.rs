@@ -1,18 +1,11 @@
 //! A raw HTTP/2 peer that gives tests control over every frame.
 
+use oncekey_testkit::frames::flag::{ACK, END_HEADERS, END_STREAM};
+use oncekey_testkit::frames::kind::{CONTINUATION, PING, SETTINGS};
+pub(crate) use oncekey_testkit::frames::kind::{DATA, GOAWAY, HEADERS, RST_STREAM};
+use oncekey_testkit::frames::{encode_frame, encode_headers};
+
 use super::Peer;
-
-pub(crate) const DATA: u8 = 0;
-pub(crate) const HEADERS: u8 = 1;
-pub(crate) const RST_STREAM: u8 = 3;
-const SETTINGS: u8 = 4;
-const PING: u8 = 6;
-pub(crate) const GOAWAY: u8 = 7;
-const CONTINUATION: u8 = 9;
-
-const END_STREAM: u8 = 1;
-const ACK: u8 = 1;
-const END_HEADERS: u8 = 4;
 
 /// `SETTINGS_MAX_CONCURRENT_STREAMS`.
 pub(crate) const MAX_STREAMS: u16 = 3;
@@ -127,21 +120,13 @@ impl Http2Peer {
     }
 
     pub(crate) async fn send(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
-        let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
-        let frame = [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat();
         // If the client has disconnected, the next read reports it.
-        self.peer.try_send(frame).await;
+        self.peer.try_send(encode_frame(kind, flags, stream, payload)).await;
     }
 
     /// Sends a response head as HPACK literals, with CONTINUATION frames if needed.
     pub(crate) async fn head(&mut self, stream: u32, headers: &[(&str, &str)], end: bool) {
-        let mut block = Vec::new();
-        for (name, value) in headers {
-            block.push(0);
-            for text in [name, value] {
-                encode_literal(&mut block, text.as_bytes());
-            }
-        }
+        let block = encode_headers(headers);
         let mut chunks = block.chunks(16_000).peekable();
         let mut kind = HEADERS;
         while let Some(chunk) = chunks.next() {
@@ -182,21 +167,4 @@ impl Http2Peer {
     pub(crate) fn reset_connection(self) {
         self.peer.reset();
     }
-}
-
-/// Encodes an HPACK string without Huffman coding.
-fn encode_literal(block: &mut Vec<u8>, text: &[u8]) {
-    let mut length = text.len();
-    if length < 127 {
-        block.push(u8::try_from(length).unwrap());
-    } else {
-        block.push(127);
-        length -= 127;
-        while length >= 128 {
-            block.push(u8::try_from(length % 128).unwrap() | 128);
-            length /= 128;
-        }
-        block.push(u8::try_from(length).unwrap());
-    }
-    block.extend_from_slice(text);
 }

@@ -5,25 +5,24 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{Extensions, Request, Response};
+use http::{Extensions, Request};
 use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use oncekey_engine::fault;
-use oncekey_tower::{BodyError, ResponseBody};
 use tokio_util::sync::CancellationToken;
-use tower::Service;
 
 use super::activity::ActivityTracker;
 use super::dispatch::Dispatcher;
 use super::driver::{CloseSignals, Timeouts, drive};
+use super::handler::{HttpService, SharedHandler};
 use super::limiter::ConnectionLimiter;
 use super::progress::WriteProgress;
 use super::socket::{Socket, Transport};
 use super::state::ConnectionState;
 use super::streams::StreamExecutor;
-use super::{ClientAddress, ClientBody, ServerOptions, SharedHandler};
+use crate::client_info::ClientAddress;
 use crate::drain::Drain;
 
 /// The smallest HTTP/1 buffer that hyper allows, in bytes.
@@ -48,9 +47,30 @@ const MAX_ERROR_RESETS: usize = 256;
 /// Idle timeout for a closing connection. Must exceed the socket's linger timeout.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(12);
 
+/// Limits and timeouts for client connections.
+#[derive(Clone, Debug)]
+pub struct ServerOptions {
+    /// Maximum number of concurrent connections.
+    pub max_connections: usize,
+    /// Maximum number of concurrent streams per HTTP/2 connection.
+    pub max_streams: u32,
+    /// Maximum size of a request head, in bytes.
+    pub max_header_bytes: usize,
+    /// Maximum number of headers per request.
+    pub max_headers: usize,
+    /// Timeout for reading a request head, measured from its first byte.
+    pub head_timeout: Duration,
+    /// Maximum time between two chunks of a request body.
+    pub body_timeout: Duration,
+    /// Maximum time that writing a response may stall.
+    pub write_timeout: Duration,
+    /// Maximum time a connection stays open without a request.
+    pub idle_timeout: Duration,
+}
+
 /// The HTTP version of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Protocol {
+pub(super) enum Protocol {
     /// HTTP/2 if the connection starts with the preface, otherwise HTTP/1. Used for plaintext
     /// connections, which have no ALPN.
     Detect,
@@ -61,16 +81,16 @@ pub(crate) enum Protocol {
 }
 
 /// An accepted client connection.
-pub(crate) struct Client<T> {
-    pub(crate) stream: T,
-    pub(crate) peer: SocketAddr,
-    pub(crate) protocol: Protocol,
+pub(super) struct Client<T> {
+    pub(super) stream: T,
+    pub(super) peer: SocketAddr,
+    pub(super) protocol: Protocol,
     /// Client information added to every request.
-    pub(crate) extensions: Extensions,
+    pub(super) extensions: Extensions,
 }
 
 /// Serves the connections of one listener.
-pub(crate) struct Server<S> {
+pub(super) struct Server<S> {
     pub(super) handler: SharedHandler<S>,
     pub(super) options: ServerOptions,
     pub(super) drain: Drain,
@@ -84,19 +104,14 @@ impl<S> Clone for Server<S> {
     }
 }
 
-impl<S> Server<S>
-where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-{
+impl<S: HttpService> Server<S> {
     pub(super) fn new(handler: SharedHandler<S>, options: ServerOptions, drain: Drain) -> Self {
         Self { handler, limiter: ConnectionLimiter::new(options.max_connections), options, drain }
     }
 
     /// Serves a connection until it closes or shutdown aborts it. Dropping the future closes the
     /// connection, but keyed executions continue.
-    pub(crate) async fn serve<T: Transport>(self, client: Client<T>) {
+    pub(super) async fn serve<T: Transport>(self, client: Client<T>) {
         let drain = self.drain.clone();
         tokio::select! {
             biased;
@@ -108,7 +123,8 @@ where
     async fn serve_http<T: Transport>(self, mut client: Client<T>) {
         client.extensions.insert(ClientAddress::new(client.peer.ip()));
         let stopping = self.drain.stop_token();
-        let (state, activity) = (Arc::new(ConnectionState::default()), Arc::new(ActivityTracker::default()));
+        let state = Arc::new(ConnectionState::default());
+        let activity = Arc::new(ActivityTracker::default());
         let timeout = self.options.write_timeout;
         let mut socket = Socket::new(client.stream, Arc::clone(&state), Arc::clone(&activity), timeout);
         let http2 = match client.protocol {
@@ -128,7 +144,7 @@ where
             state.set_linger();
             self.http2(socket, client.extensions, &activity, &stopping).await;
         } else {
-            self.http1(socket, client.extensions, (state, activity), &stopping).await;
+            self.http1(socket, client.extensions, state, activity, &stopping).await;
         }
     }
 
@@ -136,10 +152,13 @@ where
         &self,
         socket: Socket<T>,
         extensions: Extensions,
-        (state, activity): (Arc<ConnectionState>, Arc<ActivityTracker>),
+        state: Arc<ConnectionState>,
+        activity: Arc<ActivityTracker>,
         stopping: &CancellationToken,
     ) {
-        let (dispatcher, shared, tracker) = (self.dispatcher(extensions), Arc::clone(&state), Arc::clone(&activity));
+        let dispatcher = self.dispatcher(extensions);
+        let shared = Arc::clone(&state);
+        let tracker = Arc::clone(&activity);
         let service = service_fn(move |request: Request<Incoming>| {
             Arc::clone(&dispatcher).dispatch_http1(
                 request,
@@ -175,7 +194,9 @@ where
     ) {
         let options = &self.options;
         let streams = StreamExecutor::new(options.write_timeout, options.max_streams);
-        let (dispatcher, executor, tracker) = (self.dispatcher(extensions), streams.clone(), Arc::clone(activity));
+        let dispatcher = self.dispatcher(extensions);
+        let executor = streams.clone();
+        let tracker = Arc::clone(activity);
         let service = service_fn(move |request: Request<Incoming>| {
             let progress = WriteProgress::new(tracker.begin_request());
             executor.set_next(&progress);
@@ -212,7 +233,7 @@ where
         head: Option<Duration>,
         shutdown: Duration,
     ) -> CloseSignals<'a> {
-        let limits = Timeouts { idle: self.options.idle_timeout, head, shutdown };
-        CloseSignals { stopping, limiter: &self.limiter, timeouts: limits }
+        let timeouts = Timeouts { idle: self.options.idle_timeout, head, shutdown };
+        CloseSignals { stopping, limiter: &self.limiter, timeouts }
     }
 }

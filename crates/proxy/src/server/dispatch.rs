@@ -12,13 +12,14 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
 use oncekey_engine::NotExecuted;
-use oncekey_tower::{BodyError, ResponseBody};
-use tower::{Service, ServiceExt};
+use oncekey_tower::ResponseBody;
+use tower::ServiceExt;
 
-use super::errors::ErrorResponses;
+use super::body::ClientBody;
+use super::handler::{ErrorResponses, Handler, HttpService, SharedHandler};
 use super::progress::{TrackedBody, WriteProgress};
 use super::state::{ConnectionState, UnreadBody};
-use super::{ClientBody, Handler, SharedHandler, validate};
+use super::validate;
 
 /// Maximum number of unread body bytes to drain. Beyond this, closing the connection is cheaper.
 const MAX_DRAIN_BYTES: u64 = 64 * 1024;
@@ -44,11 +45,7 @@ struct ServiceOutput {
     upgrade: Option<OnUpgrade>,
 }
 
-impl<S> Dispatcher<S>
-where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone,
-    S::Error: Into<BodyError>,
-{
+impl<S: HttpService> Dispatcher<S> {
     pub(super) async fn dispatch_http1(
         self: Arc<Self>,
         mut request: Request<Incoming>,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::FutureExt as _;
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
@@ -27,11 +28,30 @@ impl ConnectionLimiter {
             return permit;
         }
         self.eviction.notify_one();
-        Arc::clone(&self.permits).acquire_owned().await.expect("the semaphore is never closed")
+        let permit = Arc::clone(&self.permits).acquire_owned().await.expect("the semaphore is never closed");
+        // If a connection closed by itself, the eviction request is still pending. Withdraw it.
+        self.eviction.notified().now_or_never();
+        permit
     }
 
     /// Resolves when this connection should close to free its permit. Poll it only while idle.
     pub(super) fn eviction(&self) -> Notified<'_> {
         self.eviction.notified()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn permit_released_by_busy_connection_cancels_eviction() {
+        let limiter = ConnectionLimiter::new(1);
+        let busy = limiter.acquire().await;
+        let mut waiting = std::pin::pin!(limiter.acquire());
+        assert!(waiting.as_mut().now_or_never().is_none());
+        drop(busy);
+        let _permit = waiting.await;
+        assert!(limiter.eviction().now_or_never().is_none(), "the new connection should not be evicted");
     }
 }

@@ -15,6 +15,7 @@ use oncekey_engine::fault;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
+use tokio_rustls::server::TlsStream;
 
 use super::activity::ActivityTracker;
 use super::state::ConnectionState;
@@ -36,6 +37,13 @@ impl Transport for TcpStream {
     fn reset_on_close(&self) {
         // This fails if the socket is already closed.
         let _ = self.set_zero_linger();
+    }
+}
+
+impl Transport for TlsStream<TcpStream> {
+    /// A missing close_notify also signals truncation, but many clients ignore it.
+    fn reset_on_close(&self) {
+        self.get_ref().0.reset_on_close();
     }
 }
 

@@ -112,10 +112,10 @@ impl Shared {
     }
 
     fn update_resets(&self, progress: &WriteProgress) {
-        let configure = |resets: u32| {
+        let update = |resets: u32| {
             Some(if progress.is_complete() { resets.saturating_sub(1) } else { resets.saturating_add(1) })
         };
-        let before = self.resets.fetch_update(Ordering::AcqRel, Ordering::Acquire, configure);
+        let before = self.resets.fetch_update(Ordering::AcqRel, Ordering::Acquire, update);
         if !progress.is_complete() && before.is_ok_and(|before| before >= self.max_resets) {
             self.abort.cancel();
         }

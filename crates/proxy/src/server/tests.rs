@@ -20,9 +20,9 @@ use oncekey_store::ManualClock;
 use oncekey_tower::{BodyError, RequestBody, ResponseBody};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use tower::{Service, ServiceExt};
+use tower::ServiceExt;
 
-use super::{ClientBody, ErrorResponses, Handler, ServerOptions, SharedHandler, serve};
+use super::{ClientBody, ErrorResponses, Handler, HttpService, ServerOptions, SharedHandler, serve};
 use crate::drain::Drain;
 use crate::scripted::{Message, Peer, spawn_upstream, with_timeout};
 use crate::upstream::{Upstream, UpstreamOptions};
@@ -34,21 +34,11 @@ struct Gateway {
 }
 
 impl Gateway {
-    async fn start<S>(service: S) -> Self
-    where
-        S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-    {
+    async fn start<S: HttpService>(service: S) -> Self {
         Self::with_options(service, options(), Drain::new()).await
     }
 
-    async fn with_options<S>(service: S, options: ServerOptions, drain: Drain) -> Self
-    where
-        S: Service<Request<ClientBody>, Response = Response<ResponseBody>> + Clone + Send + Sync + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-    {
+    async fn with_options<S: HttpService>(service: S, options: ServerOptions, drain: Drain) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let handler = SharedHandler::new(Handler { service, errors: ErrorResponses::default() });

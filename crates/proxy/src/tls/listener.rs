@@ -12,9 +12,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::pem::{Source, certified_key};
+use super::pem::{Source, TlsDiagnostic, certified_key, provider};
 use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
-use super::{TlsDiagnostic, provider};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 

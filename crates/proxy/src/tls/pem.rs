@@ -1,11 +1,13 @@
 //! Reads and validates PEM files.
 
+use std::fmt;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use oncekey_store::{Clock, SystemClock};
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::{Error as PemError, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SigningKey};
@@ -13,10 +15,29 @@ use rustls::{Error, InconsistentKeys, RootCertStore};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
-use super::{TlsDiagnostic, provider};
-
 /// About four times the size of a system CA bundle.
 const MAX_FILE_SIZE: u64 = 1024 * 1024;
+
+/// An error or warning about a TLS file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsDiagnostic {
+    /// The setting that refers to the file.
+    pub setting: &'static str,
+    /// A one-sentence description that includes the path.
+    pub message: String,
+    /// The file could not be read. It may still exist on the deployment host.
+    pub unreadable: bool,
+}
+
+impl fmt::Display for TlsDiagnostic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.setting, self.message)
+    }
+}
+
+pub(super) fn provider() -> Arc<CryptoProvider> {
+    Arc::new(aws_lc_rs::default_provider())
+}
 
 /// A file path and the setting that specifies it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,7 +73,7 @@ impl Source {
         }
     }
 
-    fn diagnostic(&self, message: impl std::fmt::Display) -> TlsDiagnostic {
+    fn diagnostic(&self, message: impl fmt::Display) -> TlsDiagnostic {
         TlsDiagnostic {
             setting: self.setting,
             message: format!("{}: {message}", self.path.display()),
@@ -62,7 +83,7 @@ impl Source {
 }
 
 impl Pem {
-    fn diagnostic(&self, message: impl std::fmt::Display) -> TlsDiagnostic {
+    fn diagnostic(&self, message: impl fmt::Display) -> TlsDiagnostic {
         self.source.diagnostic(message)
     }
 
@@ -152,7 +173,8 @@ impl Pem {
 
 /// Pairs a certificate chain with its private key and checks that they match.
 pub(super) fn certified_key(cert: &Pem, key: &Pem) -> Result<Arc<CertifiedKey>, TlsDiagnostic> {
-    let (chain, signing) = (cert.certificates()?, key.key()?);
+    let chain = cert.certificates()?;
+    let signing = key.key()?;
     let matches_key = |chain: Vec<CertificateDer<'static>>| {
         let matched = CertifiedKey::new(chain, Arc::clone(&signing)).keys_match();
         !matches!(matched, Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)))

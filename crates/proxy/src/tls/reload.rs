@@ -5,16 +5,11 @@
 //! active.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use tokio::sync::watch;
 
-use super::pem::{Pem, Source};
-use super::{Tls, TlsDiagnostic};
-
-const POLL_INTERVAL: Duration = Duration::from_mins(1);
+use super::pem::{Pem, Source, TlsDiagnostic};
 
 /// The file paths for one configuration.
 #[derive(Clone, Debug, Default)]
@@ -115,32 +110,5 @@ impl<C> Reloadable<C> {
         let mut last = self.last_read.lock();
         last.clone_from(&fresh.last_read.lock());
         self.current.store(fresh.current());
-    }
-}
-
-impl Tls {
-    /// Adopts newly loaded configurations. Enabling or disabling TLS on the listener requires a restart.
-    pub fn update_from(&mut self, fresh: Self) {
-        if let (Some(running), Some(fresh)) = (&self.listener, &fresh.listener) {
-            running.update_from(fresh);
-        }
-        self.upstream = fresh.upstream;
-    }
-
-    /// Reloads changed listener and upstream files with blocking I/O.
-    pub(super) fn reload(&self) -> [ReloadResult; 2] {
-        let listener = self.listener.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
-        let upstream = self.upstream.as_ref().map_or(ReloadResult::Unchanged, |tls| tls.reload());
-        [listener, upstream]
-    }
-}
-
-/// Polls the files every minute so that renewed certificates apply without a reload signal.
-pub async fn watch_files(tls: watch::Receiver<Tls>) {
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let tls = tls.borrow().clone();
-        // A hung file system must not block a runtime worker thread.
-        let _ = tokio::task::spawn_blocking(move || tls.reload()).await;
     }
 }

@@ -14,9 +14,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::pem::{Pem, Source, certified_key};
+use super::pem::{Pem, Source, TlsDiagnostic, certified_key, provider};
 use super::reload::{PemFiles, ReloadResult, Reloadable, Sources};
-use super::{TlsDiagnostic, provider};
 
 /// TLS settings for upstream connections.
 #[derive(Clone, Debug)]

@@ -8,8 +8,9 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
 
+use super::error::UpstreamError;
+use super::http2;
 use super::pool::{Pool, Sender};
-use super::{UpstreamError, http2};
 
 /// A streaming response body. Truncation is reported as an error, and trailers are the last frame.
 ///

@@ -12,9 +12,10 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::TaskTracker;
 
-use super::negotiate::{HttpVersion, IoStream, Negotiator, ProtocolOffer};
+use super::http2;
+use super::negotiate::{IoStream, NegotiatedVersion, Negotiator};
+use super::options::{HttpVersion, KeepAlive, UpstreamOptions};
 use super::pool::Sender;
-use super::{KeepAlive, UpstreamOptions, http2};
 
 /// Buffer limit per direction, in bytes. Response heads up to this size always fit. Heads of twice
 /// this size never do, which leaves the outcome unknown.
@@ -39,7 +40,8 @@ pub(super) enum NewConnection {
 
 impl Connector {
     pub(super) fn new(options: &UpstreamOptions, clock: Arc<dyn Clock>) -> Self {
-        let (authority, tls) = (&options.authority, options.tls.clone());
+        let authority = &options.authority;
+        let tls = options.tls.clone();
         let mut http = Builder::new();
         http.max_buf_size(BUFFER_SIZE).max_headers(MAX_HEADERS);
         Self {
@@ -58,7 +60,7 @@ impl Connector {
     }
 
     /// Opens a connection, resolving the host name each time. Dropping the future closes the socket.
-    pub(super) async fn connect(&self, deadline: Instant, offer: ProtocolOffer) -> Result<NewConnection, NotExecuted> {
+    pub(super) async fn connect(&self, deadline: Instant, offer: HttpVersion) -> Result<NewConnection, NotExecuted> {
         let stream = self.connect_tcp(deadline).await?;
         // Nagle's algorithm would delay small requests.
         let _ = stream.set_nodelay(true);
@@ -66,11 +68,11 @@ impl Connector {
         timeout_at(deadline, self.handshake(stream, offer)).await.map_err(timed_out)?
     }
 
-    async fn handshake(&self, stream: TcpStream, offer: ProtocolOffer) -> Result<NewConnection, NotExecuted> {
+    async fn handshake(&self, stream: TcpStream, offer: HttpVersion) -> Result<NewConnection, NotExecuted> {
         let (stream, version) = self.negotiator.negotiate(stream, &self.host, offer).await?;
         match version {
-            HttpVersion::Http1 => self.handshake_http1(stream).await.map(NewConnection::Http1),
-            HttpVersion::Http2 => {
+            NegotiatedVersion::Http1 => self.handshake_http1(stream).await.map(NewConnection::Http1),
+            NegotiatedVersion::Http2 => {
                 let clock = Arc::clone(&self.clock);
                 http2::Connection::open(stream, clock, self.keep_alive, &self.tasks).await.map(NewConnection::Http2)
             }

@@ -5,12 +5,9 @@
 //! treats a body that ends in RST_STREAM(CANCEL) as complete.
 
 mod body;
-mod classify;
 mod connection;
 mod exchange;
 mod pool;
-mod request;
-mod upload;
 
 pub(super) use self::body::RecvBody;
 pub(super) use self::connection::{Connection, StreamPermit};

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
+use super::options::HttpVersion;
 use crate::tls::{self, UpstreamTls};
 
 /// A plaintext or TLS stream.
@@ -17,19 +18,8 @@ pub(super) trait IoStream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> IoStream for T {}
 
-/// The HTTP versions allowed on a new connection. With TLS, they are offered through ALPN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ProtocolOffer {
-    /// HTTP/1.1 only.
-    Http1,
-    /// HTTP/2 only. Connecting fails if the upstream does not select it.
-    Http2,
-    /// The upstream selects the version. Plaintext connections use HTTP/1.1.
-    Either,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum HttpVersion {
+pub(super) enum NegotiatedVersion {
     Http1,
     Http2,
 }
@@ -55,10 +45,10 @@ impl Negotiator {
         &self,
         stream: TcpStream,
         host: &str,
-        offer: ProtocolOffer,
-    ) -> Result<(Box<dyn IoStream>, HttpVersion), NotExecuted> {
+        offer: HttpVersion,
+    ) -> Result<(Box<dyn IoStream>, NegotiatedVersion), NotExecuted> {
         let Some(tls) = &self.tls else {
-            let version = if offer == ProtocolOffer::Http2 { HttpVersion::Http2 } else { HttpVersion::Http1 };
+            let version = if offer == HttpVersion::Http2 { NegotiatedVersion::Http2 } else { NegotiatedVersion::Http1 };
             return Ok((Box::new(stream), version));
         };
         // Box the handshake future so that plaintext requests stay small.
@@ -86,21 +76,21 @@ impl Negotiator {
     }
 }
 
-impl ProtocolOffer {
+impl HttpVersion {
     fn alpn_protocols(self) -> &'static [&'static [u8]] {
         match self {
             Self::Http1 => &[b"http/1.1"],
             Self::Http2 => &[b"h2"],
-            Self::Either => &[b"h2", b"http/1.1"],
+            Self::Auto => &[b"h2", b"http/1.1"],
         }
     }
 
     /// Maps the ALPN result to a version. A server without ALPN uses HTTP/1.1.
-    fn select(self, alpn: Option<&[u8]>) -> Result<HttpVersion, NotExecuted> {
+    fn select(self, alpn: Option<&[u8]>) -> Result<NegotiatedVersion, NotExecuted> {
         match alpn {
-            Some(b"h2") => Ok(HttpVersion::Http2),
+            Some(b"h2") => Ok(NegotiatedVersion::Http2),
             _ if self == Self::Http2 => Err(NotExecuted::because("the upstream does not support HTTP/2")),
-            _ => Ok(HttpVersion::Http1),
+            _ => Ok(NegotiatedVersion::Http1),
         }
     }
 }

@@ -7,8 +7,8 @@ use hyper::upgrade::OnUpgrade;
 use oncekey_engine::Attempt;
 use oncekey_tower::RequestBody;
 
+use crate::client_info::{ClientAddress, TlsInfo};
 use crate::headers::{self, ProtectedHeaders};
-use crate::server::{ClientAddress, TlsInfo};
 
 /// A request that is ready to send, with the extensions taken from it.
 pub(super) struct PreparedRequest {

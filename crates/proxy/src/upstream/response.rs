@@ -6,22 +6,34 @@ use http::header::{CONNECTION, CONTENT_LENGTH, HeaderMap, HeaderValue, TRANSFER_
 use http::{Response, StatusCode, Version};
 use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
+use hyper_util::rt::TokioIo;
 
 use super::body::{PooledConnection, UpstreamBody};
-use super::pool::Sender;
+use super::error::UpstreamError;
+use super::http2;
+use super::pool::{Pool, Sender};
 use super::transport::RawResponse;
-use super::{Shared, UpstreamError, http2, tunnel};
-use crate::headers;
+use crate::drain::Drain;
+use crate::headers::{self, ProtectedHeaders};
+
+/// The parts of the client that a response needs.
+pub(super) struct ResponseContext<'a> {
+    /// Receives the connection once the body has been read.
+    pub(super) pool: &'a Arc<Pool>,
+    pub(super) protected: &'a ProtectedHeaders,
+    /// Runs the tunnel after an upgrade.
+    pub(super) drain: &'a Drain,
+}
 
 /// Prepares a response for forwarding. `upgrade` is the client side of a requested tunnel.
 pub(super) fn receive(
     raw: RawResponse,
     upgrade: Option<OnUpgrade>,
-    shared: &Shared,
+    context: &ResponseContext<'_>,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     match raw {
-        RawResponse::Http1(response, sender) => receive_http1(response, sender, upgrade, shared),
-        RawResponse::Http2(response) => receive_http2(response, shared),
+        RawResponse::Http1(response, sender) => receive_http1(response, sender, upgrade, context),
+        RawResponse::Http2(response) => receive_http2(response, context),
     }
 }
 
@@ -29,7 +41,7 @@ fn receive_http1(
     mut response: Response<Incoming>,
     sender: Sender,
     upgrade: Option<OnUpgrade>,
-    shared: &Shared,
+    context: &ResponseContext<'_>,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     let switched = response.status() == StatusCode::SWITCHING_PROTOCOLS;
     let protocol = response.headers_mut().remove(UPGRADE).filter(|_| switched);
@@ -37,34 +49,34 @@ fn receive_http1(
     // A 204 that declares a body may really send one, which would be parsed as the next response.
     must_close |= response.status() == StatusCode::NO_CONTENT && declares_body(response.headers());
     let version = response.version();
-    rewrite_headers(&mut response, shared);
+    rewrite_headers(&mut response, context);
     if switched {
         let client =
             upgrade.ok_or_else(|| UpstreamError::interrupted("the upstream sent an unsolicited protocol upgrade"))?;
-        return Ok(start_tunnel(response, protocol, (client, sender), shared));
+        return Ok(start_tunnel(response, protocol, client, sender, context));
     }
     // Never reuse an HTTP/1.0 connection: hyper would stay on 1.0 and drop request bodies of unknown length.
     let reusable = version == Version::HTTP_11 && !must_close;
-    let lease = reusable.then(|| PooledConnection { sender, pool: Arc::clone(&shared.transport.pool) });
-    Ok(response.map(|incoming| UpstreamBody::http1(incoming, lease)))
+    let pooled = reusable.then(|| PooledConnection { sender, pool: Arc::clone(context.pool) });
+    Ok(response.map(|incoming| UpstreamBody::http1(incoming, pooled)))
 }
 
 /// Frames delimit an HTTP/2 body. A mismatched `Content-Length` causes a body error later.
 fn receive_http2(
     mut response: Response<http2::RecvBody>,
-    shared: &Shared,
+    context: &ResponseContext<'_>,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         return Err(UpstreamError::interrupted("the upstream sent an unsolicited protocol upgrade"));
     }
     normalize_framing(response.headers_mut()).map_err(UpstreamError::interrupted)?;
-    rewrite_headers(&mut response, shared);
+    rewrite_headers(&mut response, context);
     Ok(response.map(UpstreamBody::http2))
 }
 
-fn rewrite_headers<B>(response: &mut Response<B>, shared: &Shared) {
+fn rewrite_headers<B>(response: &mut Response<B>, context: &ResponseContext<'_>) {
     let version = response.version();
-    headers::strip_hop_by_hop(response.headers_mut(), &shared.protected);
+    headers::strip_hop_by_hop(response.headers_mut(), context.protected);
     headers::add_via(response.headers_mut(), version);
     *response.version_mut() = Version::HTTP_11;
 }
@@ -104,14 +116,33 @@ fn normalize_framing(headers: &mut HeaderMap) -> Result<bool, &'static str> {
 fn start_tunnel(
     mut response: Response<Incoming>,
     protocol: Option<HeaderValue>,
-    (client, sender): (OnUpgrade, Sender),
-    shared: &Shared,
+    client: OnUpgrade,
+    sender: Sender,
+    context: &ResponseContext<'_>,
 ) -> Response<UpstreamBody> {
     if let Some(protocol) = protocol {
         response.headers_mut().insert(UPGRADE, protocol);
     }
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("upgrade"));
     let upstream = hyper::upgrade::on(&mut response);
-    tunnel::open(client, upstream, sender, &shared.drain);
+    spawn_tunnel(client, upstream, sender, context.drain);
     response.map(|incoming| UpstreamBody::http1(incoming, None))
+}
+
+/// Copies data in both directions once both sides have upgraded. A half-close is forwarded, and an
+/// error closes both sides.
+fn spawn_tunnel(client: OnUpgrade, upstream: OnUpgrade, sender: Sender, drain: &Drain) {
+    let shutdown = drain.clone();
+    drain.spawn(async move {
+        let copy = async {
+            let (Ok(client), Ok(upstream)) = tokio::join!(client, upstream) else { return };
+            drop(sender);
+            // Both sides are closed regardless of which one failed.
+            let _ = tokio::io::copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(upstream)).await;
+        };
+        tokio::select! {
+            () = copy => {}
+            () = shutdown.aborted() => {}
+        }
+    });
 }

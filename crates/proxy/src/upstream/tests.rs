@@ -155,3 +155,10 @@ fn channel_body() -> (FrameSender, RequestBody) {
 }
 
 type FrameSender = tokio::sync::mpsc::Sender<Result<Frame<Bytes>, std::io::Error>>;
+
+fn with_headers(mut request: Request<RequestBody>, headers: &[(&'static str, &'static str)]) -> Request<RequestBody> {
+    for (name, value) in headers {
+        request.headers_mut().append(*name, http::HeaderValue::from_static(value));
+    }
+    request
+}

@@ -8,15 +8,15 @@ use http::{Extensions, Request, Response};
 use hyper::body::Incoming;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::{BodyError, RequestBody};
+use oncekey_tower::RequestBody;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
 use super::connect::{Connector, NewConnection};
-use super::negotiate::ProtocolOffer;
+use super::error::SendError;
+use super::http2;
+use super::options::{HttpVersion, UpstreamOptions};
 use super::pool::{Pool, Sender};
-use super::{UpstreamOptions, http2};
-use crate::upstream::HttpVersion;
 
 /// An HTTP/1 connection or HTTP/2 stream permit that is ready for one request.
 pub(super) enum ReadyConnection {
@@ -39,20 +39,10 @@ impl RawResponse {
     }
 }
 
-/// A failure to get a response head.
-pub(super) enum SendError {
-    /// Nothing was sent. The request is returned for a retry.
-    Unsent(Box<Request<RequestBody>>),
-    /// The upstream provably did not process the request.
-    NotExecuted(NotExecuted),
-    /// The outcome is unknown.
-    Interrupted(BodyError),
-}
-
 pub(super) struct Transport {
     connector: Connector,
     /// The HTTP versions allowed for requests other than upgrades.
-    pub(super) offer: ProtocolOffer,
+    pub(super) offer: HttpVersion,
     /// Idle HTTP/1.1 connections.
     pub(super) pool: Arc<Pool>,
     /// HTTP/2 connections for keyed requests.
@@ -70,11 +60,7 @@ impl Transport {
     pub(super) fn new(options: &UpstreamOptions, clock: Arc<dyn Clock>) -> Self {
         Self {
             connector: Connector::new(options, Arc::clone(&clock)),
-            offer: match options.http {
-                HttpVersion::Auto => ProtocolOffer::Either,
-                HttpVersion::Http1 => ProtocolOffer::Http1,
-                HttpVersion::Http2 => ProtocolOffer::Http2,
-            },
+            offer: options.http,
             pool: Arc::new(Pool::new(options.idle_timeout, options.max_idle, clock)),
             keyed: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             unprotected: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
@@ -85,35 +71,35 @@ impl Transport {
     }
 
     /// Returns the HTTP versions allowed for an upgrade request.
-    pub(super) fn offer_for_upgrades(&self) -> Result<ProtocolOffer, NotExecuted> {
-        if self.offer == ProtocolOffer::Http2 {
+    pub(super) fn offer_for_upgrades(&self) -> Result<HttpVersion, NotExecuted> {
+        if self.offer == HttpVersion::Http2 {
             return Err(NotExecuted::because("protocol upgrades require HTTP/1.1, but `upstream_http` is \"2\""));
         }
-        Ok(ProtocolOffer::Http1)
+        Ok(HttpVersion::Http1)
     }
 
     /// Takes an idle HTTP/1.1 connection if `offer` allows that version.
-    pub(super) fn take_idle(&self, offer: ProtocolOffer) -> Option<ReadyConnection> {
-        if offer == ProtocolOffer::Http2 { None } else { self.pool.take().map(ReadyConnection::Http1) }
+    pub(super) fn take_idle(&self, offer: HttpVersion) -> Option<ReadyConnection> {
+        if offer == HttpVersion::Http2 { None } else { self.pool.take().map(ReadyConnection::Http1) }
     }
 
     /// Reserves an HTTP/2 stream or opens a connection, within the route's connect timeout.
     pub(super) async fn acquire(
         &self,
-        offer: ProtocolOffer,
+        offer: HttpVersion,
         attempt: Option<&Attempt>,
     ) -> Result<ReadyConnection, NotExecuted> {
         let timeout = attempt.map_or(self.connect_timeout, |attempt| attempt.policy.timing.connect_timeout);
         let deadline = Instant::now() + timeout;
         let pool = if attempt.is_some() { &self.keyed } else { &self.unprotected };
         loop {
-            if offer == ProtocolOffer::Http1 {
+            if offer == HttpVersion::Http1 {
                 return self.open(deadline, offer, pool).await;
             }
             if let Some(permit) = pool.acquire(deadline).await? {
                 return Ok(ReadyConnection::Http2(permit));
             }
-            if offer == ProtocolOffer::Either && self.negotiated_http1.load(Ordering::Relaxed) {
+            if offer == HttpVersion::Auto && self.negotiated_http1.load(Ordering::Relaxed) {
                 return self.open(deadline, offer, pool).await;
             }
             let _guard = pool.lock_connect(deadline).await?;
@@ -129,7 +115,7 @@ impl Transport {
     async fn open(
         &self,
         deadline: Instant,
-        offer: ProtocolOffer,
+        offer: HttpVersion,
         pool: &Arc<http2::Pool>,
     ) -> Result<ReadyConnection, NotExecuted> {
         // Box the connect future so that requests on pooled connections stay small.

@@ -38,9 +38,11 @@ impl JwksServer {
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
                 let shared = Arc::clone(&shared);
-                let response = service_fn(move |_: Request<Incoming>| {
+                let response = service_fn(move |request: Request<Incoming>| {
                     let (status, body) = shared.lock().clone();
-                    let response = Response::builder().status(status).header("Connection", "close");
+                    let status = if request.uri().path() == "/moved" { 302 } else { status };
+                    let response =
+                        Response::builder().status(status).header("Location", "/jwks").header("Connection", "close");
                     async move { Ok::<_, Infallible>(response.body(Full::new(Bytes::from(body))).unwrap()) }
                 });
                 connections.spawn(async move {
@@ -74,34 +76,33 @@ async fn failed_refresh_keeps_current_keys() {
     let server = JwksServer::start(&[old.public()]).await;
     let (verifier, mut refresher) = start(&server.config(), clock(), Duration::ZERO).await.expect("valid key set");
     let (old_token, new_token) = (old.sign(&claims()), new.sign(&claims()));
-    let verified = || [&old_token, &new_token].map(|token| verifier.verify(token.as_bytes()).is_ok());
+    let accepted = || [&old_token, &new_token].map(|token| verifier.verify(token.as_bytes()).is_ok());
     assert_eq!(refresher.refresh().await, RefreshResult::Unchanged);
     server.publish(500, key_set(&[new.public()]));
-    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]));
+    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]));
     for invalid in ["", "<html>", "{\"keys\":[]}"] {
         server.publish(200, invalid);
-        assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "{invalid}");
+        assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "{invalid}");
     }
-    server.publish(200, vec![b' '; 1024 * 1024 + 1]);
-    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "too large");
+    server.publish(200, [key_set(&[new.public()]), vec![b' '; 1024 * 1024]].concat());
+    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "too large");
     let address = server.address;
     drop(server);
-    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Failed, [true, false]), "server is down");
+    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "server is down");
     let server = JwksServer::bind(address, &[old.public(), new.public()]).await;
-    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Changed, [true, true]));
+    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Changed, [true, true]));
     server.publish(200, key_set(&[new.public()]));
-    assert_eq!((refresher.refresh().await, verified()), (RefreshResult::Changed, [false, true]), "rotated out");
+    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Changed, [false, true]), "rotated out");
 }
 
 #[tokio::test]
 async fn redirects_are_not_followed() {
     let issuer = Issuer::new(Algorithm::ES256, None);
-    let other_server = JwksServer::start(&[issuer.public()]).await;
     let server = JwksServer::start(&[issuer.public()]).await;
-    server.publish(302, "");
-    let error = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
+    let moved = JwtConfig { jwks: format!("http://{}/moved", server.address).parse().unwrap(), ..config() };
+    let error = start(&moved, clock(), Duration::ZERO).await.expect_err("no keys");
     assert!(error.to_string().ends_with("unexpected status 302"), "{error}");
-    assert!(start(&other_server.config(), clock(), Duration::ZERO).await.is_ok());
+    assert!(start(&server.config(), clock(), Duration::ZERO).await.is_ok());
 }
 
 #[tokio::test]

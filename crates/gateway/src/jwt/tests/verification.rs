@@ -30,8 +30,8 @@ fn token_verifies_only_with_matching_key() {
     let issuers = ALL.map(|algorithm| Issuer::new(algorithm, None));
     for (index, issuer) in issuers.iter().enumerate() {
         let (verifier, _) = new_verifier(&[issuer.public()]);
-        let verified = verifier.verify(issuer.sign(&claims()).as_bytes()).expect("matching key");
-        assert_eq!(verified["sub"], "acc-1", "{:?}", issuer.algorithm);
+        let decoded = verifier.verify(issuer.sign(&claims()).as_bytes()).expect("matching key");
+        assert_eq!(decoded["sub"], "acc-1", "{:?}", issuer.algorithm);
         // The HMAC issuers share a secret, but each key only accepts its own `alg`.
         for other in issuers.iter().enumerate().filter(|(other, _)| *other != index).map(|(_, other)| other) {
             assert_eq!(verify_error(&verifier, &other.sign(&claims())), JwtError::Signature, "{:?}", other.algorithm);
@@ -92,12 +92,12 @@ fn key_is_selected_by_id_or_type() {
     let (a, b) = (Issuer::new(Algorithm::ES256, Some("a")), Issuer::new(Algorithm::ES256, Some("b")));
     let without_id = Issuer::new(Algorithm::ES256, None);
     let (verifier, _) = new_verifier(&[a.public(), b.public(), without_id.public()]);
-    let verifies =
+    let accepts =
         |issuer: &Issuer, id| verifier.verify(issuer.sign_as(Algorithm::ES256, id, &claims()).as_bytes()).is_ok();
-    assert!(verifies(&a, Some("a")) && verifies(&b, Some("b")));
-    assert!(!verifies(&a, Some("b")) && !verifies(&a, Some("c")), "a mismatched key ID is rejected");
-    assert!(verifies(&a, None) && verifies(&b, None));
-    assert!(verifies(&without_id, Some("c")) && verifies(&without_id, None));
+    assert!(accepts(&a, Some("a")) && accepts(&b, Some("b")));
+    assert!(!accepts(&a, Some("b")) && !accepts(&a, Some("c")), "a mismatched key ID is rejected");
+    assert!(accepts(&a, None) && accepts(&b, None));
+    assert!(accepts(&without_id, Some("c")) && accepts(&without_id, None));
 }
 
 #[test]

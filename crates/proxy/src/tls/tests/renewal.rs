@@ -1,5 +1,7 @@
 //! Reloading of changed TLS files.
 
+use std::sync::Arc;
+
 use oncekey_store_test::advance_time;
 use tokio::sync::watch;
 
@@ -7,32 +9,27 @@ use super::*;
 use crate::tls::Tls;
 use crate::tls::reload::ReloadResult;
 
-/// Identifies the active configuration by its address.
-fn config_id(tls: &ListenerTls) -> usize {
-    std::sync::Arc::as_ptr(&tls.0.current()) as usize
-}
-
 #[test]
 fn reloads_valid_files_and_rejects_invalid_ones_once() {
     let files = TlsFiles::new();
     let (tls, _) = ListenerTls::load(&files.listener()).unwrap();
-    let first = config_id(&tls);
+    let first = tls.0.current();
     assert_eq!(tls.reload(), ReloadResult::Unchanged);
 
     // The certificate is replaced before its key.
     let next = files.authority.issue(&["localhost"]);
     files.write("server.pem", &next.cert);
     assert_eq!([tls.reload(), tls.reload()], [ReloadResult::Rejected, ReloadResult::Unchanged]);
-    assert_eq!(config_id(&tls), first);
+    assert!(Arc::ptr_eq(&tls.0.current(), &first));
     files.write("server.key", &next.key);
     assert_eq!(tls.reload(), ReloadResult::Reloaded);
-    let second = config_id(&tls);
-    assert_ne!(second, first);
+    let second = tls.0.current();
+    assert!(!Arc::ptr_eq(&second, &first));
 
     // The key is temporarily missing.
     std::fs::remove_file(files.path("server.key")).unwrap();
     assert_eq!([tls.reload(), tls.reload()], [ReloadResult::Rejected, ReloadResult::Unchanged]);
-    assert_eq!(config_id(&tls), second);
+    assert!(Arc::ptr_eq(&tls.0.current(), &second));
     files.write("server.key", &next.key);
     assert_eq!(tls.reload(), ReloadResult::Reloaded);
 }
@@ -61,12 +58,12 @@ fn reloads_client_ca_and_upstream_files() {
 async fn polls_files_for_changes() {
     let files = TlsFiles::new();
     let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
-    let listener = std::sync::Arc::new(listener);
-    let first = config_id(&listener);
+    let listener = Arc::new(listener);
+    let first = listener.0.current();
     files.write_cert("server", &files.authority.issue(&["localhost"]));
     let tls = watch::Sender::new(Tls { listener: Some(listener.clone()), upstream: None });
     let renewed = async {
-        while config_id(&listener) == first {
+        while Arc::ptr_eq(&listener.0.current(), &first) {
             advance_time(std::time::Duration::from_secs(1)).await;
         }
     };
@@ -79,14 +76,14 @@ async fn polls_files_for_changes() {
 #[test]
 fn config_reload_updates_running_listener() {
     let files = TlsFiles::new();
-    let load = || Some(std::sync::Arc::new(ListenerTls::load(&files.listener()).unwrap().0));
+    let load = || Some(Arc::new(ListenerTls::load(&files.listener()).unwrap().0));
     let mut running = Tls { listener: load(), upstream: None };
     let listener = running.listener.clone().unwrap();
-    let first = config_id(&listener);
+    let first = listener.0.current();
     files.write_cert("server", &files.authority.issue(&["localhost"]));
     let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
     running.update_from(Tls { listener: load(), upstream: Some(upstream.into()) });
-    assert_ne!(config_id(&listener), first);
+    assert!(!Arc::ptr_eq(&listener.0.current(), &first));
     assert_eq!(running.reload(), [ReloadResult::Unchanged, ReloadResult::Unchanged]);
     assert!(running.upstream.is_some());
     // Disabling TLS on the listener requires a restart.

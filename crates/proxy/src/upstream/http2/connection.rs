@@ -16,8 +16,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio_util::task::TaskTracker;
 
-use crate::upstream::KeepAlive;
 use crate::upstream::negotiate::IoStream;
+use crate::upstream::options::KeepAlive;
 
 /// Caps streams even if the peer allows more, since a lost connection fails all of them.
 const MAX_STREAMS: u32 = 100;

@@ -10,7 +10,6 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::upstream::negotiate::ProtocolOffer;
 use crate::upstream::transport::{RawResponse, ReadyConnection};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
@@ -280,7 +279,7 @@ async fn unsent_request_retries_on_new_connection() {
         Some(ReadyConnection::Http1(closed)),
         keyed(attempt.clone()),
         Some(&attempt),
-        ProtocolOffer::Http1,
+        HttpVersion::Http1,
     ))
     .await;
     assert!(matches!(sent, Ok(RawResponse::Http1(response, _)) if response.status() == 200));
@@ -293,8 +292,7 @@ async fn unsent_request_with_failed_reconnect_is_not_executed() {
     let attempt = start_execution().await.attempt;
     let closed = Some(ReadyConnection::Http1(closed_sender().await));
     let sent =
-        with_timeout(fixture.upstream.0.send(closed, keyed(attempt.clone()), Some(&attempt), ProtocolOffer::Http1))
-            .await;
+        with_timeout(fixture.upstream.0.send(closed, keyed(attempt.clone()), Some(&attempt), HttpVersion::Http1)).await;
     assert!(is_not_sent(sent));
 }
 

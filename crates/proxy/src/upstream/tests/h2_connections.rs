@@ -8,7 +8,6 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::scripted::frames::{HEADERS, RST_STREAM};
-use crate::upstream::negotiate::ProtocolOffer;
 
 const PING_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -284,7 +283,7 @@ async fn goaway_after_checkout_retries_on_new_connection() {
     read_body(fixture.post().await.unwrap()).await.unwrap();
     let shared = &fixture.upstream.0;
     let attempt = start_execution().await.attempt;
-    let chosen = with_timeout(shared.transport.acquire(ProtocolOffer::Http2, Some(&attempt))).await.unwrap();
+    let chosen = with_timeout(shared.transport.acquire(HttpVersion::Http2, Some(&attempt))).await.unwrap();
     close.send(()).unwrap();
     with_timeout(async {
         while !matches!(shared.transport.keyed.try_acquire(), crate::upstream::http2::Checkout::CanConnect) {
@@ -293,7 +292,7 @@ async fn goaway_after_checkout_retries_on_new_connection() {
     })
     .await;
     let sent =
-        with_timeout(shared.send(Some(chosen), keyed(attempt.clone()), Some(&attempt), ProtocolOffer::Http2)).await;
+        with_timeout(shared.send(Some(chosen), keyed(attempt.clone()), Some(&attempt), HttpVersion::Http2)).await;
     assert!(sent.is_ok());
     assert_eq!(connections.load(Ordering::Relaxed), 2);
 }

@@ -41,13 +41,6 @@ async fn forward(request: Request<RequestBody>) -> ReceivedRequest {
     with_timeout(messages.recv()).await.unwrap()
 }
 
-fn with_headers(mut request: Request<RequestBody>, headers: &[(&'static str, &'static str)]) -> Request<RequestBody> {
-    for (name, value) in headers {
-        request.headers_mut().append(HeaderName::from_static(name), HeaderValue::from_static(value));
-    }
-    request
-}
-
 #[tokio::test]
 async fn converts_keyed_request_to_http2() {
     let request = with_headers(

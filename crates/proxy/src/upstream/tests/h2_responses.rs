@@ -34,11 +34,11 @@ const CREATED: (&str, &str) = (":status", "201");
 #[tokio::test]
 async fn body_without_end_stream_is_error() {
     for declared in [None, Some("4")] {
+        let head =
+            move || [CREATED].into_iter().chain(declared.map(|length| ("content-length", length))).collect::<Vec<_>>();
         for code in [0, 2, 5, 7, 8] {
             let fixture = respond_with(move |mut frames, stream| async move {
-                let length = declared.map(|length| ("content-length", length));
-                let headers: Vec<_> = [CREATED].into_iter().chain(length).collect();
-                frames.head(stream, &headers, false).await;
+                frames.head(stream, &head(), false).await;
                 frames.data(stream, b"half", false).await;
                 frames.reset(stream, Reason::from(code)).await;
                 frames
@@ -50,7 +50,7 @@ async fn body_without_end_stream_is_error() {
             let address = spawn_upstream(move |_, peer| async move {
                 let mut frames = Http2Peer::accept(peer, &[]).await;
                 let (stream, _) = frames.request().await;
-                frames.head(stream, &[CREATED], false).await;
+                frames.head(stream, &head(), false).await;
                 frames.data(stream, b"half", false).await;
                 if go_away {
                     frames.go_away(stream, Reason::NO_ERROR).await;

@@ -1,6 +1,5 @@
 //! Requests as an HTTP/1 upstream receives them.
 
-use http::{HeaderName, HeaderValue};
 use tokio::sync::mpsc;
 
 use super::*;
@@ -19,13 +18,6 @@ async fn forward(request: Request<RequestBody>) -> Message {
     .await;
     Fixture::new(address).send(request).await.unwrap();
     with_timeout(messages.recv()).await.unwrap()
-}
-
-fn with_headers(mut request: Request<RequestBody>, headers: &[(&'static str, &'static str)]) -> Request<RequestBody> {
-    for (name, value) in headers {
-        request.headers_mut().append(HeaderName::from_static(name), HeaderValue::from_static(value));
-    }
-    request
 }
 
 #[tokio::test]

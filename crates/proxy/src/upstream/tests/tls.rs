@@ -10,7 +10,6 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use crate::tls::{UpstreamTls, UpstreamTlsOptions};
-use crate::upstream::negotiate::ProtocolOffer;
 use crate::upstream::transport::ReadyConnection;
 
 struct TlsFixture {
@@ -134,7 +133,7 @@ async fn client_auth_failure_before_sending_is_not_executed() {
     };
     let shared = &fixture.upstream.0;
     let (connection, ()) =
-        with_timeout(async { tokio::join!(shared.transport.acquire(ProtocolOffer::Http1, None), server) }).await;
+        with_timeout(async { tokio::join!(shared.transport.acquire(HttpVersion::Http1, None), server) }).await;
     let connection = connection.expect("client handshake should complete");
     let ReadyConnection::Http1(sender) = &connection else { panic!("expected an HTTP/1.1 connection") };
     with_timeout(async {
@@ -145,7 +144,7 @@ async fn client_auth_failure_before_sending_is_not_executed() {
     .await;
     let attempt = start_execution().await.attempt;
     let sent =
-        with_timeout(shared.send(Some(connection), keyed(attempt.clone()), Some(&attempt), ProtocolOffer::Http1)).await;
+        with_timeout(shared.send(Some(connection), keyed(attempt.clone()), Some(&attempt), HttpVersion::Http1)).await;
     assert!(is_not_sent(sent));
 }
 

@@ -1,5 +1,6 @@
-//! Shutdown and reload signals.
+//! Process-wide state: signal handlers and the file descriptor limit.
 
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::error::GatewayError;
@@ -78,5 +79,24 @@ impl Signals {
             tracing::warn!("received a second signal; exiting immediately");
             std::process::exit(1);
         });
+    }
+}
+
+/// Raises the soft limit on open files to the hard limit. Each connection uses one or two descriptors.
+pub(crate) fn raise_descriptor_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    // A container may forbid the change.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn raises_soft_limit_to_hard_limit() {
+        raise_descriptor_limit();
+        let limit = getrlimit(Resource::Nofile);
+        assert_eq!(limit.current, limit.maximum);
     }
 }

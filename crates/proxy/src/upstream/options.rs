@@ -1,0 +1,95 @@
+//! Settings of the upstream client.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::HeaderMap;
+use http::uri::Authority;
+use oncekey_core::TraceContext;
+
+use crate::headers::ProtectedHeaders;
+use crate::tls::UpstreamTls;
+
+/// The upstream's address and connection settings.
+#[derive(Clone, Debug)]
+pub struct UpstreamOptions {
+    /// Host and port. The port defaults to 80, or 443 with TLS.
+    pub authority: Authority,
+    /// The HTTP version to use.
+    pub http: HttpVersion,
+    /// The TLS configuration for an `https` upstream.
+    pub tls: Option<Arc<UpstreamTls>>,
+    /// Connections idle for this long are not reused.
+    pub idle_timeout: Duration,
+    /// Connect timeout for unprotected requests. Keyed requests use their route's timeout.
+    pub connect_timeout: Duration,
+    /// Response head timeout for unprotected requests. A client's EOF does not cancel a request, so
+    /// nothing else would end the wait for a hung upstream. The caller times keyed requests.
+    pub head_timeout: Duration,
+    /// Maximum number of idle HTTP/1.1 connections.
+    pub max_idle: usize,
+    /// Maximum number of HTTP/2 connections per pool. At the limit, requests wait for a free stream.
+    pub max_connections: usize,
+    /// Keep-alive for HTTP/2 connections that have open streams.
+    pub keep_alive: KeepAlive,
+    /// The key and scope headers of all routes, which `Connection` cannot remove.
+    pub protected: ProtectedHeaders,
+    /// Trace context propagation.
+    pub traces: TraceHooks,
+}
+
+impl UpstreamOptions {
+    /// Returns the default options for `authority`.
+    pub fn new(authority: Authority) -> Self {
+        Self {
+            authority,
+            http: HttpVersion::Auto,
+            tls: None,
+            idle_timeout: Duration::from_secs(1),
+            connect_timeout: Duration::from_secs(5),
+            head_timeout: Duration::from_mins(10),
+            max_idle: 512,
+            max_connections: 512,
+            // By default, gRPC servers allow one PING every five minutes.
+            keep_alive: KeepAlive { interval: Duration::from_secs(310), timeout: Duration::from_secs(20) },
+            protected: ProtectedHeaders::default(),
+            traces: TraceHooks::default(),
+        }
+    }
+}
+
+/// The HTTP version for upstream connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HttpVersion {
+    /// HTTP/1.1, unless the upstream negotiates HTTP/2 through ALPN.
+    Auto,
+    /// HTTP/1.1.
+    Http1,
+    /// HTTP/2 only: with prior knowledge over plain TCP, negotiated through ALPN over TLS.
+    Http2,
+}
+
+/// HTTP/2 PING settings. A connection closes if a PING is not acknowledged within `timeout`.
+#[derive(Clone, Copy, Debug)]
+pub struct KeepAlive {
+    /// Time between PINGs.
+    pub interval: Duration,
+    /// How long to wait for the acknowledgement.
+    pub timeout: Duration,
+}
+
+/// Connects upstream requests to a tracing system. Both functions run inside the request's span.
+#[derive(Clone, Copy, Debug)]
+pub struct TraceHooks {
+    /// Writes the current span's context into the headers of an outgoing request.
+    pub inject: fn(&mut HeaderMap),
+    /// Returns the context to store with a recorded response, so that replays can link to it.
+    pub execution_context: fn() -> Option<TraceContext>,
+}
+
+impl Default for TraceHooks {
+    /// Forwards the client's trace headers unchanged and stores no context.
+    fn default() -> Self {
+        Self { inject: |_| {}, execution_context: || None }
+    }
+}
