@@ -97,7 +97,11 @@ pub fn encode_headers(headers: &[(&str, &str)]) -> Vec<u8> {
 impl FrameClient {
     /// Connects and sends the preface, disabling the dynamic table and server push.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let stream = loopback::connect(address).await?;
+        Self::handshake(loopback::connect(address).await?).await
+    }
+
+    /// Like [`Self::connect`], on an existing connection.
+    pub async fn handshake(stream: TcpStream) -> io::Result<Self> {
         let mut client = Self { stream, goaway: None };
         client.write(PREFACE).await?;
         client.send(kind::SETTINGS, 0, 0, [0, 1, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0]).await?;

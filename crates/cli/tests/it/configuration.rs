@@ -3,23 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Runs `oncekey` with only the given environment variables.
-fn oncekey(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_oncekey"))
-        .args(arguments)
-        .env_clear()
-        .envs(environment.iter().copied())
-        .output()
-        .expect("oncekey runs")
-}
-
-fn stdout(output: &Output) -> &str {
-    std::str::from_utf8(&output.stdout).expect("UTF-8")
-}
-
-fn stderr(output: &Output) -> &str {
-    std::str::from_utf8(&output.stderr).expect("UTF-8")
-}
+use crate::command::{run, run_with_env, stderr, stdout};
 
 fn write(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
@@ -30,11 +14,11 @@ fn write(directory: &Path, name: &str, text: &str) -> String {
 #[test]
 fn help_and_version_print_to_stdout() {
     for arguments in [&["--help"][..], &["--version"], &["serve", "--help"], &["records", "resolve", "--help"]] {
-        let output = oncekey(arguments, &[]);
+        let output = run(arguments);
         assert_eq!(output.status.code(), Some(0), "{arguments:?}");
         assert!(!output.stdout.is_empty() && output.stderr.is_empty(), "{arguments:?}");
     }
-    assert!(stdout(&oncekey(&["--version"], &[])).starts_with("oncekey 0."));
+    assert!(stdout(&run(&["--version"])).starts_with("oncekey 0."));
 }
 
 #[test]
@@ -51,25 +35,25 @@ fn usage_errors_exit_64() {
         &["--log-level", "inof", "check-config"],
         &["--log-format", "xml", "check-config"],
     ] {
-        let output = oncekey(arguments, &[]);
+        let output = run(arguments);
         assert_eq!(output.status.code(), Some(64), "{arguments:?}");
         assert!(output.stdout.is_empty() && !output.stderr.is_empty(), "{arguments:?}");
     }
-    assert_eq!(oncekey(&["check-config"], &[("RUST_LOG", "oncekey=loud")]).status.code(), Some(64));
+    assert_eq!(run_with_env(&["check-config"], &[("RUST_LOG", "oncekey=loud")]).status.code(), Some(64));
 }
 
 #[test]
 fn check_config_output_round_trips() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let file = write(directory.path(), "oncekey.toml", "listen = \"0.0.0.0:8080\"\n[[route]]\npath = \"/orders\"\n");
-    let first = oncekey(&["check-config", &file], &[("ONCEKEY_WAIT", "3s")]);
+    let first = run_with_env(&["check-config", &file], &[("ONCEKEY_WAIT", "3s")]);
     assert_eq!(first.status.code(), Some(0), "{}", stderr(&first));
     assert!(stderr(&first).starts_with("warning: default: route.scope: "), "{}", stderr(&first));
     assert!(stdout(&first).contains(&format!("# file {file}:1\n")), "{}", stdout(&first));
     assert!(stdout(&first).contains("# environment ONCEKEY_WAIT\n"));
 
     let printed = write(directory.path(), "printed.toml", stdout(&first));
-    let second = oncekey(&["check-config", &printed], &[]);
+    let second = run(&["check-config", &printed]);
     let strip_comments = |output: &Output| -> Vec<String> {
         stdout(output).lines().map(|line| line.split("  # ").next().unwrap_or(line).trim_end().to_owned()).collect()
     };
@@ -88,7 +72,7 @@ fn invalid_config_exits_64_and_lists_errors() {
         &["sweep", "--config", &file],
         &["stats", "--config", &file],
     ] {
-        let output = oncekey(arguments, &[]);
+        let output = run(arguments);
         assert_eq!(output.status.code(), Some(64), "{arguments:?}");
         assert!(output.stdout.is_empty());
         let expected = format!(
@@ -103,22 +87,22 @@ fn invalid_config_exits_64_and_lists_errors() {
 fn missing_or_binary_file_is_rejected() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let absent = directory.path().join("absent.toml").display().to_string();
-    let output = oncekey(&["serve", "--config", &absent], &[]);
+    let output = run(&["serve", "--config", &absent]);
     assert_eq!(output.status.code(), Some(64));
     assert!(stderr(&output).starts_with(&format!("{absent}: cannot read file: ")), "{}", stderr(&output));
     let binary = directory.path().join("binary.toml");
     std::fs::write(&binary, [0xff, 0xfe]).expect("write succeeds");
-    let output = oncekey(&["check-config", &binary.display().to_string()], &[]);
+    let output = run(&["check-config", &binary.display().to_string()]);
     assert_eq!(output.status.code(), Some(64));
 }
 
 #[test]
 fn errors_name_variable_or_flag() {
     let invalid = [("ONCEKEY_STORE", "mysql:x")];
-    let output = oncekey(&["stats"], &invalid);
+    let output = run_with_env(&["stats"], &invalid);
     assert_eq!(output.status.code(), Some(64));
     assert!(stderr(&output).starts_with("environment ONCEKEY_STORE: store: "), "{}", stderr(&output));
-    let output = oncekey(&["serve", "--upstream", "ftp://api"], &[]);
+    let output = run(&["serve", "--upstream", "ftp://api"]);
     assert_eq!(output.status.code(), Some(64));
     assert!(stderr(&output).starts_with("flag --upstream: upstream: unsupported URL scheme"));
 }
@@ -126,7 +110,7 @@ fn errors_name_variable_or_flag() {
 #[test]
 fn secrets_are_never_printed() {
     let environment = [("ONCEKEY_ADMIN_TOKEN", "s3cret-token")];
-    let output = oncekey(&["check-config"], &environment);
+    let output = run_with_env(&["check-config"], &environment);
     assert_eq!(output.status.code(), Some(0));
     assert!(!stdout(&output).contains("s3cret") && !stderr(&output).contains("s3cret"));
     assert!(stdout(&output).contains("token = \"env:ONCEKEY_ADMIN_TOKEN\""));
@@ -137,10 +121,10 @@ fn missing_secret_warns_in_check_config_and_fails_serve() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let file = write(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n");
     let expected = format!("{file}:2:9: admin.token: ONCEKEY_ADMIN_TOKEN is not set");
-    let checked = oncekey(&["check-config", &file], &[]);
+    let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
     assert_eq!(stderr(&checked), format!("warning: {expected}; `serve` needs it\n"));
-    let served = oncekey(&["serve", "--config", &file], &[]);
+    let served = run(&["serve", "--config", &file]);
     assert_eq!(served.status.code(), Some(64));
     assert_eq!(stderr(&served), format!("{expected}\n"));
 }
@@ -151,12 +135,12 @@ fn missing_probe_secret_warns_in_check_config() {
     let probe = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
                  probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
     let file = write(directory.path(), "oncekey.toml", probe);
-    let checked = oncekey(&["check-config", &file], &[]);
+    let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
     let warning = stderr(&checked);
     assert!(warning.starts_with(&format!("warning: {file}:4:17: route.probe_headers: ")), "{warning}");
     assert!(warning.ends_with("PROBE_TOKEN is not set; `serve` needs it\n"), "{warning}");
-    assert_eq!(stderr(&oncekey(&["check-config", &file], &[("PROBE_TOKEN", "Bearer t")])), "");
+    assert_eq!(stderr(&run_with_env(&["check-config", &file], &[("PROBE_TOKEN", "Bearer t")])), "");
 }
 
 #[test]
@@ -166,13 +150,13 @@ fn check_config_validates_jwks_file() {
     let jwt =
         format!("[jwt]\njwks = \"file:{keys}\"\nissuer = \"i\"\naudience = \"a\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
     let file = write(directory.path(), "oncekey.toml", &jwt);
-    let absent = oncekey(&["check-config", &file], &[]);
+    let absent = run(&["check-config", &file]);
     assert_eq!(absent.status.code(), Some(0));
     let expected = format!("warning: {file}:2:8: jwt.jwks: file:{keys}: cannot read file: ");
     assert!(stderr(&absent).starts_with(&expected) && stderr(&absent).ends_with("; `serve` needs it\n"), "{absent:?}");
 
     write(directory.path(), "keys.json", "{\"keys\":[]}");
-    let invalid = oncekey(&["check-config", &file], &[]);
+    let invalid = run(&["check-config", &file]);
     assert_eq!(invalid.status.code(), Some(64));
     let expected = format!("{file}:2:8: jwt.jwks: file:{keys}: the key set has no usable verification key\n");
     assert_eq!((stderr(&invalid), stdout(&invalid)), (expected.as_str(), ""));
@@ -182,7 +166,7 @@ fn check_config_validates_jwks_file() {
         "keys.json",
         "{\"keys\":[{\"kty\":\"oct\",\"k\":\"c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2Vj\"}]}",
     );
-    assert_eq!(stderr(&oncekey(&["check-config", &file], &[])), "");
+    assert_eq!(stderr(&run(&["check-config", &file])), "");
 }
 
 #[test]

@@ -6,6 +6,8 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::{Value, json};
 
+use crate::command::{oncekey, stdout};
+
 const ORDER: &str = "POST /orders?b=2&a=1 HTTP/1.1\nHost: api\nIdempotency-Key: \"k-1\"\nX-Account-Id: acc-1\n\
                      Content-Type: application/json\n\n{\"amount\": 1200.0, \"at\": \"10:00\"}\n";
 
@@ -22,13 +24,9 @@ fn explain(requests: &[&str], arguments: &[&str]) -> Output {
 }
 
 fn command(directory: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_oncekey"));
-    command.arg("explain").env_clear().current_dir(directory);
+    let mut command = oncekey();
+    command.arg("explain").current_dir(directory);
     command
-}
-
-fn stdout(output: &Output) -> &str {
-    std::str::from_utf8(&output.stdout).expect("UTF-8")
 }
 
 fn stdout_json(output: &Output) -> Value {

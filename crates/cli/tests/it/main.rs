@@ -1,6 +1,7 @@
 //! End-to-end tests of the `oncekey` binary: its output, exit codes and behavior between real
 //! clients and upstreams. The `fault-points` feature adds fault injection tests.
 
+mod command;
 mod configuration;
 mod explain;
 #[cfg(feature = "fault-points")]

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Command;
 
-fn oncekey(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_oncekey")).args(arguments).env_clear().output().expect("oncekey runs")
-}
+use crate::command::run;
 
 fn stdout_of(arguments: &[&str]) -> String {
-    let output = oncekey(arguments);
+    let output = run(arguments);
     assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     assert!(output.stderr.is_empty(), "{arguments:?}");
     String::from_utf8(output.stdout).expect("UTF-8")
@@ -48,7 +46,7 @@ fn bash_completes_flags() {
 #[test]
 fn unknown_shell_exits_64() {
     for arguments in [&["completions"][..], &["completions", "tcsh"]] {
-        let output = oncekey(arguments);
+        let output = run(arguments);
         assert_eq!(output.status.code(), Some(64));
         assert!(output.stdout.is_empty() && !output.stderr.is_empty());
     }
@@ -92,7 +90,7 @@ fn man_writes_page_per_command() {
 #[test]
 fn unwritable_directory_exits_1() {
     let file = tempfile::NamedTempFile::new().expect("file is accessible");
-    let output = oncekey(&["man", "--out", &file.path().display().to_string()]);
+    let output = run(&["man", "--out", &file.path().display().to_string()]);
     assert_eq!(output.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&output.stderr).contains("cannot write to"));
 }

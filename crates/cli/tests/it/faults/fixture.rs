@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use oncekey_testkit::{
     Client, CountingUpstream, Options, PostgresServer, Process, TEST_TIMEOUT, TempDir, TestRequest, TestResponse,
@@ -13,6 +14,7 @@ use oncekey_testkit::{
 use serde_json::Value;
 
 use super::history::SCOPE;
+use crate::command::{run, stdout_json};
 
 /// One store and one upstream.
 pub(super) struct Fixture {
@@ -88,20 +90,38 @@ impl Fixture {
         self.directory.path().join("records.db")
     }
 
+    /// Pauses a gateway at a moment when it does not hold SQLite's write lock, which would block its peers.
+    pub(super) fn pause(&self, gateway: &mut Gateway) {
+        let _lock = self.lock_database(TEST_TIMEOUT).expect("lock database");
+        gateway.process.pause().expect("SIGSTOP");
+    }
+
+    /// Waits until a `stop` fault has paused the gateway, and ensures that it holds no write lock.
+    pub(super) async fn wait_for_pause(&self, gateway: &mut Gateway) {
+        gateway.wait_for_pause().await;
+        if self.store_url.is_none() && self.lock_database(Duration::from_millis(50)).is_err() {
+            // The fault interrupted a heartbeat. Let it commit; the request stays at its fault point
+            // for one second.
+            gateway.process.resume().expect("SIGCONT");
+            self.pause(gateway);
+        }
+    }
+
+    /// Takes SQLite's write lock until the connection is dropped.
+    fn lock_database(&self, timeout: Duration) -> rusqlite::Result<rusqlite::Connection> {
+        let connection = rusqlite::Connection::open(self.file())?;
+        connection.busy_timeout(timeout)?;
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        Ok(connection)
+    }
+
     fn store(&self) -> String {
         self.store_url.clone().unwrap_or_else(|| format!("sqlite:{}", self.file().display()))
     }
 
     /// Reads the records directly from the store.
     pub(super) fn records(&self) -> Records {
-        let output = Command::new(env!("CARGO_BIN_EXE_oncekey"))
-            .args(["records", "list", "--json", "--store", &self.store()])
-            .env_clear()
-            .output()
-            .expect("run oncekey");
-        let text = String::from_utf8_lossy(&output.stdout);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        Records::parse(&serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}")))
+        Records::parse(&stdout_json(&run(&["records", "list", "--json", "--store", &self.store()])))
     }
 }
 
@@ -197,7 +217,7 @@ impl Gateway {
     }
 
     /// Waits until a fault has paused the process, which is visible only in `/proc`.
-    pub(super) async fn wait_for_pause(&self) {
+    async fn wait_for_pause(&self) {
         let stat = format!("/proc/{}/stat", self.process.id());
         wait_until("the fault to pause the gateway", async || {
             let text = std::fs::read_to_string(&stat).expect("read process state");

@@ -41,7 +41,7 @@ impl Scenario {
     async fn while_paused(&self, owner: &mut Gateway, action: impl Future<Output = ()>) -> TestResponse {
         let address = owner.address;
         let paused = async {
-            owner.wait_for_pause().await;
+            self.fixture.wait_for_pause(owner).await;
             action.await;
             owner.process.resume().expect("SIGCONT");
         };
@@ -177,7 +177,7 @@ async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
     let address = owner.address;
     let paused = async {
         scenario.fixture.upstream.wait_for_requests(1).await;
-        owner.process.pause().expect("SIGSTOP");
+        scenario.fixture.pause(&mut owner);
         scenario.retry_on_peer(broken_rules.peer.is_empty().then_some("outcome-unknown")).await;
         scenario.fixture.upstream.open_gate("slow");
         owner.process.resume().expect("SIGCONT");

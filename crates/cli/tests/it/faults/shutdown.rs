@@ -55,7 +55,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
         gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
     };
     let (_, status) = tokio::join!(join_all(requests), shutdown);
-    assert_eq!(status.code(), Some(0));
+    assert_eq!(exit.code(), Some(0));
     let records = fixture.records();
     let completed = KEYS.iter().filter(|key| records.state(key) == "completed").count();
     let stats = retry_all(&fixture, &history).await?;
@@ -90,7 +90,7 @@ async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
         gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
     };
     let (_, status) = tokio::join!(join_all(requests), shutdown);
-    assert_eq!(status.code(), Some(0));
+    assert_eq!(exit.code(), Some(0));
     check_all_unknown(&fixture.records())?;
     gateway.process.stderr().wait_for("\"cut_executions\":4").await.expect("interrupted executions should be logged");
     retry_all(&fixture, &history).await
@@ -133,7 +133,7 @@ async fn second_sigterm_exits_immediately() {
         gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit immediately")
     };
     let (_, status) = tokio::join!(join_all(requests), shutdown);
-    assert_eq!(status.code(), Some(1));
+    assert_eq!(exit.code(), Some(1));
     let successor = fixture.gateway().start().await;
     for _ in 0..2 {
         join_all(KEYS.map(|key| history.send(successor.address, key, &[]))).await;
@@ -151,8 +151,8 @@ async fn accepts_connections_during_drain_delay() {
     let response = history.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
     assert_eq!(response.status, 201);
     wait_for_listener_close(&gateway).await;
-    let status = gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
-    assert_eq!(status.code(), Some(0));
+    let exit = gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
+    assert_eq!(exit.code(), Some(0));
 }
 
 #[tokio::test]
@@ -163,6 +163,6 @@ async fn idle_connections_do_not_delay_shutdown() {
     history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
     let _idle = RawClient::connect(gateway.address).await.expect("connect");
     gateway.process.terminate().expect("signal process");
-    let status = gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit");
-    assert_eq!(status.code(), Some(0));
+    let exit = gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit");
+    assert_eq!(exit.code(), Some(0));
 }

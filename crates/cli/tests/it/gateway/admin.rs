@@ -1,19 +1,12 @@
 //! Admin commands and the admin API, with running gateways on one SQLite file.
 
-use std::process::Output;
-
 use http::Method;
 use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, oncekey, order};
-
-/// Asserts that a command succeeded and parses its `--json` output.
-fn stdout_json(output: &Output) -> Value {
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).expect("JSON")
-}
+use super::harness::{Gateway, order};
+use crate::command::{oncekey, stdout_json};
 
 /// Creates an operation with an unknown outcome and returns its ID.
 async fn create_unknown(gateway: &Gateway, key: &str) -> String {
@@ -24,13 +17,12 @@ async fn create_unknown(gateway: &Gateway, key: &str) -> String {
 
 /// Retries until the response is no longer a replay, which may come from the cache.
 async fn retry_until_executed(gateway: &Gateway, key: &str) -> TestResponse {
-    loop {
+    wait_until("a new execution", async || {
         let response = gateway.send(&order(key)).await;
         assert_eq!(response.status, 201, "{response:?}");
-        if !response.is_replay() {
-            return response;
-        }
-    }
+        (!response.is_replay()).then_some(response)
+    })
+    .await
 }
 
 #[tokio::test]
@@ -250,7 +242,7 @@ async fn concurrent_migrations_create_store() {
     }
     for migration in migrations {
         let output = migration.wait_with_output().expect("process should exit");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success(), "{output:?}");
     }
     let stats = stdout_json(&oncekey().args(["stats", "--json", "--store", &store]).output().expect("run oncekey"));
     assert_eq!(stats["records"], json!({ "processing": 0, "completed": 0, "failed": 0, "unknown": 0 }));

@@ -7,7 +7,8 @@ use flate2::write::GzEncoder;
 use oncekey_testkit::{CountingUpstream, TestRequest};
 use serde_json::Value;
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
 
 fn gzip(body: &[u8]) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());

@@ -10,7 +10,8 @@ use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_di
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
 use crate::server;
 
 async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {

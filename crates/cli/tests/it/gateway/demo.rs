@@ -8,7 +8,7 @@ use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, scratch_dir, w
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::harness::oncekey;
+use crate::command::oncekey;
 
 /// Serializes these tests across processes, because every demo tries the same documented ports.
 fn lock_demo_ports() -> File {
@@ -25,7 +25,7 @@ struct CurlOutput {
 
 fn run(command: &str, directory: &Path) -> CurlOutput {
     let output = Command::new("sh").args(["-c", command]).current_dir(directory).output().expect("run curl");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{output:?}");
     let text = String::from_utf8(output.stdout).expect("UTF-8");
     let (head, body) = text.split_once("\r\n\r\n").expect("a head and a body");
     CurlOutput { head: head.to_lowercase(), body: body.to_owned() }

@@ -6,7 +6,7 @@ use std::io;
 use oncekey_testkit::frames::{StreamOutcome, encode_frame, encode_header, encode_headers, flag, kind};
 use oncekey_testkit::{CountingUpstream, FrameClient, TEST_TIMEOUT};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, connect_with_small_buffers, order};
 
 /// Memory that one connection may consume, in bytes.
 const MAX_MEMORY_GROWTH: u64 = 32 * 1024 * 1024;
@@ -21,7 +21,8 @@ async fn flood(settings: &str, prelude: impl AsRef<[u8]>, mut next: impl FnMut(u
     let gateway = Gateway::start(&upstream.url(), settings).await;
     gateway.send(&order("before")).await;
     let before = gateway.process.memory().expect("read memory usage").peak;
-    let mut client = FrameClient::connect(gateway.address).await.expect("connect");
+    let stream = connect_with_small_buffers(gateway.address).await;
+    let mut client = FrameClient::handshake(stream).await.expect("handshake");
     client.write(prelude).await.expect("send");
     let (mut sent, mut number) = (0, 0);
     while sent < MAX_FLOOD_BYTES {
@@ -46,6 +47,7 @@ async fn flood(settings: &str, prelude: impl AsRef<[u8]>, mut next: impl FnMut(u
     // `idle_timeout` is longer than this wait, so it cannot be the cause of the close.
     let closed = async { while client.read().await.expect("connection should close").is_some() {} };
     tokio::time::timeout(TEST_TIMEOUT, closed).await.expect("gateway should close the connection");
+    drop(client);
     gateway.stop().await;
     upstream
 }
@@ -114,16 +116,14 @@ async fn continuation_flood_closes_connection() {
 /// Once a large header is in the dynamic table, each repetition costs the client one byte.
 #[tokio::test]
 async fn hpack_bomb_closes_connection() {
-    flood("", "", |number| {
-        let mut header_block =
-            encode_headers(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]);
-        let mut indexed = encode_header("x-bomb", "x".repeat(3900));
-        indexed[0] = 0x40;
-        header_block.extend(indexed);
-        header_block.extend([0xbe; 8000]);
-        encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, stream_id(number), &header_block)
-    })
-    .await;
+    let mut header_block =
+        encode_headers(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]);
+    let mut indexed = encode_header("x-bomb", "x".repeat(3900));
+    indexed[0] = 0x40;
+    header_block.extend(indexed);
+    header_block.extend([0xbe; 8000]);
+    let bomb = encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, 1, &header_block);
+    flood("", "", on_each_stream([bomb])).await;
 }
 
 /// Unread acknowledgements must not accumulate. The gateway stops reading, then times out.

@@ -1,73 +1,10 @@
-//! HTTP/1 request framing, hop-by-hop headers and early validation.
+//! HTTP/1 request framing, hop-by-hop headers and early validation. See `smuggling` for invalid framing.
 
 use oncekey_testkit::{CountingUpstream, RawResponse};
 
 use super::harness::{Gateway, raw_order};
 
 const HEAD: &str = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n";
-
-/// Sends `bytes` and reads until the gateway closes the connection.
-async fn send_and_read_all(gateway: &Gateway, bytes: impl AsRef<[u8]>) -> String {
-    let mut client = gateway.raw().await;
-    client.write(bytes).await.expect("send");
-    String::from_utf8_lossy(&client.read_to_end().await.expect("clean close")).into_owned()
-}
-
-#[tokio::test]
-async fn invalid_framing_is_rejected_and_closes_connection() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let host = "POST /orders HTTP/1.1\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\nContent-Length: 0\r\n";
-    let smuggled = "GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n";
-    for (label, request) in [
-        ("differing lengths", format!("{HEAD}Content-Length: 2\r\nContent-Length: 3\r\n\r\n{{}}")),
-        ("lengths in one line", format!("{HEAD}Content-Length: 2, 3\r\n\r\n{{}}")),
-        ("a hexadecimal length", format!("{HEAD}Content-Length: 0x2\r\n\r\n{{}}")),
-        ("a signed length", format!("{HEAD}Content-Length: +2\r\n\r\n{{}}")),
-        ("another coding", format!("{HEAD}Transfer-Encoding: gzip\r\n\r\n")),
-        ("another coding before chunked", format!("{HEAD}Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n")),
-        ("chunked twice", format!("{HEAD}Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")),
-        ("a misspelled coding", format!("{HEAD}Transfer-Encoding: xchunked\r\n\r\n0\r\n\r\n")),
-        ("a bad chunk", format!("{HEAD}Transfer-Encoding: chunked\r\n\r\nzz\r\n{{}}\r\n0\r\n\r\n")),
-        ("an unterminated chunk", format!("{HEAD}Transfer-Encoding: chunked\r\n\r\n2\r\n{{}}X\r\n0\r\n\r\n")),
-        ("coding on 1.0", format!("{}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n", HEAD.replace("1.1", "1.0"))),
-        ("two hosts", format!("{host}Host: a\r\nHost: b\r\n\r\n")),
-        ("the same host twice", format!("{host}Host: a\r\nHost: a\r\n\r\n")),
-        ("no host", format!("{host}\r\n")),
-        ("a space before the colon", format!("{HEAD}Content-Length : 0\r\n\r\n")),
-        ("a folded line", format!("{HEAD}X-Note: a\r\n b\r\nContent-Length: 0\r\n\r\n")),
-    ] {
-        let received = send_and_read_all(&gateway, format!("{request}{smuggled}")).await;
-        assert!(received.starts_with("HTTP/1.1 400") || received.starts_with("HTTP/1.0 400"), "{label}: {received}");
-        assert_eq!(received.matches("HTTP/1.").count(), 1, "{label}: {received}");
-    }
-    assert_eq!(upstream.total(), 0, "{:?}", upstream.requests());
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn chunked_overrides_length_and_closes_connection() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    for (key, framing) in [
-        ("a", "Content-Length: 4\r\nTransfer-Encoding: chunked"),
-        ("b", "Transfer-Encoding: chunked\r\nContent-Length: 4"),
-    ] {
-        let head = HEAD.replace("Key: k", &format!("Key: {key}"));
-        let request = format!(
-            "{head}X-Test-Body: echo\r\n{framing}\r\n\r\n2\r\n{{}}\r\n0\r\n\r\nGET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n"
-        );
-        let received = send_and_read_all(&gateway, request).await;
-        assert!(received.starts_with("HTTP/1.1 201") && received.ends_with("\r\n\r\n{}"), "{received}");
-        assert_eq!(received.matches("HTTP/1.").count(), 1, "{received}");
-    }
-    assert_eq!(upstream.total(), 2);
-    assert!(
-        upstream.requests().iter().all(|arrival| arrival.headers["content-length"] == "2"),
-        "requests should be reframed"
-    );
-    gateway.stop().await;
-}
 
 #[tokio::test]
 async fn framing_does_not_affect_fingerprint() {
@@ -106,7 +43,6 @@ async fn connection_header_cannot_strip_key_or_scope() {
     for name in ["x-hop", "keep-alive"] {
         assert!(!headers.contains_key(name), "{name}");
     }
-    assert_eq!(headers["te"], "trailers", "gateway should set its own TE header");
     for (name, value) in [
         ("te", "trailers"), // Always sent, so the record does not depend on the first client.
         ("host", "api.example"),

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use oncekey_testkit::{CountingUpstream, PostgresServer, Release, scratch_dir, wait_until};
 use tokio::task::spawn_blocking;
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
 
 const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once\"\n";
 

@@ -2,18 +2,14 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 
 use oncekey_testkit::{
     Client, Process, RawClient, RawResponse, TEST_TIMEOUT, TempDir, TestRequest, TestResponse, free_address, wait_until,
 };
+use tokio::net::{TcpSocket, TcpStream};
 
-/// Returns a command for the `oncekey` binary with an empty environment.
-pub(crate) fn oncekey() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_oncekey"));
-    command.env_clear();
-    command
-}
+use crate::command::{oncekey, run, run_with_env};
 
 /// A running `oncekey serve` process, killed on drop. Uses SQLite by default.
 pub(crate) struct Gateway {
@@ -163,17 +159,12 @@ impl Gateway {
 
     /// Runs an `oncekey` subcommand on this gateway's store.
     pub(crate) fn run_cli(&self, arguments: &[&str]) -> Output {
-        let mut command = oncekey();
-        command.args(arguments).args(["--store", &self.store]);
-        command.output().expect("run oncekey")
+        run(&[arguments, &["--store", &self.store]].concat())
     }
 
     /// Like [`Self::run_cli`], with the gateway's configuration file and the given environment.
     pub(crate) fn run_cli_with_env(&self, environment: &[(&str, &str)], arguments: &[&str]) -> Output {
-        let mut command = oncekey();
-        command.envs(environment.iter().copied());
-        command.args(arguments).args(["--config", self.config_file(), "--store", &self.store]);
-        command.output().expect("run oncekey")
+        run_with_env(&[arguments, &["--config", self.config_file(), "--store", &self.store]].concat(), environment)
     }
 
     /// Sends SIGTERM and asserts a successful exit.
@@ -235,4 +226,13 @@ pub(crate) fn raw_order(key: &str, lines: &[&str]) -> Vec<u8> {
     }
     request.push_str("\r\n{\"amount\":1200}");
     request.into_bytes()
+}
+
+/// Opens a connection on which the server's writes block after kilobytes instead of megabytes.
+pub(crate) async fn connect_with_small_buffers(address: SocketAddr) -> TcpStream {
+    let socket = TcpSocket::new_v4().expect("create socket");
+    socket.set_recv_buffer_size(8192).expect("set buffer size");
+    // Linux sizes the server's send buffer from the segment size, which is 64 KiB on loopback.
+    socket2::SockRef::from(&socket).set_tcp_mss(1024).expect("set segment size");
+    socket.connect(address).await.expect("connect")
 }

@@ -3,7 +3,7 @@
 //! The legacy code inserted a PostgreSQL row, ran the handler and updated the row, all in one transaction.
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, LEGACY_TABLE, TestRequest, TestResponse};
+use oncekey_testkit::{CountingUpstream, LEGACY_TABLE, TestRequest, TestResponse, wait_until};
 use tokio::task::JoinSet;
 
 use super::harness::{Gateway, order};
@@ -57,7 +57,8 @@ async fn waiters_do_not_hold_connections() {
          AND state LIKE 'idle in transaction%') OR EXISTS (SELECT FROM pg_stat_activity WHERE datname = '{database}' \
          AND wait_event_type = 'Lock') THEN RAISE 'open transaction or lock wait'; END IF; END $$"
     );
-    POSTGRES_15.execute(&database, &open).await.expect("no open transactions or lock waits");
+    // One sample may catch a background write, but a waiter's transaction would appear in all of them.
+    wait_until("no open transactions or lock waits", async || POSTGRES_15.execute(&database, &open).await.ok()).await;
     let connections = format!(
         "DO $$ BEGIN IF (SELECT count(*) FROM pg_stat_activity WHERE datname = '{database}' AND pid <> pg_backend_pid()) > 8 \
          THEN RAISE 'a waiter holds a connection'; END IF; END $$"
@@ -168,7 +169,7 @@ async fn sweep_keeps_running_records() {
                sweep_at = now() - interval '90 days'";
     POSTGRES_15.execute(&database, old).await.expect("backdate record");
     let swept = gateway.run_cli(&["sweep"]);
-    assert!(swept.status.success(), "{}", String::from_utf8_lossy(&swept.stderr));
+    assert!(swept.status.success(), "{swept:?}");
     assert_eq!(gateway.send(&slow).await.status, 202);
     upstream.open_gate("slow");
     assert_eq!(

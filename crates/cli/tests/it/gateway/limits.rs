@@ -1,5 +1,7 @@
 //! Client connection limits: connection count, header size and timeouts.
 
+use std::time::Duration;
+
 use oncekey_testkit::CountingUpstream;
 
 use super::harness::{Gateway, order, raw_order};
@@ -142,7 +144,8 @@ async fn connection_limit_waits_when_none_is_idle() {
     upstream.wait_for_requests(1).await;
     let mut new_client = gateway.raw().await;
     new_client.write(GET).await.expect("send");
-    // The only permit is held by the blocked request.
+    let early = tokio::time::timeout(Duration::from_millis(200), new_client.read_response()).await;
+    assert!(early.is_err(), "the blocked request holds the only permit: {early:?}");
     assert_eq!(upstream.total(), 1);
     upstream.open_gate("g");
     assert_eq!(busy.read_response().await.expect("response").status, 201);

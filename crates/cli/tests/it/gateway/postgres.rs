@@ -1,13 +1,12 @@
 //! Gateways that share a PostgreSQL server.
 
-use std::process::Output;
-
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, Release, free_address, wait_until};
 use serde_json::Value;
 use tokio::task::{JoinSet, spawn_blocking};
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::{oncekey, run, stderr, stdout};
 use crate::server;
 
 async fn database_url() -> String {
@@ -15,14 +14,6 @@ async fn database_url() -> String {
 }
 
 const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
-
-fn run(arguments: &[&str]) -> Output {
-    oncekey().args(arguments).output().expect("run oncekey")
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
 
 /// Both nodes start concurrently on an empty database, and each receives every key twice.
 #[tokio::test]
@@ -51,32 +42,6 @@ async fn two_nodes_execute_each_key_once() {
 }
 
 #[tokio::test]
-async fn duplicate_waits_for_remote_outcome() {
-    let upstream = CountingUpstream::start().await;
-    let database = server::database().await;
-    let one = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
-    let slow = order("slow").header("x-test-gate", "slow");
-    // The second node's polling query shows that the duplicate is waiting.
-    let wait_for_poll = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() \
-        AND pid <> pg_backend_pid() AND query LIKE '%AS wanted%') LOOP \
-        PERFORM pg_sleep(0.01); PERFORM pg_stat_clear_snapshot(); END LOOP; END $$";
-    let requests = async {
-        upstream.wait_for_requests(1).await;
-        let (duplicate, ()) = tokio::join!(two.send(&slow), async {
-            POSTGRES_15.execute(&database, wait_for_poll).await.expect("peer should poll");
-            upstream.open_gate("slow");
-        });
-        duplicate
-    };
-    let (first, duplicate) = tokio::join!(one.send(&slow), requests);
-    assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
-    assert_eq!((duplicate.status.as_u16(), duplicate.is_replay()), (201, true));
-    assert_eq!(duplicate.body, first.body);
-    assert_eq!(upstream.executions("acc-1", "slow"), 1);
-}
-
-#[tokio::test]
 async fn killed_node_leaves_outcome_unknown() {
     let (upstream, store) = (CountingUpstream::start().await, database_url().await);
     let settings = format!("lease = \"1s\"\n{SETTINGS}");
@@ -97,7 +62,7 @@ async fn killed_node_leaves_outcome_unknown() {
     let listed: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
     let resolved = two.run_cli(&["records", "resolve", &id, "--as", "failed", "--yes"]);
-    assert!(resolved.status.success(), "{}", text(&resolved.stderr));
+    assert!(resolved.status.success(), "{}", stderr(&resolved));
     wait_until("the resolved operation to execute", || async {
         (two.send(&order("slow")).await.status == 201).then_some(())
     })
@@ -137,13 +102,13 @@ async fn store_outage_fails_closed_and_recovers() {
 async fn migrate_prints_and_applies_schema_without_leaking_password() {
     let store = database_url().await.replace("postgres@", "postgres:s3cret@");
     let printed = run(&["migrate", "--store", &store, "--print-sql"]);
-    assert!(printed.status.success() && text(&printed.stdout).contains("CREATE TABLE idempotency_keys ("));
+    assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
-    assert_eq!(stats.status.code(), Some(69), "--print-sql should not migrate: {}", text(&stats.stderr));
+    assert_eq!(stats.status.code(), Some(69), "--print-sql should not migrate: {}", stderr(&stats));
     for expected in ["upgraded to 5", "version 5 is up to date"] {
         let migrated = run(&["migrate", "--store", &store]);
-        assert!(migrated.status.success() && text(&migrated.stderr).contains(expected), "{}", text(&migrated.stderr));
-        assert!(!text(&migrated.stderr).contains("s3cret"));
+        assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
+        assert!(!stderr(&migrated).contains("s3cret"));
     }
     assert!(run(&["stats", "--store", &store]).status.success());
     assert!(run(&["sweep", "--store", &store]).status.success());
@@ -167,7 +132,7 @@ async fn unusable_store_fails_startup_with_reason() {
         command.args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--store", &store]);
         command.env("ONCEKEY_START_TIMEOUT", "0s").env("ONCEKEY_AUTO_MIGRATE", "false");
         let output = command.output().expect("run oncekey");
-        let stderr = text(&output.stderr);
+        let stderr = stderr(&output);
         assert_eq!(output.status.code(), Some(code), "{store}: {stderr}");
         assert!(stderr.contains(expected), "{store}: {stderr}");
     }

@@ -10,9 +10,10 @@ use oncekey_testkit::{
     Client, CloseMode, CountingUpstream, FaultProxy, Process, TEST_TIMEOUT, TestRequest, TestResponse,
 };
 
-use super::harness::{Gateway, oncekey};
+use super::harness::Gateway;
 use super::scopes::Issuer;
 use super::traces::collector::Collector;
+use crate::command::oncekey;
 use crate::server;
 
 const CANARY: &str = "canary";

@@ -4,7 +4,8 @@ use oncekey_testkit::{CountingUpstream, RedisRelease, RedisServer, wait_until};
 use tokio::task::spawn_blocking;
 
 use super::guarantees::serve_to_exit;
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
 use crate::server::{RedisVariant, redis};
 
 async fn start_server(settings: &'static str) -> RedisServer {

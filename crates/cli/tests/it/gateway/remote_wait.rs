@@ -27,10 +27,10 @@ const POLL_SQL: &str = "AS wanted";
 /// Returns the sorted delays between the original response on one node and the replay on another.
 /// The original response implies that the outcome is recorded.
 async fn measure_wake_ups(server: SocketAddr) -> Vec<Duration> {
-    let (upstream, database, cutter) =
+    let (upstream, database, proxy) =
         (CountingUpstream::start().await, database().await, CommitFaultProxy::start(server).await);
     let one = Gateway::on_store(&PostgresServer::url_at(server, &database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_store(&cutter.url(&database), &upstream.url(), SETTINGS).await;
+    let two = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
     let mut latencies = Vec::new();
     for number in 0..wake_up_count() {
         let call = order(&format!("key-{number}"));
@@ -47,8 +47,8 @@ async fn measure_wake_ups(server: SocketAddr) -> Vec<Duration> {
                 (response, Instant::now())
             };
             let release = async {
-                let before = cutter.statements(POLL_SQL);
-                wait_until("a poll", || std::future::ready((cutter.statements(POLL_SQL) > before).then_some(()))).await;
+                let before = proxy.statements(POLL_SQL);
+                wait_until("a poll", || std::future::ready((proxy.statements(POLL_SQL) > before).then_some(()))).await;
                 // Vary the delay to cover the whole poll interval.
                 tokio::time::sleep(Duration::from_micros(u64::from(number) * 7919 % 25_000)).await;
                 upstream.open_gate(&gate);
@@ -58,6 +58,7 @@ async fn measure_wake_ups(server: SocketAddr) -> Vec<Duration> {
         let ((first, recorded), (duplicate, woken)) = tokio::join!(first, duplicate);
         assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
         assert_eq!((duplicate.status.as_u16(), duplicate.is_replay()), (201, true));
+        assert_eq!(duplicate.body, first.body);
         latencies.push(woken.saturating_duration_since(recorded));
     }
     assert_eq!(upstream.total(), wake_up_count());
@@ -92,10 +93,10 @@ async fn remote_outcome_wakes_waiter_through_pgbouncer() {
 async fn waiters_share_one_poll() {
     const KEYS: usize = 150;
     let (upstream, database) = (CountingUpstream::start().await, database().await);
-    let cutter = CommitFaultProxy::start(POSTGRES_15.address()).await;
+    let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let one = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_store(&cutter.url(&database), &upstream.url(), SETTINGS).await;
-    let polls = || cutter.statements(POLL_SQL);
+    let two = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
+    let polls = || proxy.statements(POLL_SQL);
     let calls: Vec<_> = (0..KEYS).map(|number| order(&format!("key-{number}"))).collect();
     let first = join_all(calls.iter().map(|call| {
         let (client, gated) = (one.client(), call.clone().header("x-test-gate", "shut"));
@@ -104,17 +105,16 @@ async fn waiters_share_one_poll() {
     let monitor = async {
         // Each duplicate first tries to claim. After ten polls with no other statement, all of them
         // are waiting.
-        let others = || cutter.statements("") - polls();
-        loop {
+        let others = || proxy.statements("") - polls();
+        wait_until("all duplicates to be waiting", async || {
             let (polls_before, others_before) = (polls(), others());
-            wait_until("the waiters", || std::future::ready((polls() >= polls_before + 10).then_some(()))).await;
-            if others() == others_before {
-                break;
-            }
-        }
-        let (start, before, all_before) = (Instant::now(), polls(), cutter.statements(""));
+            wait_until("ten polls", async || (polls() >= polls_before + 10).then_some(())).await;
+            (others() == others_before).then_some(())
+        })
+        .await;
+        let (start, before, all_before) = (Instant::now(), polls(), proxy.statements(""));
         wait_until("forty polls", || std::future::ready((polls() >= before + 40).then_some(()))).await;
-        let (elapsed, polls, all) = (start.elapsed(), polls() - before, cutter.statements("") - all_before);
+        let (elapsed, polls, all) = (start.elapsed(), polls() - before, proxy.statements("") - all_before);
         eprintln!("{} waiters on one node: {polls} polls, {all} statements in {elapsed:?}", 2 * KEYS);
         assert!(
             u128::from(polls) <= elapsed.as_millis() / POLL_INTERVAL.as_millis() + 2,

@@ -20,7 +20,8 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
 
 /// A JWT issuer that serves its JWKS until dropped.
 pub(super) struct Issuer {
@@ -249,7 +250,7 @@ async fn scope_quota_is_enforced() {
     assert_eq!(problem(other).await, None);
     assert_eq!(upstream.total(), 3);
     let purged = gateway.run_cli(&["records", "purge", "--key", "a", "--yes"]);
-    assert!(purged.status.success(), "{}", String::from_utf8_lossy(&purged.stderr));
+    assert!(purged.status.success(), "{purged:?}");
     let gateway = &gateway;
     wait_until(
         "quota to be freed",

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::harness::{Gateway, order, raw_order};
+use crate::command::{oncekey, stdout_json};
 use crate::server::{self, RedisVariant, redis};
 
 const SHADOW: &str = "[defaults]\nmode = \"shadow\"\nmax_request = \"1KiB\"\n\
@@ -32,9 +33,7 @@ async fn wait_for_count(gateway: &Gateway, outcome: &str, count: u64) {
 }
 
 fn report(gateway: &Gateway) -> Value {
-    let output = gateway.run_cli(&["report", "--json"]);
-    assert!(output.status.success(), "{output:?}");
-    serde_json::from_slice(&output.stdout).expect("JSON")
+    stdout_json(&gateway.run_cli(&["report", "--json"]))
 }
 
 /// Waits until the report for `/orders` equals `expected`. Counts are saved every second.
@@ -74,7 +73,7 @@ async fn responses_match_plain_proxy() {
         raw_order("not a key", &[close]),
         raw_order("k-5", &[close, "Idempotency-Key: k-6"]),
         raw_order("k-7", &[close, "Oncekey-Attempt: 9", "Accept-Encoding: gzip"]),
-        raw_order("k-8", &[close, "X-Test-Cut: reset"]),
+        raw_order("k-8", &[close, "X-Test-Cut: rst"]),
         raw_order("k-9", &[close, "X-Test-Body: echo"]),
         big.into_bytes(),
         format!("POST /payments HTTP/1.1\r\nHost: a\r\n{close}\r\nContent-Length: 0\r\n\r\n").into_bytes(),
@@ -85,9 +84,9 @@ async fn responses_match_plain_proxy() {
     }
     assert_eq!(shadowed.total(), plain.total());
     assert_eq!(shadowed.executions("acc-1", "k-1"), 3, "every duplicate should be forwarded");
-    // The forwarded requests also match, except for the gateway address.
+    // The forwarded requests also match.
     for (one, other) in shadowed.requests().iter().zip(plain.requests()) {
-        assert_eq!(format!("{one:?}").len(), format!("{other:?}").len());
+        assert_eq!((&one.method, &one.target, &one.headers), (&other.method, &other.target, &other.headers));
     }
     shadow.stop().await;
     proxy.stop().await;
@@ -274,6 +273,7 @@ async fn enforcement_ignores_shadow_records() {
     assert_eq!(switch_to_enforce("").await, (3, [false, true]));
 }
 
+#[cfg(feature = "fault-points")]
 #[tokio::test]
 async fn control_shadow_claims_in_real_namespace() {
     assert_ne!(switch_to_enforce("shadow_claims_are_real").await, (3, [false, true]));
@@ -289,7 +289,7 @@ async fn shadow_route_is_reported_without_guarantee() {
     let stats = gateway.admin_get("/api/stats").await.json();
     assert_eq!((&stats["classes"], &stats["shadow"]), (&json!({"/refunds": "at_most_once"}), &json!(["/orders"])));
     assert_eq!(gateway.admin_get("/api/status").await.json()["shadow"], json!(["/orders"]));
-    let output = super::harness::oncekey().args(["check-config", gateway.config_file()]).output().expect("run command");
+    let output = oncekey().args(["check-config", gateway.config_file()]).output().expect("run command");
     assert!(output.status.success(), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stdout).contains("mode = \"shadow\""), "{output:?}");
     gateway.stop().await;

@@ -120,8 +120,8 @@ async fn check_case(
         + usize::from(!case.no_response)
         + usize::from(case.next == NextRequest::Served);
     let status = statuses.get(usize::from(prelude_status.is_some())).copied().filter(|_| !case.no_response);
-    let status_ok = status
-        .is_none_or(|status| if case.forwarded_len.is_some() { status == 201 } else { (400..600).contains(&status) });
+    let status_ok =
+        status.is_none_or(|status| if case.forwarded_len.is_some() { status == 201 } else { status == 400 });
     if statuses.len() != expected_count
         || statuses.first().copied().filter(|_| prelude_status.is_some()) != prelude_status
         || !status_ok

@@ -8,7 +8,8 @@ use oncekey_testkit::{
     Client, CountingUpstream, Process, TEST_TIMEOUT, TestRequest, block_until, free_address, scratch_dir,
 };
 
-use super::harness::{Gateway, oncekey};
+use super::harness::Gateway;
+use crate::command::oncekey;
 
 /// Runs `serve` and expects it to exit.
 fn serve(directory: &Path, settings: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Output {

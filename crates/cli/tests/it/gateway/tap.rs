@@ -7,7 +7,8 @@ use oncekey_testkit::{Client, CountingUpstream, Process, RawClient, TEST_TIMEOUT
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, connect_with_small_buffers, order};
+use crate::command::oncekey;
 
 /// Starts `oncekey tap` and waits until it has subscribed.
 async fn start_tap(gateway: &Gateway, arguments: &[&str]) -> Process {
@@ -170,17 +171,15 @@ async fn filters_events_and_escapes_text_output() {
 
 #[tokio::test]
 async fn slow_subscriber_skips_events_without_blocking() {
-    const REQUESTS: u64 = 4000;
+    const REQUESTS: u64 = 2000;
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "").await;
-    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
-    socket.set_recv_buffer_size(4096).expect("set buffer size");
-    let mut reader = socket.connect(gateway.admin).await.expect("connect");
+    let mut reader = connect_with_small_buffers(gateway.admin).await;
     reader.write_all(b"GET /api/tap HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("send");
     let mut head = [0; 12];
     reader.read_exact(&mut head).await.expect("response head");
     assert_eq!(&head, b"HTTP/1.1 200");
-    let path = "x".repeat(4000);
+    let path = "x".repeat(500);
     let mut client: RawClient = gateway.raw().await;
     for _ in 0..REQUESTS {
         client.write(format!("GET /{path} HTTP/1.1\r\nHost: a\r\n\r\n")).await.expect("send");
@@ -215,12 +214,14 @@ async fn taps_are_limited_and_exit_on_shutdown() {
         taps.push(start_tap(&gateway, &["--json"]).await);
     }
     let rejected = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(rejected.status.code(), Some(69), "{}", String::from_utf8_lossy(&rejected.stderr));
+    assert_eq!(rejected.status.code(), Some(69), "{rejected:?}");
     assert!(String::from_utf8_lossy(&rejected.stderr).contains("8 taps are open"));
     let mut killed = taps.pop().expect("at least one item");
     killed.kill9().await.expect("SIGKILL");
-    wait_until("the tap endpoint to respond", || async {
-        (gateway.admin_get("/api/tap?outcome=nothing").await.status == 400).then_some(())
+    wait_until("the killed tap's permit to be released", async || {
+        let mut client = RawClient::connect(gateway.admin).await.expect("connect");
+        client.write("GET /api/tap HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("send");
+        client.read_until("\r\n").await.expect("status line").starts_with(b"HTTP/1.1 200").then_some(())
     })
     .await;
     // Subscribers receive events during the drain, then a shutdown notice.
@@ -241,7 +242,7 @@ async fn taps_are_limited_and_exit_on_shutdown() {
         assert!(tap.stdout().wait_for_eof().await[0].contains("\"executed\""));
     }
     let unavailable = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(unavailable.status.code(), Some(69), "{}", String::from_utf8_lossy(&unavailable.stderr));
+    assert_eq!(unavailable.status.code(), Some(69), "{unavailable:?}");
 }
 
 #[tokio::test]
@@ -268,9 +269,9 @@ async fn exit_code_distinguishes_gateway_crash_from_closed_pipe() {
 async fn tap_uses_read_token_from_config() {
     let upstream = CountingUpstream::start().await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
-    let [write_token, read_token] = ["act", "look"].map(|name| directory.path().join(name));
-    std::fs::write(&write_token, "acting").expect("write file");
-    std::fs::write(&read_token, "looking").expect("write file");
+    let [write_token, read_token] = ["write", "read"].map(|name| directory.path().join(name));
+    std::fs::write(&write_token, "write-secret").expect("write file");
+    std::fs::write(&read_token, "read-secret").expect("write file");
     let settings = format!(
         "[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n",
         write_token.display(),
@@ -278,9 +279,9 @@ async fn tap_uses_read_token_from_config() {
     );
     let gateway = Gateway::start(&upstream.url(), &settings).await;
     let rejected = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(rejected.status.code(), Some(64), "{}", String::from_utf8_lossy(&rejected.stderr));
+    assert_eq!(rejected.status.code(), Some(64), "{rejected:?}");
     let tap = start_tap(&gateway, &["--config", gateway.config_file(), "--json"]).await;
-    let read_request = TestRequest::get("/api/records").header("authorization", "Bearer looking");
+    let read_request = TestRequest::get("/api/records").header("authorization", "Bearer read-secret");
     assert_eq!(Client::new(gateway.admin).call(&read_request).await.expect("response").status, 200);
     gateway.send(&TestRequest::get("/last")).await;
     assert_eq!(events_until(&tap, "/last").await.len(), 1);

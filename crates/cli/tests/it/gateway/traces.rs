@@ -4,12 +4,13 @@ pub(crate) mod collector;
 
 use std::net::TcpListener;
 
-use collector::{Collector, ExportedSpan};
 use futures_util::future::{Either, select};
 use oncekey_testkit::{CountingUpstream, TEST_TIMEOUT, free_address};
 use rusqlite::{Connection, OpenFlags};
 
-use super::harness::{Gateway, oncekey, order};
+use super::harness::{Gateway, order};
+use crate::command::oncekey;
+use collector::{Collector, ExportedSpan};
 
 const TRACEPARENTS: [&str; 2] = [
     "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
@@ -298,5 +299,5 @@ fn invalid_exporter_config_fails_startup() {
     }
     // Other commands do not export spans and ignore these variables.
     let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("run command");
-    assert_eq!(other.status.code(), Some(0), "{}", String::from_utf8_lossy(&other.stderr));
+    assert_eq!(other.status.code(), Some(0), "{other:?}");
 }

@@ -11,11 +11,11 @@ use crate::faults::fixture::Fixture;
 use crate::faults::history::{History, assert_caught};
 use crate::server::database;
 
-/// Returns the number of keys. Set `ONCEKEY_TEST_KEYS` for a longer run.
+/// Returns the number of keys. Set `ONCEKEYTEST_KEYS` for a longer run.
 #[expect(clippy::disallowed_methods, reason = "test-only variable")]
 fn key_count() -> usize {
-    std::env::var("ONCEKEY_TEST_KEYS")
-        .map_or(by_tier(20, 300), |keys| keys.parse().expect("ONCEKEY_TEST_KEYS is a number"))
+    std::env::var("ONCEKEYTEST_KEYS")
+        .map_or(by_tier(20, 300), |keys| keys.parse().expect("ONCEKEYTEST_KEYS is a number"))
 }
 
 #[tokio::test]

@@ -66,7 +66,10 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
     };
     let (responses, claimed) = tokio::join!(first, fill);
     keys.extend(claimed?);
-    assert!(responses.iter().flatten().all(|response| response.status == 201), "responses should be sent");
+    assert!(
+        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
+        "responses should be sent"
+    );
     let records = two.records().await;
     let pending = keys.iter().take(RUNNING as usize).filter(|key| records.state(key) == "processing").count();
     assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");

@@ -33,7 +33,10 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
         fixture.upstream.open_gate("shut");
     };
     let (responses, ()) = tokio::join!(first, revoke);
-    assert!(responses.iter().flatten().all(|response| response.status == 201), "{responses:?}");
+    assert!(
+        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
+        "{responses:?}"
+    );
     for key in &keys {
         assert_eq!(one.records().await.state(key), "processing", "nothing was recorded yet");
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PostgresServer, Release};
+use oncekey_testkit::{PostgresServer, Release, wait_until};
 use tokio::task::spawn_blocking;
 
 use crate::faults::fixture::Fixture;
@@ -43,17 +43,18 @@ async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
         return Err("executed without a claim".to_owned());
     }
     assert!(
-        responses.iter().flatten().all(|response| response.status == 201),
+        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
         "responses should be sent: {responses:?}"
     );
-    for response in rejected.iter().flatten() {
+    for response in rejected {
+        let response = response.expect("response");
         assert_eq!((response.status.as_u16(), response.problem()), (503, Some("store-unavailable")), "{response:?}");
     }
     one.wait_for_status("/readyz?store", 200).await;
     two.wait_for_status("/readyz?store", 200).await;
     for key in running.iter().chain(&claimed) {
-        // Retry until the abandoned claim has been released.
-        while history.send(two.address, key, &[]).await.is_none_or(|response| response.status != 201) {}
+        let retry = async || history.send(two.address, key, &[]).await.filter(|response| response.status == 201);
+        wait_until("the abandoned claim to be released", retry).await;
         history.send(one.address, key, &[]).await;
     }
     let stats = history.check(&fixture.upstream, &fixture.records())?;

@@ -3,7 +3,7 @@
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{PostgresServer, by_tier};
+use oncekey_testkit::{PostgresServer, by_tier, wait_until};
 
 use super::load::Load;
 use crate::faults::fixture::Fixture;
@@ -80,7 +80,9 @@ async fn terminate_before_commit(at_claim: bool, broken_rules: &str) -> Result<S
         let claim = async {
             locked.await;
             // A lock timeout results in 503, so retry.
-            while history.send(one.address, "key", &script).await.is_none_or(|response| response.status == 503) {}
+            let retry =
+                async || history.send(one.address, "key", &script).await.filter(|response| response.status != 503);
+            wait_until("the claim to succeed", retry).await;
         };
         tokio::join!(terminate, claim);
     } else {

@@ -1,6 +1,7 @@
 //! `on_unknown = "retry"` with an idempotent upstream.
 
 use futures_util::future::join_all;
+use oncekey_testkit::TestResponse;
 
 use super::{CrashLoop, KEY};
 use crate::faults::fixture::{Fixture, Gateway, GatewayBuilder};
@@ -108,6 +109,17 @@ impl PauseScenario {
         assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false), "{executed:?}");
     }
 
+    /// Sends a request to the owner and takes it over while the owner is paused at its fault point.
+    async fn take_over_at_pause(&self, owner: &mut Gateway) -> Option<TestResponse> {
+        let request = self.history.send(owner.address, KEY, &[]);
+        let takeover = async {
+            self.fixture.wait_for_pause(owner).await;
+            self.take_over().await;
+            owner.process.resume().expect("SIGCONT");
+        };
+        tokio::join!(request, takeover).0
+    }
+
     async fn check(self, owner: &Gateway) -> Result<Stats, String> {
         for gateway in [owner, &self.peer] {
             self.history.send(gateway.address, KEY, &[]).await;
@@ -119,13 +131,7 @@ impl PauseScenario {
 /// Pauses the owner before its first byte while the peer executes.
 async fn take_over_before_send(point: &str, broken_rules: &str) -> Result<Stats, String> {
     let (scenario, mut owner) = PauseScenario::new(Fixture::new().await, 1, point, broken_rules).await;
-    let address = owner.address;
-    let takeover = async {
-        owner.wait_for_pause().await;
-        scenario.take_over().await;
-        owner.process.resume().expect("SIGCONT");
-    };
-    let (response, ()) = tokio::join!(scenario.history.send(address, KEY, &[]), takeover);
+    let response = scenario.take_over_at_pause(&mut owner).await;
     let response = response.expect("owner response");
     assert!(!broken_rules.is_empty() || response.is_replay(), "{response:?}");
     scenario.check(&owner).await
@@ -148,13 +154,7 @@ async fn control_sending_without_lease_check() {
 /// Pauses the owner in the unavoidable race window between the lease check and the first byte.
 async fn take_over_after_check(fixture: Fixture) -> Result<Stats, String> {
     let (scenario, mut owner) = PauseScenario::new(fixture, 2, "after_check@2", "").await;
-    let address = owner.address;
-    let takeover = async {
-        owner.wait_for_pause().await;
-        scenario.take_over().await;
-        owner.process.resume().expect("SIGCONT");
-    };
-    let (response, ()) = tokio::join!(scenario.history.send(address, KEY, &[]), takeover);
+    let response = scenario.take_over_at_pause(&mut owner).await;
     assert!(response.is_some_and(|response| response.is_replay()), "late outcome should be rejected");
     scenario.check(&owner).await
 }
@@ -176,7 +176,7 @@ async fn late_response_is_discarded_after_takeover() {
     let address = owner.address;
     let takeover = async {
         scenario.fixture.upstream.wait_for_effects(1).await;
-        owner.process.pause().expect("signal process");
+        scenario.fixture.pause(&mut owner);
         scenario.take_over().await;
         scenario.fixture.upstream.open_gate("slow");
         owner.process.resume().expect("SIGCONT");

@@ -1,16 +1,11 @@
 //! Missing, invalid and newly added encryption keys.
 
-use std::process::Output;
-
 use oncekey_testkit::{Client, CountingUpstream, TestRequest};
 use serde_json::{Value, json};
 
 use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
+use crate::command::{stderr, stdout_json};
 use crate::gateway::harness::{Gateway, order};
-
-fn stderr(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
 
 /// The record must not count as absent. Operators can still list and purge it.
 #[tokio::test]
@@ -62,11 +57,6 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
     for gateway in [gateway, wrong_key, no_key] {
         gateway.stop().await;
     }
-}
-
-fn stdout_json(output: &Output) -> Value {
-    assert!(output.status.success(), "{}", stderr(output));
-    serde_json::from_slice(&output.stdout).expect("JSON")
 }
 
 /// Plaintext records stay readable. After `rekey`, plaintext can be rejected.

@@ -1,4 +1,5 @@
 //! The documented node-by-node key rotation, under load. No record is lost or executed twice.
+//! The `keys` tests show what happens if the old key is dropped too early.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -71,21 +72,14 @@ impl Load {
 
 /// Sends an order, retrying if the gateway is shutting down.
 async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize) {
-    loop {
-        let target = {
-            let targets = targets.lock().expect("lock");
-            targets[nth % targets.len()]
-        };
-        match Client::new(target).call(&order(&format!("k-{number}"))).await {
-            Ok(response) if response.status == 503 => {}
-            Ok(response) => {
-                assert_eq!(response.status, 201, "k-{number}: {response:?}");
-                return;
-            }
-            Err(_) => {}
-        }
-        tokio::task::yield_now().await;
-    }
+    let request = order(&format!("k-{number}"));
+    let response = wait_until("a gateway to accept the order", || async {
+        let targets = targets.lock().expect("lock").clone();
+        let response = Client::new(targets[nth % targets.len()]).call(&request).await;
+        response.ok().filter(|response| response.status != 503)
+    })
+    .await;
+    assert_eq!(response.status, 201, "k-{number}: {response:?}");
 }
 
 /// Runs the rotation. `cache_config` is prepended to each node's settings.
@@ -150,17 +144,5 @@ async fn rotation_on_tiered_store_preserves_records() {
     for mode in ["cache", "lock"] {
         let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
         rotate(Some(POSTGRES_15.url(&server::database().await)), &cache_config).await;
-    }
-}
-
-#[tokio::test]
-async fn control_dropping_key_before_rekey() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
-    assert_eq!(gateway.send(&order("k-0")).await.status, 201);
-    let next = gateway.start_peer_with_env(&[KEY_2], &upstream.url(), KEY_2_CONFIG).await;
-    assert_eq!(next.send(&order("k-0")).await.problem(), Some("record-unreadable"));
-    for gateway in [gateway, next] {
-        gateway.stop().await;
     }
 }

@@ -2,12 +2,8 @@
 
 use std::process::Output;
 
-use super::super::harness::oncekey;
 use super::*;
-
-fn stderr(output: &Output) -> &str {
-    std::str::from_utf8(&output.stderr).expect("UTF-8")
-}
+use crate::command::{oncekey, stderr};
 
 impl TlsFixture {
     fn run(&self, arguments: &[&str], settings: &str, environment: &[(&str, &str)]) -> Output {

@@ -57,7 +57,7 @@ async fn python_strict_verification_succeeds() {
         python.arg(certs.path("ca.pem"));
         let task = tokio::task::spawn_blocking(move || python.output());
         let output = task.await.expect("join task").expect("run python3");
-        assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{}", String::from_utf8_lossy(&output.stderr));
+        assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{output:?}");
     }
     assert_eq!(upstream.executions("acc-1", "python"), 1);
     gateway.stop().await;

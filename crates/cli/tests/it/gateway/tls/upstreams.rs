@@ -4,8 +4,9 @@
 use oncekey_testkit::tls::TlsProxy;
 use oncekey_testkit::{CountingUpstream, Process, TestResponse, free_address};
 
-use super::super::harness::{oncekey, order};
+use super::super::harness::order;
 use super::*;
+use crate::command::oncekey;
 
 struct Fixture {
     certs: TlsFixture,

@@ -1,0 +1,36 @@
+//! Runs the `oncekey` binary and reads its output.
+
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+/// Returns a command for the `oncekey` binary with an empty environment.
+pub(crate) fn oncekey() -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_oncekey"));
+    command.env_clear();
+    command
+}
+
+/// Runs `oncekey` to completion.
+pub(crate) fn run(arguments: &[&str]) -> Output {
+    run_with_env(arguments, &[])
+}
+
+/// Like [`run`], with environment variables.
+pub(crate) fn run_with_env(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
+    oncekey().args(arguments).envs(environment.iter().copied()).output().expect("run oncekey")
+}
+
+pub(crate) fn stdout(output: &Output) -> &str {
+    std::str::from_utf8(&output.stdout).expect("UTF-8")
+}
+
+pub(crate) fn stderr(output: &Output) -> &str {
+    std::str::from_utf8(&output.stderr).expect("UTF-8")
+}
+
+/// Parses the output of a command that must have succeeded.
+pub(crate) fn stdout_json(output: &Output) -> Value {
+    assert!(output.status.success(), "{}", stderr(output));
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
