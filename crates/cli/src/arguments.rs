@@ -16,9 +16,15 @@ pub(crate) use records::{
 };
 pub(crate) use tap::TapArguments;
 
+const EXAMPLES: &str = "\
+Examples:
+  oncekey demo
+  oncekey serve --upstream http://127.0.0.1:3000
+  oncekey records list --state unknown";
+
 /// Makes HTTP APIs execute each operation once.
 #[derive(Debug, Parser)]
-#[command(name = "oncekey", version, propagate_version = true)]
+#[command(name = "oncekey", version, propagate_version = true, after_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) logging: LoggingArguments,
@@ -28,7 +34,7 @@ pub(crate) struct Arguments {
 
 /// Logging options. Logs go to stderr.
 #[derive(Clone, Copy, Debug, Args)]
-#[command(next_help_heading = "Logs")]
+#[command(next_help_heading = "Logging")]
 pub(crate) struct LoggingArguments {
     /// Log format [default: text on a terminal, json otherwise]
     #[arg(long, global = true, value_enum, value_name = "FORMAT")]
@@ -60,6 +66,11 @@ pub(crate) enum LogLevel {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Run the gateway in front of an API
+    ///
+    /// Flags override ONCEKEY_* environment variables, which override the configuration file.
+    ///
+    /// SIGHUP reloads the configuration. SIGTERM or Ctrl-C lets running requests finish before
+    /// exiting; a second signal exits immediately.
     Serve(ServeArguments),
     /// Run a local demo: a sample orders API behind the gateway
     Demo,
@@ -68,7 +79,9 @@ pub(crate) enum Command {
         /// The configuration file; if omitted, only the environment and defaults are used
         file: Option<PathBuf>,
     },
-    /// Check the configuration, store, upstream, TLS files and keys without changing anything
+    /// Check that the gateway could start and reach its store and upstream
+    ///
+    /// Also checks the configuration, secrets and TLS files. Nothing is modified.
     ///
     /// Exit status: 0 if `serve` would run, 64 for a configuration error, 69 if a required service
     /// is unavailable, 1 for any other error.
@@ -94,6 +107,9 @@ pub(crate) enum Command {
     /// unreachable or shuts down.
     Tap(TapArguments),
     /// Delete expired records now
+    ///
+    /// Also marks records as unknown if their gateway's lease has expired. Running gateways do both
+    /// periodically.
     Sweep(SweepArguments),
     /// Re-encrypt all records with the first configured key
     ///
@@ -101,14 +117,14 @@ pub(crate) enum Command {
     /// gateways are serving, and to interrupt and restart. Exits with status 1 if some records are
     /// unreadable or a node still encrypts with another key.
     Rekey(RekeyArguments),
-    /// Count records and bytes
-    Stats(ReportArguments),
+    /// Show record counts, store size and guarantee levels
+    Stats(StatsArguments),
     /// Report how requests on shadow-mode routes would have been handled
     ///
     /// Each request is counted once. EXECUTED is the first request with a key. REPLAYED, WAITED,
     /// MISMATCH and UNKNOWN are requests that would not have been executed. OTHER_SCOPE
     /// additionally counts keys previously seen in a different scope.
-    Report(ShadowReportArguments),
+    Report(ReportArguments),
     /// Print a shell completion script
     Completions {
         /// The shell to generate completions for
@@ -123,6 +139,21 @@ pub(crate) enum Command {
 }
 
 impl Command {
+    /// Returns whether `--json` was given.
+    pub(crate) const fn prints_json(&self) -> bool {
+        match self {
+            Self::Check(arguments) => arguments.json,
+            Self::Explain(arguments) => arguments.json,
+            Self::Tap(arguments) => arguments.json,
+            Self::Rekey(arguments) => arguments.json,
+            Self::Stats(arguments) => arguments.json,
+            Self::Report(arguments) => arguments.json,
+            Self::Sweep(arguments) => arguments.stats.json,
+            Self::Records(command) => command.output().json,
+            _ => false,
+        }
+    }
+
     /// Returns whether the command runs a server.
     pub(crate) const fn is_server(&self) -> bool {
         matches!(self, Self::Serve(_) | Self::Demo)
@@ -135,19 +166,18 @@ pub(crate) struct ServeArguments {
     /// The configuration file (TOML)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Address to listen on
+    /// Address to listen on [default: 127.0.0.1:8080]
     #[arg(long, value_name = "ADDR")]
     listen: Option<String>,
-    /// URL of the API to proxy to
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", help = "URL of the API to protect [default: http://127.0.0.1:3000]")]
     upstream: Option<String>,
-    /// URL of the record store
+    /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
     /// URL of a Redis cache in front of a postgres:// store
     #[arg(long, value_name = "URL")]
     fast: Option<String>,
-    /// Address for health checks, metrics and the admin API
+    /// Address for health checks, metrics and the admin API [default: 127.0.0.1:9464]
     #[arg(long, value_name = "ADDR")]
     admin: Option<String>,
     /// Status code profile for error responses: default, ietf or stripe
@@ -174,17 +204,10 @@ impl ServeArguments {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CheckArguments {
     #[command(flatten)]
-    serve: ServeArguments,
+    pub(crate) serve: ServeArguments,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
-}
-
-impl CheckArguments {
-    /// Returns the same configuration sources as `serve`.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        self.serve.sources(environment)
-    }
 }
 
 /// Arguments of `explain`.
@@ -229,7 +252,7 @@ impl ExplainArguments {
 /// Selects the store for a command. `ONCEKEY_STORE` can be used instead.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StoreArguments {
-    /// URL of the record store
+    /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
     /// URL of the Redis cache, as configured on the gateways
@@ -272,7 +295,7 @@ pub(crate) struct MigrateArguments {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SweepArguments {
     #[command(flatten)]
-    pub(crate) report: ReportArguments,
+    pub(crate) stats: StatsArguments,
     /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: Option<String>,
@@ -293,7 +316,7 @@ pub(crate) struct RekeyArguments {
 
 /// Arguments shared by commands that print store statistics.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ReportArguments {
+pub(crate) struct StatsArguments {
     #[command(flatten)]
     pub(crate) store: StoreArguments,
     /// Print JSON
@@ -303,7 +326,7 @@ pub(crate) struct ReportArguments {
 
 /// Arguments of `report`.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ShadowReportArguments {
+pub(crate) struct ReportArguments {
     #[command(flatten)]
     store: StoreArguments,
     /// Namespace to report on
@@ -317,7 +340,7 @@ pub(crate) struct ShadowReportArguments {
     pub(crate) json: bool,
 }
 
-impl ShadowReportArguments {
+impl ReportArguments {
     /// Returns the configuration sources.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
         self.store.sources_for_namespace(self.namespace, environment)

@@ -1,114 +1,110 @@
 //! Dispatches parsed arguments to the command implementations.
 
-mod records;
-
 use std::io::{BufRead, BufReader, IsTerminal as _};
+use std::path::Path;
 
 use oncekey_admin::changes;
-use oncekey_admin::resolution::validate_reason;
-use oncekey_config::{Environment, LoadedConfig, Sources, load};
-use oncekey_gateway::{Listeners, store_factory};
-use oncekey_store::{Clock as _, Operator, SystemClock};
+use oncekey_admin::resolution::{self, parse_response, validate_reason};
+use oncekey_config::{Config, Environment, Sources, StoreConfig, load};
+use oncekey_core::Namespace;
+use oncekey_gateway::store_factory;
+use oncekey_store::{AuditFilter, Clock as _, Filter, Operator, SystemClock};
 
-use crate::arguments::{Arguments, Command, ExplainArguments, RekeyArguments, ReportArguments, TapArguments};
+use crate::arguments::{
+    AuditArguments, ChangeArguments, Command, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
+    TapArguments,
+};
+use crate::console::Console;
 use crate::exit::CliError;
-use crate::operator::{self, Console};
-use crate::{check, check_config, demo, explain, manual, output};
+use crate::operator::{self, Detail, RecordRef};
+use crate::{check, demo, explain, manual};
 
-/// Runs the selected command.
-pub(crate) async fn run(arguments: Arguments, environment: Environment) -> Result<(), CliError> {
-    match arguments.command {
-        Command::Serve(arguments) => serve(arguments.sources(environment)).await,
-        Command::Demo => demo::run().await,
-        Command::CheckConfig { file } => check_config::run(file, environment),
-        Command::Check(arguments) => {
-            let json = arguments.json;
-            let sources = arguments.sources(environment);
-            with_console(json, async |console| check::run(&sources, console).await).await
+/// Runs the selected command on the standard streams.
+pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), CliError> {
+    let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
+    let console = &mut Console {
+        stdout: &mut std::io::stdout(),
+        stderr: &mut std::io::stderr(),
+        stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
+        json: command.prints_json(),
+    };
+    match command {
+        Command::Serve(arguments) => Ok(oncekey_gateway::serve(arguments.sources(environment)).await?),
+        Command::Demo => demo::run(console).await,
+        Command::CheckConfig { file } => check::config(&Sources { file, environment, ..Sources::default() }, console),
+        Command::Check(arguments) => check::run(&arguments.serve.sources(environment), console).await,
+        Command::Explain(arguments) => {
+            let config = load(&arguments.sources(environment))?.config;
+            explain::run(&arguments.requests(), &config, console).await
         }
-        Command::Explain(arguments) => explain(&arguments, environment).await,
         Command::Migrate(arguments) => {
-            migrate(load_config(&arguments.store.sources(environment))?, arguments.print_sql).await
+            let config = load(&arguments.store.sources(environment))?.config;
+            migrate(&config.store, arguments.print_sql, console).await
         }
         Command::Records(command) => {
             let user = operator::current_user(&environment);
-            let loaded = load_config_with_keys(&command.sources(environment))?;
-            records::run(command, loaded, user).await
+            let config = load_with_keys(&command.sources(environment))?;
+            records(command, &config.store, user, console).await
         }
-        Command::Tap(arguments) => tap(arguments, environment).await,
+        Command::Tap(arguments) => tap(arguments, environment, console).await,
         Command::Sweep(arguments) => {
             let operator = audit_operator(operator::current_user(&environment), arguments.reason)?;
-            let ReportArguments { store, json } = arguments.report;
-            sweep(load_config_with_keys(&store.sources(environment))?, &operator, json).await
+            let config = load_with_keys(&arguments.stats.store.sources(environment))?;
+            let store = store_factory::open_admin(&config.store).await?;
+            operator::sweep(&*store, &operator, console).await
         }
         Command::Rekey(arguments) => {
-            let RekeyArguments { store, dry_run, json } = arguments;
-            rekey(load_config_with_keys(&store.sources(environment))?, dry_run, json).await
-        }
-        Command::Completions { shell } => manual::print_completions(shell),
-        Command::Man { out } => manual::write_pages(out.as_deref()),
-        Command::Report(arguments) => {
-            let (days, json) = (arguments.days, arguments.json);
-            report(&load_config(&arguments.sources(environment))?, days, json).await
+            let config = load_with_keys(&arguments.store.sources(environment))?;
+            let store = store_factory::open_for_rekey(&config.store).await?;
+            operator::rekey(&store, arguments.dry_run, console).await
         }
         Command::Stats(arguments) => {
             let sources = arguments.store.sources(environment);
-            stats(&load_config_with_keys(&sources)?, sources.file.is_some(), arguments.json).await
+            let config = load_with_keys(&sources)?;
+            let store = store_factory::open_admin(&config.store).await?;
+            // Without a configuration file, the gateway's routes are unknown.
+            let routes = if sources.file.is_some() { config.routes.as_slice() } else { &[] };
+            operator::stats(&*store, routes, console).await
         }
+        Command::Report(arguments) => {
+            let days = arguments.days;
+            let config = load(&arguments.sources(environment))?.config;
+            let store = store_factory::open_shadow_stats(&config.store).await?;
+            operator::report(&*store, &config.store.namespace, (SystemClock.now(), days), console).await
+        }
+        Command::Completions { shell } => manual::print_completions(shell, console),
+        Command::Man { out } => manual::write_pages(out.as_deref(), console),
     }
-}
-
-/// Loads the configuration. An invalid one exits with status 64.
-fn load_config(sources: &Sources) -> Result<LoadedConfig, CliError> {
-    load(sources).map_err(CliError::usage)
 }
 
 /// Loads the configuration and reads the store's encryption keys.
-fn load_config_with_keys(sources: &Sources) -> Result<LoadedConfig, CliError> {
-    let mut loaded = load_config(sources)?;
-    loaded.read_encryption_keys(&sources.environment).map_err(CliError::usage)?;
-    Ok(loaded)
+fn load_with_keys(sources: &Sources) -> Result<Config, CliError> {
+    let mut loaded = load(sources)?;
+    loaded.read_encryption_keys(&sources.environment)?;
+    Ok(loaded.config)
 }
 
-/// Runs the gateway until a shutdown signal arrives.
-async fn serve(sources: Sources) -> Result<(), CliError> {
-    let mut loaded = load_config_with_keys(&sources)?;
-    loaded.resolve_probe_headers(&sources.environment).map_err(CliError::usage)?;
-    let tokens = loaded.admin_tokens(&sources.environment).map_err(CliError::usage)?;
-    let (tls, tls_warnings) = oncekey_gateway::load_tls(&loaded).map_err(|error| CliError::usage(error.errors))?;
-    for warning in loaded.warnings.iter().chain(&tls_warnings) {
-        tracing::warn!("{warning}");
-    }
-    let listeners = Listeners::bind(&loaded.config).await?;
-    oncekey_gateway::run(loaded, Some(sources), tokens, tls, listeners).await.map_err(CliError::from)
-}
-
-async fn migrate(loaded: LoadedConfig, print_sql: bool) -> Result<(), CliError> {
-    let config = &loaded.config.store;
+async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_>) -> Result<(), CliError> {
     if print_sql {
-        return output::print(&store_factory::migration_sql(config)?);
+        return console.print(&store_factory::migration_sql(config)?).map(drop);
     }
     let (from, to) = store_factory::migrate(config).await?;
     if from == to {
         eprintln!("{}: schema version {to} is up to date", config.url);
+    } else if from == 0 {
+        eprintln!("{}: created schema version {to}", config.url);
     } else {
         eprintln!("{}: schema version {from} upgraded to {to}", config.url);
     }
     Ok(())
 }
 
-async fn explain(arguments: &ExplainArguments, environment: Environment) -> Result<(), CliError> {
-    let loaded = load_config(&arguments.sources(environment))?;
-    let files = arguments.requests();
-    with_console(arguments.json, async |console| explain::run(&files, &loaded.config, console).await).await
-}
-
-async fn tap(arguments: TapArguments, environment: Environment) -> Result<(), CliError> {
-    let loaded = load_config(&arguments.sources(environment.clone()))?;
-    let token = loaded.least_privileged_token(&environment).map_err(CliError::usage)?;
+async fn tap(arguments: TapArguments, environment: Environment, console: &mut Console<'_>) -> Result<(), CliError> {
+    let loaded = load(&arguments.sources(environment.clone()))?;
+    let token = loaded.least_privileged_token(&environment)?;
     let listener = arguments.url.clone().unwrap_or_else(|| operator::local_url(loaded.config.admin.listen));
     let options = operator::TapOptions { listener, token, query: arguments.query() };
-    with_console(arguments.json, async |console| operator::tap(options, console).await).await
+    operator::tap(options, console).await
 }
 
 /// Builds the operator details for the audit log.
@@ -117,42 +113,85 @@ fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliE
     changes::operator(user, "cli", None, reason).map_err(CliError::failed)
 }
 
-async fn sweep(loaded: LoadedConfig, operator: &Operator, json: bool) -> Result<(), CliError> {
-    let store = store_factory::open_admin(&loaded.config.store).await?;
-    with_console(json, async |console| operator::sweep(&*store, operator, console).await).await
-}
-
-async fn report(loaded: &LoadedConfig, days: u32, json: bool) -> Result<(), CliError> {
-    let config = &loaded.config.store;
-    let store = store_factory::open_for_operator(config).await?;
-    let store = store.shadow_stats().map_err(CliError::usage)?;
-    let period = (SystemClock.now(), days);
-    with_console(json, async |console| operator::report(&**store, &config.namespace, period, console).await).await
-}
-
-async fn rekey(loaded: LoadedConfig, dry_run: bool, json: bool) -> Result<(), CliError> {
-    let store = store_factory::open_for_rekey(&loaded.config.store).await?;
-    with_console(json, async |console| operator::rekey(&store, dry_run, console).await).await
-}
-
-/// Without a configuration file the gateway's routes are unknown, so none are reported.
-async fn stats(loaded: &LoadedConfig, from_file: bool, json: bool) -> Result<(), CliError> {
-    let store = store_factory::open_admin(&loaded.config.store).await?;
-    let routes = if from_file { loaded.config.routes.as_slice() } else { &[] };
-    with_console(json, async |console| operator::stats(&*store, routes, console).await).await
-}
-
-/// Runs `command` with a console attached to the standard streams.
-async fn with_console(
-    json: bool,
-    command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), CliError>,
+/// Runs a `records` subcommand on behalf of `user`.
+async fn records(
+    command: RecordsCommand,
+    config: &StoreConfig,
+    user: String,
+    console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
-    let mut console = Console {
-        stdout: &mut std::io::stdout(),
-        stderr: &mut std::io::stderr(),
-        stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
-        json,
+    let namespace = &config.namespace;
+    // Awaited after validating the arguments, so that usage errors are reported first.
+    let store = store_factory::open_admin(config);
+    match command {
+        RecordsCommand::List { filter, .. } => {
+            operator::list(&*store.await?, &record_filter(namespace, filter), console).await
+        }
+        RecordsCommand::Show { record, body, .. } => {
+            let detail = if body { Detail::WithResponse } else { Detail::Record };
+            operator::show(&*store.await?, &record_ref(namespace, record), detail, console).await
+        }
+        RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
+            let change = change_options(change, user)?;
+            let resolution = read_resolution(outcome, response.as_deref())?;
+            let selection = record_selection(namespace, selection);
+            operator::resolve(&*store.await?, selection, &resolution, &change, console).await
+        }
+        RecordsCommand::Purge { selection, change, .. } => {
+            let change = change_options(change, user)?;
+            operator::purge(&*store.await?, record_selection(namespace, selection), &change, console).await
+        }
+        RecordsCommand::Audit { query, .. } => {
+            let limit = query.limit;
+            operator::audit(&*store.await?, &audit_filter(namespace, query), limit, console).await
+        }
+    }
+}
+
+fn record_filter(namespace: &Namespace, filter: RecordFilter) -> Filter {
+    let RecordFilter { scope, key, state, route, older_than } = filter;
+    Filter { namespace: Some(namespace.as_str().to_owned()), scope, key, state, route, older_than }
+}
+
+fn record_ref(namespace: &Namespace, record: RecordSelector) -> RecordRef {
+    let RecordSelector { id, scope, key } = record;
+    let namespace = Some(namespace.as_str().to_owned());
+    id.map_or_else(|| RecordRef::ByKey(Filter { namespace, scope, key, ..Filter::default() }), RecordRef::Id)
+}
+
+/// Restricts the filter to `namespace` only if a scope or key is given. The unfiltered log covers
+/// the whole store, because sweeps belong to no namespace.
+fn audit_filter(namespace: &Namespace, query: AuditArguments) -> AuditFilter {
+    let AuditArguments { id, scope, key, limit: _ } = query;
+    let namespace = (scope.is_some() || key.is_some()).then(|| namespace.as_str().to_owned());
+    AuditFilter { id, namespace, scope, key }
+}
+
+fn record_selection(namespace: &Namespace, selection: Selection) -> operator::Selection {
+    let Selection { id, all: _, filter } = selection;
+    match id {
+        Some(id) => operator::Selection::Id(id),
+        None => operator::Selection::Matching(record_filter(namespace, filter)),
+    }
+}
+
+fn change_options(change: ChangeArguments, user: String) -> Result<operator::ChangeOptions, CliError> {
+    let ChangeArguments { dry_run, yes, reason } = change;
+    Ok(operator::ChangeOptions { dry_run, yes, operator: audit_operator(user, reason)? })
+}
+
+fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<resolution::ResolveRequest, CliError> {
+    let response = match (outcome, response) {
+        (ResolveAs::Failed, _) => None,
+        (ResolveAs::Completed, None) => {
+            return Err(CliError::usage("--as completed requires --response FILE with the response to replay"));
+        }
+        (ResolveAs::Completed, Some(file)) => {
+            let file_error =
+                |message: &dyn std::fmt::Display| CliError::usage(format_args!("{}: {message}", file.display()));
+            let json = std::fs::read(file).map_err(|error| file_error(&error))?;
+            Some(parse_response(&json).map_err(|error| file_error(&error))?.into())
+        }
     };
-    command(&mut console).await
+    Ok(resolution::ResolveRequest { response })
 }

@@ -5,29 +5,26 @@ pub(crate) mod orders;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use oncekey_admin::Tokens;
-use oncekey_config::{Environment, Flag, Purpose, Sources, load};
+use oncekey_config::{Environment, Flag, Purpose, Sources};
 use oncekey_gateway::Listeners;
-use oncekey_proxy::tls::Tls;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::console::Console;
 use crate::exit::CliError;
-use crate::output;
 
 /// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
 
 /// Runs the demo until a shutdown signal arrives. Only the store file is left behind.
-pub(crate) async fn run() -> Result<(), CliError> {
+pub(crate) async fn run(console: &mut Console<'_>) -> Result<(), CliError> {
     let proxy = listen("gateway", 8080).await?;
     let api = listen("orders API", 3000).await?;
     let admin = listen("dashboard", 9464).await?;
     let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
     let sources =
         Sources { file: None, flags: addresses.flags(), environment: Environment::default(), purpose: Purpose::Serve };
-    let loaded = load(&sources).map_err(CliError::usage)?;
 
     let tasks = TaskTracker::new();
     let stop = CancellationToken::new();
@@ -37,9 +34,9 @@ pub(crate) async fn run() -> Result<(), CliError> {
             tracing::error!(%error, "the orders API failed");
         }
     });
-    output::print(&addresses.banner(&fresh_key()?))?;
+    console.print(&addresses.banner(&fresh_key()?))?;
     let listeners = Listeners { proxy: proxy.listener, admin: admin.listener };
-    let result = oncekey_gateway::run(loaded, None, Tokens::default(), Tls::default(), listeners).await;
+    let result = oncekey_gateway::serve_on(sources, listeners).await;
     stop.cancel();
     tasks.close();
     tasks.wait().await;

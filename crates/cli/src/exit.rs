@@ -3,7 +3,8 @@
 use std::fmt;
 use std::process::ExitCode;
 
-use oncekey_gateway::GatewayError;
+use oncekey_config::ConfigError;
+use oncekey_gateway::{ErrorKind, GatewayError};
 use oncekey_store::StoreError;
 
 /// The exit statuses of `oncekey`.
@@ -56,11 +57,17 @@ impl CliError {
 
 impl From<GatewayError> for CliError {
     fn from(error: GatewayError) -> Self {
-        match error {
-            GatewayError::Config(message) => Self::usage(message),
-            GatewayError::Unavailable(message) => Self::unavailable(message),
-            GatewayError::Other(message) => Self::failed(message),
+        match error.kind() {
+            ErrorKind::Config => Self::usage(error),
+            ErrorKind::Unavailable => Self::unavailable(error),
+            ErrorKind::Other => Self::failed(error),
         }
+    }
+}
+
+impl From<ConfigError> for CliError {
+    fn from(error: ConfigError) -> Self {
+        Self::usage(error)
     }
 }
 

@@ -17,8 +17,8 @@ use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
 use oncekey_tower::{Inspection, RequestRules, Route, Routes};
 
+use crate::console::Console;
 use crate::exit::CliError;
-use crate::operator::Console;
 use file::ParsedRequest;
 
 /// Explains one request or compares two. Fails with status 1 if the gateway would reject a request

@@ -2,15 +2,14 @@
 
 mod arguments;
 mod check;
-mod check_config;
 mod commands;
+mod console;
 mod demo;
 mod exit;
 mod explain;
 mod logging;
 mod manual;
 mod operator;
-mod output;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -62,7 +61,7 @@ fn run(arguments: Arguments) -> Result<(), CliError> {
         Traces::disabled()
     };
     logging::init(arguments.logging, &environment, &traces)?;
-    let result = runtime.block_on(commands::run(arguments, environment));
+    let result = runtime.block_on(commands::run(arguments.command, environment));
     traces.shutdown();
     // All work is done, so a stuck file read must not keep the process alive.
     runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);

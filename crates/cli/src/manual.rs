@@ -8,8 +8,8 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 
 use crate::arguments::Arguments;
+use crate::console::Console;
 use crate::exit::CliError;
-use crate::output;
 
 /// Additional roff sections for the main page.
 const EXTRA_SECTIONS: &str = r#".SH "EXIT STATUS"
@@ -34,18 +34,18 @@ SIGHUP reloads the configuration.
 "#;
 
 /// Prints the completion script for `shell`.
-pub(crate) fn print_completions(shell: Shell) -> Result<(), CliError> {
+pub(crate) fn print_completions(shell: Shell, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Arguments::command(), "oncekey", &mut script);
-    print(script)
+    print(script, console)
 }
 
 /// Prints the main man page, or writes a page for each command into `dir`.
-pub(crate) fn write_pages(dir: Option<&Path>) -> Result<(), CliError> {
+pub(crate) fn write_pages(dir: Option<&Path>, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut program = Arguments::command().disable_help_subcommand(true);
     program.build();
     let Some(dir) = dir else {
-        return print(render_page(&program).map_err(CliError::failed)?.1);
+        return print(render_page(&program).map_err(CliError::failed)?.1, console);
     };
     let write_error = |error: io::Error| CliError::failed(format_args!("cannot write to {}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(write_error)?;
@@ -69,6 +69,6 @@ fn render_page(command: &Command) -> io::Result<(String, Vec<u8>)> {
     Ok((man.get_filename(), page))
 }
 
-fn print(text: Vec<u8>) -> Result<(), CliError> {
-    output::print(&String::from_utf8(text).map_err(CliError::failed)?)
+fn print(text: Vec<u8>, console: &mut Console<'_>) -> Result<(), CliError> {
+    console.print(&String::from_utf8(text).map_err(CliError::failed)?).map(drop)
 }

@@ -7,19 +7,16 @@
 
 mod audit;
 mod change;
-mod console;
 mod list;
 mod maintenance;
 mod rekey;
 mod report;
 mod show;
 mod tap;
-pub(crate) mod terminal;
 mod user;
 
 pub(crate) use audit::audit;
 pub(crate) use change::{ChangeOptions, Selection, purge, resolve};
-pub(crate) use console::Console;
 pub(crate) use list::list;
 pub(crate) use maintenance::{stats, sweep};
 pub(crate) use rekey::rekey;

@@ -5,31 +5,45 @@ use std::fmt;
 use oncekey_config::ConfigError;
 use oncekey_store::StoreError;
 
-/// A failure, classified by what the operator can do about it. Each variant holds a complete message.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum GatewayError {
+/// A failure with a message for the operator. The message may have several lines.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct GatewayError {
+    kind: ErrorKind,
+    message: String,
+}
+
+/// Classifies a failure by what the operator can do about it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorKind {
     /// The configuration is invalid or does not suit the store. Retrying will not help.
-    #[error("{0}")]
-    Config(String),
+    Config,
     /// A required service is unreachable, or the store needs a migration. Retrying may help.
-    #[error("{0}")]
-    Unavailable(String),
+    Unavailable,
     /// Any other failure, such as a port in use or corrupt data.
-    #[error("{0}")]
-    Other(String),
+    Other,
 }
 
 impl GatewayError {
+    /// Returns the kind of failure.
+    pub fn kind(&self) -> ErrorKind {
+        self.kind
+    }
+
+    pub(crate) fn new(kind: ErrorKind, message: impl fmt::Display) -> Self {
+        Self { kind, message: message.to_string() }
+    }
+
     pub(crate) fn config(message: impl fmt::Display) -> Self {
-        Self::Config(message.to_string())
+        Self::new(ErrorKind::Config, message)
     }
 
     pub(crate) fn unavailable(message: impl fmt::Display) -> Self {
-        Self::Unavailable(message.to_string())
+        Self::new(ErrorKind::Unavailable, message)
     }
 
     pub(crate) fn other(message: impl fmt::Display) -> Self {
-        Self::Other(message.to_string())
+        Self::new(ErrorKind::Other, message)
     }
 }
 
@@ -51,7 +65,7 @@ impl From<StoreError> for GatewayError {
 }
 
 /// Returns whether `error` reports a missing or outdated schema.
-pub fn needs_migration(error: &StoreError) -> bool {
+pub(crate) fn needs_migration(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
     let is_old_file = matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }));
     is_old_file || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))

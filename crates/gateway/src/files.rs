@@ -1,23 +1,42 @@
-//! Loads the certificates and key sets that the configuration refers to.
+//! Loads the secrets, certificates and key sets that the configuration refers to.
 
 use std::sync::Arc;
 
-use oncekey_config::{ConfigError, Diagnostic, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
+use oncekey_admin::Tokens;
+use oncekey_config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
 use oncekey_proxy::tls::{ListenerTls, ListenerTlsOptions, Tls, TlsDiagnostic, UpstreamTls, UpstreamTlsOptions};
 
 use crate::jwt;
 
+/// The secrets and certificates that are read at startup and on every reload.
+pub(crate) struct Credentials {
+    pub(crate) admin_tokens: Tokens,
+    pub(crate) tls: Tls,
+    /// Warnings about the configuration and the certificates.
+    pub(crate) warnings: Vec<Diagnostic>,
+}
+
+impl Credentials {
+    /// Reads the credentials and fills in the secret probe headers of `loaded`. Blocks on file I/O.
+    pub(crate) fn load(loaded: &mut LoadedConfig, environment: &Environment) -> Result<Self, ConfigError> {
+        loaded.resolve_probe_headers(environment)?;
+        let admin_tokens = loaded.admin_tokens(environment)?;
+        let (tls, tls_warnings) = load_tls(loaded).map_err(|error| error.errors)?;
+        Ok(Self { admin_tokens, tls, warnings: [loaded.warnings.clone(), tls_warnings].concat() })
+    }
+}
+
 /// An error loading files that the configuration refers to.
 #[derive(Debug)]
-pub struct FileError {
+pub(crate) struct FileError {
     /// One diagnostic per file.
-    pub errors: ConfigError,
+    pub(crate) errors: ConfigError,
     /// Whether every failure was a missing or unreadable file, as opposed to invalid contents.
-    pub missing: bool,
+    pub(crate) missing: bool,
 }
 
 /// Loads the TLS files and returns them with any warnings. Blocks on file I/O.
-pub fn load_tls(loaded: &LoadedConfig) -> Result<(Tls, Vec<Diagnostic>), FileError> {
+pub(crate) fn load_tls(loaded: &LoadedConfig) -> Result<(Tls, Vec<Diagnostic>), FileError> {
     let mut issues = TlsIssues::default();
     let listener = loaded.config.tls.clone().and_then(|TlsConfig { cert, key, client_ca }| {
         issues.collect(ListenerTls::load(&ListenerTlsOptions { cert, key, client_ca }))
@@ -49,7 +68,7 @@ impl TlsIssues {
 }
 
 /// Validates the JWT key set, if it is a file. Blocks on file I/O.
-pub fn check_jwks_file(loaded: &LoadedConfig) -> Result<(), FileError> {
+pub(crate) fn check_jwks_file(loaded: &LoadedConfig) -> Result<(), FileError> {
     let Some(jwks @ Jwks::File(path)) = loaded.config.jwt.as_ref().map(|jwt| &jwt.jwks) else { return Ok(()) };
     let locate = |message| ConfigError(vec![loaded.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
     let text = jwt::read_file(path).map_err(|message| FileError { errors: locate(message), missing: true })?;

@@ -80,10 +80,10 @@ impl GuaranteeMonitor {
             tracing::warn!(route, "shadow mode: requests are observed but not protected");
         }
         for route_limits in &current.enforcing {
-            let (route, class) = (&route_limits.route, route_limits.level(guarantee.level));
-            tracing::info!(route, %class, "guarantee level");
-            for GuaranteeLimit { level: class, setting } in &route_limits.limits {
-                tracing::warn!(route, %class, "{setting} limits the route's guarantee level");
+            let route = &route_limits.route;
+            tracing::info!(route, class = %route_limits.level(guarantee.level), "guarantee level");
+            for GuaranteeLimit { level, setting } in &route_limits.limits {
+                tracing::warn!(route, class = %level, "{setting} limits the route's guarantee level");
             }
         }
         for (setting, value) in &guarantee.declared {
@@ -150,7 +150,7 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
 }
 
 /// Fails on the first route whose `require` is not met.
-pub fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
+pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
     let enforcing = || routes.iter().filter(|route_config| !route_config.is_shadow());
     enforcing().try_for_each(|route_config| {
         check_requirement(route_config.require, &RouteLimits::new(route_config), guarantee)
@@ -173,8 +173,8 @@ fn check_requirement(
         )));
     }
     match route_limits.limits.iter().find(|limit| limit.level < required) {
-        Some(GuaranteeLimit { level: class, setting }) => Err(GatewayError::config(format_args!(
-            "route {route}: require = \"{required}\", but {setting} limits the guarantee to {class}"
+        Some(GuaranteeLimit { level, setting }) => Err(GatewayError::config(format_args!(
+            "route {route}: require = \"{required}\", but {setting} limits the guarantee to {level}"
         ))),
         None => Ok(()),
     }

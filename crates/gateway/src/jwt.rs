@@ -16,10 +16,9 @@ use std::time::Duration;
 use oncekey_config::{Jwks, JwtConfig};
 use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::error::GatewayError;
+use crate::process::Background;
 use fetch::Fetcher;
 pub(crate) use fetch::read_file;
 pub(crate) use keys::KeySet;
@@ -29,7 +28,7 @@ pub(crate) use verify::JwtVerifier;
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Checks that the key set can be loaded and has a usable key. A URL is retried until `timeout`.
-pub async fn check_jwks(config: &JwtConfig, timeout: Duration) -> Result<(), GatewayError> {
+pub(crate) async fn check_jwks(config: &JwtConfig, timeout: Duration) -> Result<(), GatewayError> {
     start(config, Arc::new(SystemClock), timeout).await.map(drop)
 }
 
@@ -68,15 +67,14 @@ async fn start(
 /// Creates verifiers, spawns their refresh tasks and remembers the current one.
 pub(crate) struct VerifierCache {
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
-    stop: CancellationToken,
+    background: Background,
     current: Option<(JwtConfig, Arc<JwtVerifier>)>,
 }
 
 impl VerifierCache {
-    /// Creates an empty cache. Refresh tasks run on `tasks` until `stop` is cancelled.
-    pub(crate) fn new(clock: Arc<dyn Clock>, tasks: TaskTracker, stop: CancellationToken) -> Self {
-        Self { clock, tasks, stop, current: None }
+    /// Creates an empty cache. Refresh tasks run on `background`.
+    pub(crate) fn new(clock: Arc<dyn Clock>, background: Background) -> Self {
+        Self { clock, background, current: None }
     }
 
     /// Returns a verifier for `config`.
@@ -96,7 +94,7 @@ impl VerifierCache {
         }
         let (verifier, refresher) = start(config, Arc::clone(&self.clock), timeout).await?;
         // The task exits when the last route using this verifier is dropped.
-        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(refresher.run()));
+        self.background.spawn(refresher.run());
         Ok(Some(verifier))
     }
 

@@ -8,26 +8,42 @@
 //!                                   engine ──▶ store
 //! ```
 //!
-//! [`run`] starts the gateway, reloads it on SIGHUP and drains it on SIGTERM or SIGINT.
+//! - [`serve`] starts the gateway, reloads it on SIGHUP and drains it on SIGTERM or SIGINT.
+//! - [`check`] reports whether it could start, without side effects.
+//! - [`store_factory`] opens the gateway's store for operator commands.
+//! - [`traces`] exports spans to an OpenTelemetry collector.
+//!
+//! # Example
+//!
+//! ```no_run
+//! use oncekey_config::{Environment, Sources};
+//!
+//! # async fn example() -> Result<(), oncekey_gateway::GatewayError> {
+//! let sources = Sources {
+//!     file: Some("oncekey.toml".into()),
+//!     environment: Environment::from_process(),
+//!     ..Sources::default()
+//! };
+//! oncekey_gateway::serve(sources).await
+//! # }
+//! ```
 
+mod admin;
+pub mod check;
 mod error;
 mod files;
 mod guarantees;
 mod jwt;
 mod lifecycle;
+mod options;
 mod probe;
 mod process;
-mod reload;
 mod scopes;
 mod service;
 pub mod store_factory;
-mod tap;
 pub mod traces;
 
-pub use error::GatewayError;
-pub use files::{FileError, check_jwks_file, load_tls};
-pub use guarantees::{check_requirements, guarantee_levels};
-pub use jwt::check_jwks;
-pub use lifecycle::{Listeners, admin_access, run};
+pub use error::{ErrorKind, GatewayError};
+pub use guarantees::guarantee_levels;
+pub use lifecycle::{Listeners, serve, serve_on};
 pub use scopes::offline_route;
-pub use service::check_upstream;

@@ -1,40 +1,36 @@
-//! Gateway startup and graceful shutdown: wires together the listeners, store, engine, layer and upstream.
+//! Startup, reload and graceful shutdown.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
-use oncekey_admin::{
-    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
-    router, run_metrics_upkeep,
-};
-use oncekey_config::{Config, LoadedConfig, RouteConfig, Sources};
-use oncekey_engine::{Engine, Settings, fault};
+use oncekey_admin::{Readiness, publish_reload};
+use oncekey_config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
+use oncekey_engine::{Engine, fault};
 use oncekey_proxy::Drain;
 use oncekey_proxy::server::{self, SharedHandler};
 use oncekey_proxy::tls::{self, Tls};
 use oncekey_store::{Clock, Store, SystemClock};
 use oncekey_tower::tap::Taps;
-use oncekey_tower::{Observers, ResponseBody, ScopeMismatches};
+use oncekey_tower::{Observers, ResponseBody};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
+use crate::admin::{AdminServer, VERSION, admin_access};
 use crate::error::GatewayError;
+use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::VerifierCache;
-use crate::process::{SignalAction, Signals, raise_descriptor_limit};
-use crate::reload::Reloader;
-use crate::service::ServiceFactory;
-use crate::{store_factory, tap};
+use crate::options::{body_budget, engine_settings, server_options};
+use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
+use crate::service::{Service, ServiceFactory};
+use crate::store_factory;
 
-const VERSION: &str = env!("CARGO_PKG_VERSION");
-
-/// The replay cache and the buffer of unrecorded outcomes each get `max_buffered` divided by this.
-const MEMORY_SHARES: u64 = 8;
+/// How long to keep retrying the fetch of a new JWT key set.
+const JWKS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time allowed for responding to clients whose executions were aborted by the drain timeout.
 const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -48,8 +44,7 @@ pub struct Listeners {
 }
 
 impl Listeners {
-    /// Binds the configured addresses.
-    pub async fn bind(config: &Config) -> Result<Self, GatewayError> {
+    async fn bind(config: &Config) -> Result<Self, GatewayError> {
         let proxy = bind("listen", config.listen).await?;
         let admin = bind("admin.listen", config.admin.listen).await?;
         Ok(Self { proxy, admin })
@@ -61,183 +56,188 @@ async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Gateway
     TcpListener::bind(address).await.map_err(to_error)
 }
 
-/// Runs the gateway until a shutdown signal arrives. A second signal exits immediately. Returns an
-/// error only if startup fails.
+/// Runs the gateway until SIGTERM or SIGINT, then drains it. A second signal exits the process
+/// immediately. SIGHUP reloads `sources`.
 ///
-/// SIGHUP reloads `sources`. If `sources` is `None`, SIGHUP keeps its default action and terminates
-/// the process.
-pub async fn run(
-    running: LoadedConfig,
-    sources: Option<Sources>,
-    admin_tokens: Tokens,
-    tls: Tls,
+/// Returns an error only if startup fails. Call it once per process, because it installs the global
+/// metrics recorder. Dropping the future does not stop the gateway's tasks.
+pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
+    let (loaded, credentials) = load(&sources)?;
+    let listeners = Listeners::bind(&loaded.config).await?;
+    run(&sources, loaded, credentials, listeners, Signals::listen(true)?).await
+}
+
+/// Like [`serve`], but uses sockets that are already bound and never reloads. SIGHUP terminates the process.
+pub async fn serve_on(sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
+    let signals = Signals::listen(false)?;
+    let (loaded, credentials) = load(&sources)?;
+    run(&sources, loaded, credentials, listeners, signals).await
+}
+
+fn load(sources: &Sources) -> Result<(LoadedConfig, Credentials), ConfigError> {
+    let mut loaded = oncekey_config::load(sources)?;
+    loaded.read_encryption_keys(&sources.environment)?;
+    let credentials = Credentials::load(&mut loaded, &sources.environment)?;
+    for warning in &credentials.warnings {
+        tracing::warn!("{warning}");
+    }
+    Ok((loaded, credentials))
+}
+
+async fn run(
+    sources: &Sources,
+    loaded: LoadedConfig,
+    credentials: Credentials,
     listeners: Listeners,
+    mut signals: Signals,
 ) -> Result<(), GatewayError> {
-    let config = &running.config;
-    let mut signals = Signals::listen(sources.is_some())?;
     raise_descriptor_limit();
-    let metrics = install_metrics().map_err(GatewayError::other)?;
-    publish_build(VERSION);
-    publish_reload(true);
-    let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-    let loopback = listeners.admin.local_addr().map_err(GatewayError::other)?.ip().is_loopback();
-    let background = TaskTracker::new();
-    let stop = CancellationToken::new();
-    // Serve health checks right away, so that waiting for the store is not mistaken for a hang.
-    let admin_router = watch::Sender::new(oncekey_admin::startup_router());
-    background.spawn(oncekey_admin::serve(listeners.admin, admin_router.subscribe(), stop.clone().cancelled_owned()));
-    let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
-    let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(()) };
-    let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), &config.routes).await?);
-    let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config));
-    let engine = engine.await?;
-    if config.routes.iter().any(RouteConfig::is_shadow) {
-        engine.prepare_shadow().await?;
-    }
-
-    let access = watch::Sender::new(admin_access(admin_tokens, loopback)?);
-    let (readiness, ready) = watch::channel(Readiness::Starting);
-    background.spawn(stop.clone().run_until_cancelled_owned(run_metrics_upkeep(metrics.clone())));
-    let recent = RecentMetrics::new(Arc::clone(&clock));
-    let sampler = Arc::clone(&recent).run(metrics.clone(), ready.clone(), guarantees.subscribe());
-    background.spawn(stop.clone().run_until_cancelled_owned(sampler));
-    let observers = Observers { taps: Taps::new(Arc::clone(&clock)), ..Observers::default() };
-    let taps = observers.taps.clone();
-    let admin = AdminOptions {
-        recent,
-        access: access.subscribe(),
-        store_timeout: config.store.timeout,
-        metrics,
-        readiness: ready,
-        guarantees: guarantees.subscribe(),
-        node: admin_node(&engine, &observers),
-        version: VERSION.to_owned(),
-        store: engine.store().admin().cloned().map_err(GatewayError::config)?,
-    };
-    drop(admin_router.send_replace(router(admin)));
-    background.spawn(stop.clone().run_until_cancelled_owned(Arc::clone(&guarantees).run()));
-
-    let mut verifiers = VerifierCache::new(Arc::clone(&clock), background.clone(), stop.clone());
-    let load_keys = Box::pin(verifiers.prepare(config.jwt.as_ref(), config.store.start_timeout));
-    let Some(verifier) = signals.run_until_shutdown(load_keys).await.transpose()? else { return Ok(()) };
-    verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
-    let drain = Drain::new();
-    // Bodies get the memory not reserved for the replay cache and unrecorded outcomes.
-    let budget = config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - 2);
-    let factory = ServiceFactory::new(engine.clone(), config, budget, clock, drain.clone(), observers);
-    let current = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
-    log_startup(config, &listeners.proxy, &*store);
-    server::serve(listeners.proxy, tls.listener.clone(), current.clone(), &server_options(config), &drain);
-    let tls = watch::Sender::new(tls);
-    background.spawn(stop.clone().run_until_cancelled_owned(tls::watch_files(tls.subscribe())));
-    // Operations queued under an earlier configuration also need workers.
-    if has_async_routes(config)
-        || store.admin().map_err(GatewayError::config)?.gauges().await.is_ok_and(|gauges| gauges.backlog > 0)
-    {
-        factory.spawn_workers(&engine, config.limits.workers, &current);
-    }
-    readiness.send_replace(Readiness::Ready);
-
-    let mut reload = Reloader {
-        sources,
-        running,
-        factory,
-        verifiers,
-        engine: engine.clone(),
-        guarantees,
-        access,
-        loopback,
-        tls,
-        current,
+    let Some(mut gateway) = Box::pin(Gateway::start(loaded, credentials, listeners, &mut signals)).await? else {
+        return Ok(());
     };
     while let SignalAction::Reload = signals.next().await {
-        // A slow reload must not delay shutdown. Cancelling a reload leaves everything unchanged.
+        // A slow reload must not delay shutdown.
         tokio::select! {
             biased;
             () = signals.wait_for_shutdown() => break,
-            () = reload.run() => {}
+            result = gateway.reload(sources.clone()) => report_reload(result),
         }
     }
-    tracing::info!("draining in-flight requests; send a second signal to exit immediately");
-    readiness.send_replace(Readiness::Draining);
     signals.exit_on_next_signal();
-    shutdown(&reload.running.config, &drain, &engine).await;
-    taps.shutdown();
-    stop.cancel();
-    background.close();
-    background.wait().await;
+    gateway.shutdown().await;
     Ok(())
 }
 
-pub(crate) fn has_async_routes(config: &Config) -> bool {
-    config.routes.iter().any(RouteConfig::allows_async)
+/// A running gateway.
+struct Gateway {
+    /// The current configuration.
+    loaded: LoadedConfig,
+    engine: Engine<Response<ResponseBody>>,
+    factory: ServiceFactory,
+    handler: SharedHandler<Service>,
+    /// Shared with the task that watches the certificate files.
+    tls: watch::Sender<Tls>,
+    verifiers: VerifierCache,
+    guarantees: Arc<GuaranteeMonitor>,
+    admin: AdminServer,
+    taps: Taps,
+    drain: Drain,
+    background: Background,
 }
 
-/// Drains connections and executions within one shared timeout (protocol rule D4).
-async fn shutdown(config: &Config, drain: &Drain, engine: &Engine<Response<ResponseBody>>) {
-    let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.drain.timeout };
-    drain.begin(config.drain.delay).await;
-    let deadline = Instant::now() + limit;
-    drain.wait_for_connections(limit).await;
-    let executions = engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
-    // Clients of aborted executions still receive `outcome-unknown`.
-    drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
-    let connections = drain.abort_remaining().await;
-    tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
-}
+impl Gateway {
+    /// Starts serving. Returns `None` if a shutdown signal arrives while waiting for the store or the JWT keys.
+    async fn start(
+        loaded: LoadedConfig,
+        credentials: Credentials,
+        listeners: Listeners,
+        signals: &mut Signals,
+    ) -> Result<Option<Self>, GatewayError> {
+        let config = &loaded.config;
+        let Credentials { admin_tokens, tls, .. } = credentials;
+        let clock: Arc<dyn Clock> = Arc::new(SystemClock);
+        let background = Background::default();
+        let admin = AdminServer::start(listeners.admin, admin_tokens, background.clone())?;
 
-fn server_options(config: &Config) -> server::ServerOptions {
-    let server = &config.server;
-    server::ServerOptions {
-        max_connections: server.max_connections,
-        max_streams: server.max_streams,
-        max_header_bytes: server.max_header_bytes,
-        max_headers: server.max_headers,
-        head_timeout: server.head_timeout,
-        body_timeout: server.body_timeout,
-        write_timeout: server.write_timeout,
-        idle_timeout: server.idle_timeout,
+        let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
+        let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(None) };
+        let store_admin = store.admin().map_err(GatewayError::config)?;
+        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), &config.routes).await?);
+        let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config)).await?;
+        if config.routes.iter().any(RouteConfig::is_shadow) {
+            engine.prepare_shadow().await?;
+        }
+        let taps = Taps::new(Arc::clone(&clock));
+        let observers = Observers { taps: taps.clone(), ..Observers::default() };
+        admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock))?;
+        background.spawn(Arc::clone(&guarantees).run());
+
+        let mut verifiers = VerifierCache::new(Arc::clone(&clock), background.clone());
+        let load_keys = Box::pin(verifiers.prepare(config.jwt.as_ref(), config.store.start_timeout));
+        let Some(verifier) = signals.run_until_shutdown(load_keys).await.transpose()? else { return Ok(None) };
+        verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
+
+        let drain = Drain::new();
+        let factory = ServiceFactory::new(engine.clone(), config, body_budget(config), clock, drain.clone(), observers);
+        let handler = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
+        log_startup(config, &listeners.proxy, &*store);
+        server::serve(listeners.proxy, tls.listener.clone(), handler.clone(), &server_options(config), &drain);
+        let tls = watch::Sender::new(tls);
+        background.spawn(tls::watch_files(tls.subscribe()));
+        // Operations queued under an earlier configuration also need workers.
+        if config.routes.iter().any(RouteConfig::allows_async)
+            || store_admin.gauges().await.is_ok_and(|gauges| gauges.backlog > 0)
+        {
+            factory.spawn_workers(&engine, config.limits.workers, &handler);
+        }
+        admin.readiness.send_replace(Readiness::Ready);
+        Ok(Some(Self { loaded, engine, factory, handler, tls, verifiers, guarantees, admin, taps, drain, background }))
+    }
+
+    /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
+    /// and executions finish under the configuration they started with.
+    async fn reload(&mut self, sources: Sources) -> Result<(), GatewayError> {
+        let running = self.loaded.clone();
+        let read_files = spawn_blocking(move || {
+            let mut reloaded = oncekey_config::reload(&sources, &running)?;
+            Credentials::load(&mut reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
+        });
+        let (ReloadedConfig { loaded, needs_restart }, credentials) =
+            read_files.await.map_err(GatewayError::other)??;
+        let config = &loaded.config;
+        let access = admin_access(credentials.admin_tokens, self.admin.loopback)?;
+        let verifier = self.verifiers.prepare(config.jwt.as_ref(), JWKS_TIMEOUT).await?;
+        let handler = self.factory.build(config, verifier.as_ref(), &credentials.tls)?;
+        if config.routes.iter().any(RouteConfig::is_shadow) {
+            self.engine.prepare_shadow().await?;
+        }
+        self.guarantees.set_routes(&config.routes)?;
+
+        // Nothing below can fail or be cancelled.
+        self.engine.reconfigure(&engine_settings(config));
+        self.admin.access.send_replace(access);
+        self.verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
+        self.handler.replace(handler);
+        if config.routes.iter().any(RouteConfig::allows_async) {
+            self.factory.spawn_workers(&self.engine, config.limits.workers, &self.handler);
+        }
+        self.tls.send_modify(|running| running.update_from(credentials.tls));
+        for warning in &credentials.warnings {
+            tracing::warn!("{warning}");
+        }
+        if !needs_restart.is_empty() {
+            tracing::warn!(settings = needs_restart.join(", "), "some changed settings need a restart to take effect");
+        }
+        self.loaded = loaded;
+        Ok(())
+    }
+
+    /// Drains connections and executions within one shared timeout (protocol rule D4).
+    async fn shutdown(&self) {
+        tracing::info!("draining in-flight requests; send a second signal to exit immediately");
+        self.admin.readiness.send_replace(Readiness::Draining);
+        let config = self.loaded.config.drain;
+        let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.timeout };
+        self.drain.begin(config.delay).await;
+        let deadline = Instant::now() + limit;
+        self.drain.wait_for_connections(limit).await;
+        let executions = self.engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
+        // Clients of aborted executions still receive `outcome-unknown`.
+        self.drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
+        let connections = self.drain.abort_remaining().await;
+        tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
+        self.taps.shutdown();
+        self.background.shutdown().await;
     }
 }
 
-pub(crate) fn engine_settings(config: &Config) -> Settings {
-    let share = config.limits.buffered / MEMORY_SHARES;
-    Settings {
-        lease: config.store.lease,
-        cache_for: config.store.cache_for,
-        cache_bytes: share,
-        store_timeout: config.store.timeout,
-        record_retry: config.store.record_retry,
-        unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
-        max_inflight: config.limits.inflight,
-        max_waiters_all: config.limits.waiters,
-        max_records_per_scope: (config.limits.records_per_scope > 0).then_some(config.limits.records_per_scope),
-        sweep_every: config.sweep.interval,
-        sweep_batch: config.sweep.batch,
+fn report_reload(result: Result<(), GatewayError>) {
+    publish_reload(result.is_ok());
+    let Err(error) = result else { return tracing::info!("the configuration was reloaded") };
+    for line in error.to_string().lines() {
+        tracing::error!("{line}");
     }
-}
-
-/// Builds the admin API's access policy. Fails if the two tokens are equal.
-pub fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, GatewayError> {
-    let to_error = |error| GatewayError::config(format_args!("admin.read_token: {error}"));
-    Access::new(tokens, loopback).map_err(to_error)
-}
-
-fn admin_node(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
-    let mismatches = observers.mismatches.clone();
-    let (for_cache, for_clock, for_store_time) = (engine.clone(), engine.clone(), engine.clone());
-    let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
-        scope: entry.scope.value().to_owned(),
-        count: entry.mismatches,
-        max_overcount: entry.max_overcount,
-    };
-    NodeHooks {
-        invalidate: Box::new(move |id| for_cache.invalidate(id)),
-        trusts_clock: Box::new(move || for_clock.trusts_clock()),
-        is_store_time_trusted: Box::new(move |now| for_store_time.is_store_time_trusted(now)),
-        mismatches: Box::new(move |limit| mismatches.top(limit).into_iter().map(to_view).collect()),
-        tap: tap::source(observers.taps.clone(), engine.owner()),
-    }
+    tracing::error!("the configuration was not reloaded; keeping the previous one");
 }
 
 fn log_startup(config: &Config, proxy: &TcpListener, store: &dyn Store) {

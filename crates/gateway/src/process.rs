@@ -1,9 +1,40 @@
-//! Process-wide state: signal handlers and the file descriptor limit.
+//! Process-wide state: background tasks, signal handlers and the file descriptor limit.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
+use tokio_util::task::TaskTracker;
 
 use crate::error::GatewayError;
+
+/// Tasks that run until the gateway has drained. Clones share the same tasks.
+#[derive(Clone, Default)]
+pub(crate) struct Background {
+    tasks: TaskTracker,
+    stop: CancellationToken,
+}
+
+impl Background {
+    /// Spawns a task that is cancelled at shutdown.
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
+    }
+
+    /// Spawns a task that finishes by itself after the future passed to it resolves.
+    pub(crate) fn spawn_graceful<F>(&self, task: impl FnOnce(WaitForCancellationFutureOwned) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.tasks.spawn(task(self.stop.clone().cancelled_owned()));
+    }
+
+    /// Stops the tasks and waits for them.
+    pub(crate) async fn shutdown(&self) {
+        self.stop.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+}
 
 /// Handlers for SIGTERM, SIGINT and SIGHUP.
 pub(crate) struct Signals {

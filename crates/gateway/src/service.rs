@@ -63,7 +63,7 @@ impl ServiceFactory {
     ) {
         let current = current.clone();
         self.workers_started.call_once(|| {
-            engine.spawn_workers(workers, Arc::new(move |operation| current.get().service.0.resume()(operation)))
+            engine.spawn_workers(workers, Arc::new(move |operation| current.get().service.0.resume()(operation)));
         });
     }
 
@@ -88,7 +88,7 @@ impl ServiceFactory {
 }
 
 /// Connects to the upstream, including the TLS handshake, but sends no request.
-pub async fn check_upstream(config: &Config, tls: &Tls) -> Result<(), NotExecuted> {
+pub(crate) async fn check_upstream(config: &Config, tls: &Tls) -> Result<(), NotExecuted> {
     build_upstream(config, tls, Arc::new(SystemClock), Drain::new()).check_connection().await
 }
 

@@ -1,11 +1,12 @@
-//! Opens the configured store.
+//! Opens and migrates the configured store, with its cache tier and encryption.
 
+use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl, is_redis_setting};
-use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
+use oncekey_store::{Clock, MemoryStore, ShadowStats, StoreAdmin, StoreError, StoreHandle, SystemClock};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys};
@@ -15,7 +16,6 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use crate::error::GatewayError;
-pub use crate::error::needs_migration;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -23,37 +23,25 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 ///
 /// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
 pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<StoreHandle, GatewayError> {
+    if matches!(config.url, StoreUrl::Memory) {
+        tracing::warn!("store memory: all records are lost when the process exits");
+    }
     let deadline = Instant::now() + config.start_timeout;
     loop {
-        let opened = match &config.url {
-            StoreUrl::Memory => {
-                tracing::warn!("store memory: all records are lost when the process exits");
-                return with_encryption(MemoryStore::new(clock).into(), config).map_err(GatewayError::from);
+        match open(config, config.auto_migrate, Arc::clone(&clock)).await {
+            Err(error @ (StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)))
+                if Instant::now() < deadline =>
+            {
+                tracing::warn!(%error, "the store is unavailable; retrying");
             }
-            StoreUrl::Sqlite(path) => open_sqlite(path, config.auto_migrate, Arc::clone(&clock)).await,
-            StoreUrl::Postgres(url) => {
-                let (options, fast) = (postgres_options(url, config)?, cache_options(config)?);
-                open_postgres(options, fast, config.auto_migrate, Arc::clone(&clock)).await
-            }
-            StoreUrl::Redis(url) => {
-                let opened = open_redis(redis_options(url, config)?, config.auto_migrate).await;
-                opened.map(StoreHandle::from)
-            }
-        };
-        match opened {
-            Ok(store) => return with_encryption(store, config).map_err(GatewayError::from),
-            Err(error @ (StoreError::Misconfigured(_) | StoreError::Corrupt(_))) => {
-                return Err(GatewayError::from(error));
-            }
-            Err(error) if Instant::now() >= deadline => return Err(GatewayError::from(error)),
-            Err(error) => tracing::warn!(%error, "the store is unavailable; retrying"),
+            result => return Ok(result?),
         }
         sleep(RETRY_INTERVAL).await;
     }
 }
 
 /// Opens the store for an operator command. It must exist and have the current schema.
-pub async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, GatewayError> {
+async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, GatewayError> {
     match &config.url {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
@@ -67,7 +55,13 @@ pub async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, Gate
     open_existing(config).await.map_err(GatewayError::from)
 }
 
-/// Like [`open_for_operator`], but returns the administrative interface.
+/// Opens the shadow mode counts of an existing store. They are not encrypted, so no keys are needed.
+pub async fn open_shadow_stats(config: &StoreConfig) -> Result<Arc<dyn ShadowStats>, GatewayError> {
+    let unencrypted = StoreConfig { encryption: None, ..config.clone() };
+    open_for_operator(&unencrypted).await?.shadow_stats().cloned().map_err(GatewayError::config)
+}
+
+/// Opens the administrative interface. Fails unless the store exists and has the current schema.
 pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, GatewayError> {
     open_for_operator(config).await?.admin().cloned().map_err(GatewayError::config)
 }
@@ -80,45 +74,33 @@ pub async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, Gate
         ));
     };
     let unencrypted = StoreConfig { encryption: None, ..config.clone() };
-    let (store, keys) = (open_for_operator(&unencrypted).await?, require_keys(encryption)?);
-    Ok(EncryptedStore::new(store, keys, encryption.plaintext))
+    let store = open_for_operator(&unencrypted).await?;
+    Ok(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext))
 }
 
 /// Opens the store without retrying or migrating.
-pub async fn open_existing(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
-    with_encryption(open_backend(config).await?, config)
+pub(crate) async fn open_existing(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
+    open(config, false, Arc::new(SystemClock)).await
 }
 
-/// Wraps `store` if encryption is configured.
-fn with_encryption(store: StoreHandle, config: &StoreConfig) -> Result<StoreHandle, StoreError> {
+async fn open(config: &StoreConfig, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
+    let store = match &config.url {
+        StoreUrl::Memory => MemoryStore::new(clock).into(),
+        StoreUrl::Sqlite(path) => open_sqlite(path, migrate, clock).await?,
+        StoreUrl::Postgres(url) => open_postgres(url, config, migrate, clock).await?,
+        StoreUrl::Redis(url) => open_redis(redis_options(url, config)?, migrate).await?.into(),
+    };
     let Some(encryption) = &config.encryption else { return Ok(store) };
-    Ok(StoreHandle::from(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext)))
+    Ok(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext).into())
+}
+
+fn misconfigured(error: impl fmt::Display) -> StoreError {
+    StoreError::Misconfigured(error.to_string().into())
 }
 
 /// Fails if the keys have not been read, so that the store never falls back to plaintext.
 fn require_keys(encryption: &EncryptionConfig) -> Result<Arc<Keys>, StoreError> {
-    encryption
-        .keys
-        .clone()
-        .ok_or_else(|| StoreError::Misconfigured("the `[encryption]` keys have not been loaded".into()))
-}
-
-async fn open_backend(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
-    match &config.url {
-        StoreUrl::Memory => Ok(StoreHandle::from(MemoryStore::new(Arc::new(SystemClock)))),
-        StoreUrl::Sqlite(path) => open_sqlite(path, false, Arc::new(SystemClock)).await,
-        StoreUrl::Postgres(url) => {
-            let misconfigured = |error: GatewayError| StoreError::Misconfigured(error.to_string().into());
-            let (options, fast) =
-                (postgres_options(url, config).map_err(misconfigured)?, cache_options(config).map_err(misconfigured)?);
-            open_postgres(options, fast, false, Arc::new(SystemClock)).await
-        }
-        StoreUrl::Redis(url) => {
-            let options =
-                redis_options(url, config).map_err(|error| StoreError::Misconfigured(error.to_string().into()))?;
-            Ok(open_redis(options, false).await?.into())
-        }
-    }
+    encryption.keys.clone().ok_or_else(|| misconfigured("the `[encryption]` keys have not been loaded"))
 }
 
 /// Creates or upgrades the schema. Returns the old and new versions.
@@ -132,8 +114,7 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
-            let migrated = oncekey_store_postgres::migrate(&postgres_options(url, config)?).await;
-            let migrated = migrated?;
+            let migrated = oncekey_store_postgres::migrate(&postgres_options(url, config)?).await?;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Redis(url) => {
@@ -159,28 +140,23 @@ fn memory_store_error() -> GatewayError {
 }
 
 /// Builds the PostgreSQL connection options.
-pub fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, GatewayError> {
-    let mut options = url.options().map_err(GatewayError::config)?;
+pub(crate) fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, StoreError> {
+    let mut options = url.options().map_err(misconfigured)?;
     options.connections = config.connections;
     for (setting, value) in config.declared.iter().filter(|(setting, _)| !is_redis_setting(setting)) {
-        options.declared.set(setting, value).map_err(GatewayError::config)?;
+        options.declared.set(setting, value).map_err(misconfigured)?;
     }
     Ok(options)
 }
 
-/// Returns the cache tier's options and whether it is in lock mode, if one is configured.
-fn cache_options(config: &StoreConfig) -> Result<Option<(RedisOptions, bool)>, GatewayError> {
-    config.fast.as_ref().map(|fast| Ok((redis_options(&fast.url, config)?, fast.lock_mode))).transpose()
-}
-
 /// Builds the Redis connection options.
-pub fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, GatewayError> {
-    let mut options = url.options().map_err(GatewayError::config)?;
+pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, StoreError> {
+    let mut options = url.options().map_err(misconfigured)?;
     options.connections = config.connections;
     options.timeout = config.timeout;
     options.wait_replicas = config.wait_replicas;
     for (setting, value) in config.declared.iter().filter(|(setting, _)| is_redis_setting(setting)) {
-        options.declared.declare(setting, value).map_err(GatewayError::config)?;
+        options.declared.declare(setting, value).map_err(misconfigured)?;
     }
     Ok(options)
 }
@@ -193,19 +169,20 @@ async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisSto
 }
 
 async fn open_postgres(
-    options: PostgresOptions,
-    fast: Option<(RedisOptions, bool)>,
+    url: &PostgresUrl,
+    config: &StoreConfig,
     migrate: bool,
     clock: Arc<dyn Clock>,
 ) -> Result<StoreHandle, StoreError> {
+    let options = postgres_options(url, config)?;
     if migrate {
         oncekey_store_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
-    let Some((redis, lock_mode)) = fast else { return Ok(StoreHandle::from(store)) };
+    let Some(fast) = &config.fast else { return Ok(StoreHandle::from(store)) };
     // Databases that share a Redis need separate key spaces, even if they have the same name.
-    let redis = redis.with_subprefix(&store.identity().await?);
-    if lock_mode {
+    let redis = redis_options(&fast.url, config)?.with_subprefix(&store.identity().await?);
+    if fast.lock_mode {
         return Ok(StoreHandle::from(LockModeStore::new(Arc::new(store), open_redis(redis, migrate).await?)));
     }
     Ok(StoreHandle::from(TieredStore::new(store, redis, clock)?))

@@ -54,8 +54,6 @@ const EDGES: [(&str, &[&str]); 26] = [
             "oncekey-gateway",
             "oncekey-proxy",
             "oncekey-store",
-            "oncekey-store-postgres",
-            "oncekey-store-redis",
             "oncekey-store-sealed",
             "oncekey-tower",
         ],

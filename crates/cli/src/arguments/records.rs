@@ -31,12 +31,16 @@ pub(crate) enum RecordsCommand {
         output: RecordsOutput,
     },
     /// Resolve records whose outcome is unknown
+    ///
+    /// First check in the upstream system whether the operation took effect. If it did, use
+    /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
+    /// and the next retry executes it.
     Resolve {
         #[command(flatten)]
         selection: Selection,
         /// The actual outcome of the operation
         #[arg(long = "as", value_enum)]
-        verdict: ResolveAs,
+        outcome: ResolveAs,
         /// Response to replay, for `--as completed` (JSON: status, headers, body)
         #[arg(long, value_name = "FILE")]
         response: Option<PathBuf>,
@@ -46,6 +50,8 @@ pub(crate) enum RecordsCommand {
         output: RecordsOutput,
     },
     /// Delete records
+    ///
+    /// The next request with a purged key is executed again. Records that are being executed are skipped.
     Purge {
         #[command(flatten)]
         selection: Selection,
@@ -173,20 +179,25 @@ impl RecordsCommand {
     /// Checks a rule that clap cannot express: a failed operation has no response to replay.
     pub(super) fn validate(&self) -> Result<(), &'static str> {
         match self {
-            Self::Resolve { verdict: ResolveAs::Failed, response: Some(_), .. } => {
+            Self::Resolve { outcome: ResolveAs::Failed, response: Some(_), .. } => {
                 Err("--response requires --as completed; a failed operation is executed again, not replayed")
             }
             _ => Ok(()),
         }
     }
 
-    /// Returns the configuration sources.
-    pub(crate) fn sources(&self, environment: Environment) -> Sources {
+    pub(super) const fn output(&self) -> &RecordsOutput {
         let (Self::List { output, .. }
         | Self::Show { output, .. }
         | Self::Resolve { output, .. }
         | Self::Purge { output, .. }
         | Self::Audit { output, .. }) = self;
+        output
+    }
+
+    /// Returns the configuration sources.
+    pub(crate) fn sources(&self, environment: Environment) -> Sources {
+        let output = self.output();
         output.store.clone().sources_for_namespace(output.namespace.clone(), environment)
     }
 }

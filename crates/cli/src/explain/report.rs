@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::Explanation;
-use crate::operator::terminal::{escape, escape_lines};
+use crate::console::{escape, escape_lines};
 
 /// Differing values are truncated to this many characters in text output.
 const MAX_VALUE_CHARS: usize = 200;

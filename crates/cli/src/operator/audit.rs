@@ -3,9 +3,8 @@
 use oncekey_admin::audit::{AuditListView, AuditView};
 use oncekey_store::{AuditFilter, StoreAdmin};
 
+use crate::console::{Console, escape, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::{escape, table};
 
 const PAGE_SIZE: u32 = 1000;
 

@@ -6,8 +6,8 @@ use oncekey_admin::view::BulkResultView;
 use oncekey_core::RecordId;
 use oncekey_store::{ActionResult, Filter, Operator, StoreAdmin};
 
+use crate::console::Console;
 use crate::exit::CliError;
-use crate::operator::console::Console;
 use crate::operator::show::read;
 
 /// Maximum number of IDs listed in JSON output. The counts cover all records.
@@ -83,8 +83,7 @@ async fn run(
                 return Err(CliError::usage(reason));
             }
             // Collect the IDs first, so that only the records the user confirmed are changed.
-            let collected = find_matches(store, filter, action, true, usize::MAX).await;
-            let Matches { ids, .. } = collected?;
+            let Matches { ids, .. } = find_matches(store, filter, action, true, usize::MAX).await?;
             if options.dry_run {
                 return report_dry_run(action, &ids, console);
             }

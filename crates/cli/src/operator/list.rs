@@ -3,9 +3,8 @@
 use oncekey_admin::view::RecordView;
 use oncekey_store::{Filter, StoreAdmin};
 
+use crate::console::{Console, escape, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::{escape, table};
 
 /// Records are read and printed page by page to limit memory use.
 const PAGE_SIZE: u32 = 1000;

@@ -6,9 +6,8 @@ use oncekey_config::RouteConfig;
 use oncekey_gateway::guarantee_levels;
 use oncekey_store::{Operator, StoreAdmin, StoreError};
 
+use crate::console::{Console, escape, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::{escape, table};
 
 /// Deletes all expired records and marks expired claims `unknown`.
 ///
@@ -26,7 +25,7 @@ pub(crate) async fn sweep(
     if console.json {
         console.print_json(&totals)?;
     } else {
-        let rows = [("deleted", totals.deleted), ("lapsed", totals.marked_unknown)];
+        let rows = [("deleted", totals.deleted), ("marked unknown", totals.marked_unknown)];
         console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))?;
     }
     Ok(())
@@ -56,13 +55,15 @@ fn render_table(view: &StatsView) -> String {
     let states = view.records.iter().map(|(state, number)| [(*state).to_owned(), number.to_string()]);
     let rest = [
         ("bytes", view.bytes.to_string()),
-        ("class", view.guarantee.to_owned()),
+        ("guarantee", view.guarantee.to_owned()),
         ("store", escape(&view.store)),
         ("version", view.version.clone()),
     ];
     let rest = rest.map(|(name, value)| [name.to_owned(), value]);
-    let levels =
-        view.route_guarantees.iter().map(|(route, class)| [format!("class of {}", escape(route)), (*class).to_owned()]);
+    let levels = view
+        .route_guarantees
+        .iter()
+        .map(|(route, level)| [format!("guarantee for {}", escape(route)), (*level).to_owned()]);
     let declared = view.declared.iter().map(|(setting, value)| [format!("declared {setting}"), (*value).to_owned()]);
     let shadow = view.shadow.iter().map(|route| ["shadow route".to_owned(), escape(route)]);
     table(&states.chain(rest).chain(levels).chain(declared).chain(shadow).collect::<Vec<_>>())

@@ -3,9 +3,8 @@
 use oncekey_store_sealed::{EncryptedStore, RekeyStats};
 use serde::Serialize;
 
+use crate::console::{Console, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::table;
 
 const BATCH_SIZE: u32 = 100;
 
@@ -61,7 +60,7 @@ pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut C
     }
     if last.unreadable > 0 {
         return Err(CliError::failed(format_args!(
-            "{} record(s) are unreadable and were left unchanged; see the log for their IDs. Keep the old keys.",
+            "Unreadable records ({}) were left unchanged; see the log for their IDs. Keep the old keys.",
             last.unreadable
         )));
     }

@@ -7,9 +7,8 @@ use oncekey_engine::{OTHER_SCOPE, ShadowOutcome};
 use oncekey_store::ShadowStats;
 use serde::Serialize;
 
+use crate::console::{Console, escape, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::{escape, table};
 
 const MICROS_PER_DAY: i64 = 86_400_000_000;
 

@@ -5,10 +5,9 @@ use oncekey_admin::view::{BodyView, EventView, RecordDetail, RecordView, Respons
 use oncekey_core::RecordId;
 use oncekey_store::{AuditFilter, Filter, RecordSnapshot, StoreAdmin};
 
+use crate::console::{Console, escape, escape_lines, table};
 use crate::exit::CliError;
-use crate::operator::console::Console;
 use crate::operator::list::Pages;
-use crate::operator::terminal::{escape, escape_lines, table};
 
 /// Identifies the record to show.
 #[derive(Clone, Debug)]

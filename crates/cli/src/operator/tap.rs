@@ -9,9 +9,8 @@ use oncekey_proxy::tls;
 use reqwest::{Client, Response, StatusCode, Url, redirect};
 use serde::Deserialize;
 
+use crate::console::{Console, escape};
 use crate::exit::CliError;
-use crate::operator::console::Console;
-use crate::operator::terminal::escape;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -134,26 +133,26 @@ fn print_line(line: &[u8], console: &mut Console<'_>) -> Result<bool, CliError> 
 
 /// Formats an event as one line. Client-controlled values come last so that they cannot misalign the others.
 fn format_event(event: &TapEvent) -> String {
-    let TapEvent { time, request: summary, identity, execution, durations: times, node: _ } = event;
-    let status = summary.status.map_or_else(|| "-".to_owned(), |status| status.to_string());
-    let mut notes = vec![format!("{:.1} ms", times.total_ms)];
-    if times.waited_ms > 0.0 {
-        notes.push(format!("waited {:.1} ms", times.waited_ms));
+    let TapEvent { time, request, identity, execution, durations, node: _ } = event;
+    let status = request.status.map_or_else(|| "-".to_owned(), |status| status.to_string());
+    let mut notes = vec![format!("{:.1} ms", durations.total_ms)];
+    if durations.waited_ms > 0.0 {
+        notes.push(format!("waited {:.1} ms", durations.waited_ms));
     }
-    if times.executed_ms > 0.0 {
-        notes.push(format!("executed {:.1} ms", times.executed_ms));
+    if durations.executed_ms > 0.0 {
+        notes.push(format!("executed {:.1} ms", durations.executed_ms));
     }
     if let (Some(attempt), Some(previous)) = (execution.attempt, &execution.previous_state) {
         notes.push(format!("attempt {attempt} after {previous}"));
     }
-    notes.extend(summary.problem.clone());
+    notes.extend(request.problem.clone());
     let target = identity.as_ref().map_or_else(
-        || escape(&summary.path),
+        || escape(&request.path),
         |identity| {
-            let [path, scope, key] = [&summary.path, &identity.scope, &identity.key].map(|text| escape(text));
+            let [path, scope, key] = [&request.path, &identity.scope, &identity.key].map(|text| escape(text));
             format!("{path}  {}  {scope}  {key}", identity.id)
         },
     );
-    let (time, outcome, method) = (escape(time), escape(&summary.outcome), escape(&summary.method));
+    let (time, outcome, method) = (escape(time), escape(&request.outcome), escape(&request.method));
     format!("{time}  {outcome:<11} {status:>3}  {}  {method} {target}\n", notes.join(", "))
 }

@@ -14,8 +14,9 @@ use oncekey_store::{Filter, MemoryStore, Outcome};
 use oncekey_store_test::{Fixture, samples};
 use serde_json::Value;
 
+use crate::console::Console;
 use crate::exit::{CliError, ExitStatus};
-use crate::operator::{ChangeOptions, Console};
+use crate::operator::ChangeOptions;
 
 fn fixture() -> Fixture {
     Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))

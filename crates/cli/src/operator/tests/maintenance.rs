@@ -52,7 +52,7 @@ async fn sweep_processes_all_batches() {
     fixture.store.release_lease(owner).await.unwrap();
     let mut session = TestConsole::default();
     sweep(fixture.admin(), &samples::operator("c"), &mut session.console()).await.unwrap();
-    assert_eq!(session.stdout(), "deleted  2500\nlapsed   1\n");
+    assert_eq!(session.stdout(), "deleted         2500\nmarked unknown  1\n");
     let mut session = TestConsole::json();
     sweep(fixture.admin(), &samples::operator("c"), &mut session.console()).await.unwrap();
     assert_eq!(session.stdout_json(), json!({"deleted": 0, "lapsed": 0}));

@@ -9,8 +9,9 @@ use oncekey_store_test::samples;
 use serde_json::{Value, json};
 
 use super::{TestConsole, exit_status, fixture, insert_record, scope_filter};
+use crate::console::Console;
 use crate::exit::ExitStatus;
-use crate::operator::{Console, Detail, RecordRef, list, show};
+use crate::operator::{Detail, RecordRef, list, show};
 
 #[tokio::test]
 async fn list_prints_newest_claim_first() {

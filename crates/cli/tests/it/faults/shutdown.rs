@@ -54,7 +54,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
         fixture.upstream.open_gate("slow");
         gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
     };
-    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    let (_, exit) = tokio::join!(join_all(requests), shutdown);
     assert_eq!(exit.code(), Some(0));
     let records = fixture.records();
     let completed = KEYS.iter().filter(|key| records.state(key) == "completed").count();
@@ -89,7 +89,7 @@ async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
         gateway.process.terminate().expect("signal process");
         gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
     };
-    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    let (_, exit) = tokio::join!(join_all(requests), shutdown);
     assert_eq!(exit.code(), Some(0));
     check_all_unknown(&fixture.records())?;
     gateway.process.stderr().wait_for("\"cut_executions\":4").await.expect("interrupted executions should be logged");
@@ -132,7 +132,7 @@ async fn second_sigterm_exits_immediately() {
         // Well below the default drain timeout of 70 seconds.
         gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit immediately")
     };
-    let (_, status) = tokio::join!(join_all(requests), shutdown);
+    let (_, exit) = tokio::join!(join_all(requests), shutdown);
     assert_eq!(exit.code(), Some(1));
     let successor = fixture.gateway().start().await;
     for _ in 0..2 {

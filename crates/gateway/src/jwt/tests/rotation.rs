@@ -109,14 +109,14 @@ async fn redirects_are_not_followed() {
 async fn startup_fails_without_keys() {
     let server = JwksServer::start(&[]).await;
     let empty = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
-    assert!(matches!(empty, crate::GatewayError::Unavailable(_)), "{empty:?}");
+    assert_eq!(empty.kind(), crate::ErrorKind::Unavailable);
     let config = server.config();
     drop(server);
     let unreachable = start(&config, clock(), Duration::ZERO).await.expect_err("server is down");
-    assert!(matches!(unreachable, crate::GatewayError::Unavailable(_)), "{unreachable:?}");
+    assert_eq!(unreachable.kind(), crate::ErrorKind::Unavailable);
     let file = JwtConfig { jwks: "file:/nowhere/jwks.json".parse().unwrap(), ..config };
     let missing = start(&file, clock(), Duration::from_mins(1)).await.expect_err("no file");
-    assert!(matches!(missing, crate::GatewayError::Config(_)), "{missing:?}");
+    assert_eq!(missing.kind(), crate::ErrorKind::Config);
     assert!(missing.to_string().starts_with("jwt.jwks: file:/nowhere/jwks.json: cannot read file"), "{missing}");
 }
 

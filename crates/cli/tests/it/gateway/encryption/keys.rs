@@ -1,7 +1,7 @@
 //! Missing, invalid and newly added encryption keys.
 
 use oncekey_testkit::{Client, CountingUpstream, TestRequest};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
 use crate::command::{stderr, stdout_json};
@@ -106,6 +106,8 @@ async fn invalid_key_exits_64_without_leaking() {
             );
         }
     }
+    let report = gateway.run_cli_with_env(&[], &["report"]);
+    assert!(report.status.success(), "`report` needs no keys: {report:?}");
     let output = gateway.run_cli(&["rekey"]);
     assert_eq!((output.status.code(), stderr(&output).contains("--config")), (Some(64), true), "{}", stderr(&output));
     gateway.stop().await;

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use oncekey_config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
-use oncekey_gateway::{check_requirements, guarantee_levels, store_factory};
 use oncekey_store::{Clock as _, Store, StoreError, StoreHandle, SystemClock};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
-use super::Report;
-use crate::exit::{CliError, ExitStatus};
+use super::report::Report;
+use crate::error::{ErrorKind, GatewayError, needs_migration};
+use crate::guarantees::{check_requirements, guarantee_levels};
+use crate::store_factory;
 
 /// Clock skew between this machine and the store above which `check` warns.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
@@ -43,7 +44,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool 
     let check_access = |path: &Path, mode| access(path, mode).map_err(io::Error::from);
     if let Err(error) = check_access(directory, Access::WRITE_OK | Access::EXEC_OK) {
         let message = format!("{}: directory {} is not writable: {error}", config.url, directory.display());
-        report.fail("store rights", ExitStatus::Usage, message, hint);
+        report.fail("store rights", ErrorKind::Config, message, hint);
         return false;
     }
     match check_access(path, Access::READ_OK | Access::WRITE_OK) {
@@ -56,7 +57,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool 
             false
         }
         Err(error) => {
-            report.fail("store rights", ExitStatus::Usage, format_args!("{}: {error}", config.url), hint);
+            report.fail("store rights", ErrorKind::Config, format_args!("{}: {error}", config.url), hint);
             false
         }
     }
@@ -64,10 +65,10 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool 
 
 /// Checks connectivity, privileges and clock skew. Returns whether the server is usable.
 async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::postgres_options(url, config).map_err(CliError::from) {
+    let options = match store_factory::postgres_options(url, config).map_err(GatewayError::from) {
         Ok(options) => options,
         Err(error) => {
-            report.fail("store", error.exit_status(), error, "correct the URL of the store");
+            report.fail("store", error.kind(), error, "correct the URL of the store");
             return false;
         }
     };
@@ -77,13 +78,13 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
     let info = match result {
         Ok(Ok(info)) => info,
         Ok(Err(error)) => {
-            let error = CliError::from(error);
-            report.fail("store", error.exit_status(), error, "start the server, or correct the URL and the role");
+            let error = GatewayError::from(error);
+            report.fail("store", error.kind(), error, "start the server, or correct the URL and the role");
             return false;
         }
         Err(_) => {
             let message = format!("{}: no response within store_timeout", config.url);
-            report.fail("store", ExitStatus::Unavailable, message, "check the server and the network");
+            report.fail("store", ErrorKind::Unavailable, message, "check the server and the network");
             return false;
         }
     };
@@ -91,7 +92,7 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
         report.ok("store rights", "the role has all required privileges");
     } else {
         let message = format!("the role lacks {}", info.missing.join(", "));
-        report.fail("store rights", ExitStatus::Usage, message, "GRANT them to the role");
+        report.fail("store rights", ErrorKind::Config, message, "GRANT them to the role");
     }
     if config.auto_migrate && !info.may_create {
         let hint = "GRANT CREATE on the schema for the upgrade, or run `oncekey migrate` as another role";
@@ -103,10 +104,10 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
 
 /// Checks connectivity, ACL permissions and clock skew. Returns whether the servers are usable.
 async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::redis_options(url, config).map_err(CliError::from) {
+    let options = match store_factory::redis_options(url, config).map_err(GatewayError::from) {
         Ok(options) => options,
         Err(error) => {
-            report.fail("store", error.exit_status(), error, "correct the URL of the store");
+            report.fail("store", error.kind(), error, "correct the URL of the store");
             return false;
         }
     };
@@ -114,8 +115,8 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
     let info = match oncekey_store_redis::preflight(options).await {
         Ok(info) => info,
         Err(error) => {
-            let error = CliError::from(error);
-            report.fail("store", error.exit_status(), error, "start the servers, or correct the URL and the user");
+            let error = GatewayError::from(error);
+            report.fail("store", error.kind(), error, "start the servers, or correct the URL and the user");
             return false;
         }
     };
@@ -124,7 +125,7 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
         report.ok("store rights", "the user has all required permissions");
     } else {
         let message = format!("the user lacks {}", info.missing.join(", "));
-        report.fail("store rights", ExitStatus::Usage, message, "grant them to the user (ACL SETUSER)");
+        report.fail("store rights", ErrorKind::Config, message, "grant them to the user (ACL SETUSER)");
     }
     check_clock(sent_at, info.now, received_at, report);
     info.missing.is_empty()
@@ -134,14 +135,14 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
 async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
     let Some(fast) = &config.fast else { return true };
     let url = format!("{:?}", fast.url);
-    let info = match store_factory::redis_options(&fast.url, config).map_err(CliError::from) {
-        Ok(options) => oncekey_store_redis::preflight(options).await.map_err(CliError::from),
+    let info = match store_factory::redis_options(&fast.url, config).map_err(GatewayError::from) {
+        Ok(options) => oncekey_store_redis::preflight(options).await.map_err(GatewayError::from),
         Err(error) => Err(error),
     };
     match info {
         Ok(info) if fast.lock_mode && !info.missing.is_empty() => {
             let message = format!("{url}: the user lacks {}", info.missing.join(", "));
-            report.fail("fast", ExitStatus::Usage, message, "grant them to the user (ACL SETUSER)");
+            report.fail("fast", ErrorKind::Config, message, "grant them to the user (ACL SETUSER)");
             false
         }
         Ok(_) => {
@@ -149,7 +150,7 @@ async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
             true
         }
         Err(error) if fast.lock_mode => {
-            report.fail("fast", error.exit_status(), error, "start the servers, or correct the URL and the user");
+            report.fail("fast", error.kind(), error, "start the servers, or correct the URL and the user");
             false
         }
         Err(error) => {
@@ -194,20 +195,15 @@ async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHa
         Ok(Err(error)) => error,
         Err(_) => {
             let message = format!("{}: no response within store_timeout", config.url);
-            report.fail("store", ExitStatus::Unavailable, message, "check the store and the network");
+            report.fail("store", ErrorKind::Unavailable, message, "check the store and the network");
             return None;
         }
     };
-    if store_factory::needs_migration(&error) {
+    if needs_migration(&error) {
         report_migration_needed(config, error.to_string(), report);
     } else {
-        let error = CliError::from(error);
-        report.fail(
-            "store",
-            error.exit_status(),
-            error,
-            "use another store, or the oncekey version that matches its schema",
-        );
+        let error = GatewayError::from(error);
+        report.fail("store", error.kind(), error, "use another store, or the oncekey version that matches its schema");
     }
     None
 }
@@ -217,7 +213,7 @@ fn report_migration_needed(config: &StoreConfig, message: String, report: &mut R
     if config.auto_migrate {
         report.warn("store", message, Some("`serve` migrates the schema at startup; `oncekey migrate` does it now"));
     } else {
-        report.fail("store", ExitStatus::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
+        report.fail("store", ErrorKind::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
     }
 }
 
@@ -228,25 +224,25 @@ async fn check_guarantee(store: &dyn Store, config: &Config, report: &mut Report
         match result.unwrap_or_else(|_| Err(StoreError::NotApplied("no response within store_timeout".into()))) {
             Ok(guarantee) => guarantee,
             Err(error) => {
-                let error = CliError::from(error);
-                report.fail("promise", error.exit_status(), error, "check the store");
+                let error = GatewayError::from(error);
+                report.fail("promise", error.kind(), error, "check the store");
                 return;
             }
         };
-    let class = guarantee_levels(&config.routes, &guarantee).lowest();
-    report.ok("promise", format_args!("store: {}, weakest route: {class}", guarantee.level));
+    let level = guarantee_levels(&config.routes, &guarantee).lowest();
+    report.ok("promise", format_args!("store: {}, weakest route: {level}", guarantee.level));
     for limit in &guarantee.limits {
         report.warn("promise", limit, None);
     }
     if let Err(error) = check_requirements(&config.routes, &guarantee) {
-        report.fail("promise", ExitStatus::Usage, error, "change the limiting setting, or lower `require`");
+        report.fail("promise", ErrorKind::Config, error, "change the limiting setting, or lower `require`");
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Status;
+    use crate::check::report::Status;
 
     #[test]
     fn clock_skew_excludes_round_trip_time() {

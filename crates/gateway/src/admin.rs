@@ -1,0 +1,165 @@
+//! The admin listener, and the adapters that connect it to the engine and the layer.
+
+use std::sync::Arc;
+
+use axum::Router;
+use futures_util::StreamExt as _;
+use futures_util::stream::unfold;
+use http::Response;
+use metrics_exporter_prometheus::PrometheusHandle;
+use oncekey_admin::tap::{
+    AttemptSummary, Durations, RequestSummary, TapError, TapEvent, TapFilter, TapLine, TapSource,
+};
+use oncekey_admin::view::IdentityView;
+use oncekey_admin::{
+    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
+    router, run_metrics_upkeep,
+};
+use oncekey_config::Config;
+use oncekey_core::{OwnerId, State};
+use oncekey_engine::Engine;
+use oncekey_store::Clock;
+use oncekey_tower::tap::{self, RequestEvent, TapMessage, Taps};
+use oncekey_tower::{Observers, ResponseBody, ScopeMismatches};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+use crate::error::GatewayError;
+use crate::guarantees::GuaranteeMonitor;
+use crate::process::Background;
+
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The running admin listener.
+pub(crate) struct AdminServer {
+    /// Whether the address is a loopback address, which affects the access policy.
+    pub(crate) loopback: bool,
+    pub(crate) access: watch::Sender<Access>,
+    pub(crate) readiness: watch::Sender<Readiness>,
+    router: watch::Sender<Router>,
+    metrics: PrometheusHandle,
+    background: Background,
+}
+
+impl AdminServer {
+    /// Installs the metrics recorder and serves health checks, so that waiting for the store is not
+    /// mistaken for a hang.
+    pub(crate) fn start(listener: TcpListener, tokens: Tokens, background: Background) -> Result<Self, GatewayError> {
+        let metrics = install_metrics().map_err(GatewayError::other)?;
+        publish_build(VERSION);
+        publish_reload(true);
+        let loopback = listener.local_addr().map_err(GatewayError::other)?.ip().is_loopback();
+        let access = watch::Sender::new(admin_access(tokens, loopback)?);
+        let router = watch::Sender::new(oncekey_admin::startup_router());
+        background.spawn_graceful(|stop| oncekey_admin::serve(listener, router.subscribe(), stop));
+        Ok(Self { loopback, access, readiness: watch::Sender::new(Readiness::Starting), router, metrics, background })
+    }
+
+    /// Starts serving metrics, the admin API and the dashboard.
+    pub(crate) fn enable_api(
+        &self,
+        config: &Config,
+        engine: &Engine<Response<ResponseBody>>,
+        observers: &Observers,
+        guarantees: &GuaranteeMonitor,
+        clock: Arc<dyn Clock>,
+    ) -> Result<(), GatewayError> {
+        let recent = RecentMetrics::new(clock);
+        let sampler = Arc::clone(&recent).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
+        self.background.spawn(sampler);
+        self.background.spawn(run_metrics_upkeep(self.metrics.clone()));
+        let options = AdminOptions {
+            recent,
+            access: self.access.subscribe(),
+            store_timeout: config.store.timeout,
+            metrics: self.metrics.clone(),
+            readiness: self.readiness.subscribe(),
+            guarantees: guarantees.subscribe(),
+            node: node_hooks(engine, observers),
+            version: VERSION.to_owned(),
+            store: engine.store().admin().cloned().map_err(GatewayError::config)?,
+        };
+        drop(self.router.send_replace(router(options)));
+        Ok(())
+    }
+}
+
+/// Builds the admin API's access policy. Fails if the two tokens are equal.
+pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, GatewayError> {
+    let to_error = |error| GatewayError::config(format_args!("admin.read_token: {error}"));
+    Access::new(tokens, loopback).map_err(to_error)
+}
+
+fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
+    let mismatches = observers.mismatches.clone();
+    let (for_cache, for_clock, for_store_time) = (engine.clone(), engine.clone(), engine.clone());
+    let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
+        scope: entry.scope.value().to_owned(),
+        count: entry.mismatches,
+        max_overcount: entry.max_overcount,
+    };
+    NodeHooks {
+        invalidate: Box::new(move |id| for_cache.invalidate(id)),
+        trusts_clock: Box::new(move || for_clock.trusts_clock()),
+        is_store_time_trusted: Box::new(move |now| for_store_time.is_store_time_trusted(now)),
+        mismatches: Box::new(move |limit| mismatches.top(limit).into_iter().map(to_view).collect()),
+        tap: tap_source(observers.taps.clone(), engine.owner()),
+    }
+}
+
+/// Returns a tap source that labels its events with `node`.
+fn tap_source(taps: Taps, node: OwnerId) -> TapSource {
+    let open = move |filter: TapFilter| {
+        let tap = taps.open(move |event| matches_filter(&filter, event)).map_err(to_admin_error)?;
+        let messages = unfold(tap, async |mut tap| Some((tap.next().await?, tap)));
+        Ok(messages.map(move |message| to_line(message, node)).boxed())
+    };
+    TapSource { outcomes: oncekey_tower::outcomes().collect(), open: Box::new(open) }
+}
+
+fn to_admin_error(error: tap::TapError) -> TapError {
+    match error {
+        tap::TapError::TooMany(max) => TapError::TooMany(max),
+        tap::TapError::ShuttingDown => TapError::ShuttingDown,
+    }
+}
+
+fn matches_filter(filter: &TapFilter, event: &RequestEvent) -> bool {
+    let TapFilter { route, outcomes, method, scope, key, id } = filter;
+    let identity = event.identity.as_ref();
+    let matches = |expected: &Option<String>, actual: Option<&str>| {
+        expected.as_deref().is_none_or(|expected| actual == Some(expected))
+    };
+    (outcomes.is_empty() || outcomes.contains(&event.outcome))
+        && matches(route, Some(&event.route))
+        && matches(method, Some(event.method.as_str()))
+        && matches(scope, identity.map(|identity| identity.scope().value()))
+        && matches(key, identity.map(|identity| identity.key().as_str()))
+        && id.is_none_or(|id| identity.is_some_and(|identity| identity.id() == id))
+}
+
+fn to_line(message: TapMessage, node: OwnerId) -> TapLine {
+    let event = match message {
+        TapMessage::Skipped(skipped) => return TapLine::Skipped { skipped },
+        TapMessage::Event(event) => *event,
+    };
+    let RequestEvent { at, route, outcome, method, path, identity, response, execution: attempt, timings } = event;
+    TapLine::Event(Box::new(TapEvent {
+        time: at.to_string(),
+        node: node.to_string(),
+        request: RequestSummary {
+            route,
+            outcome: outcome.to_owned(),
+            method: method.to_string(),
+            path,
+            status: response.status.map(|status| status.as_u16()),
+            problem: response.problem.map(|code| code.as_str().to_owned()),
+        },
+        identity: identity.as_ref().map(IdentityView::new),
+        execution: AttemptSummary {
+            attempt: attempt.map(|attempt| attempt.attempt),
+            previous_state: attempt.and_then(|attempt| attempt.previous_state).map(State::name).map(str::to_owned),
+        },
+        durations: Durations::new(timings.total, timings.waited, timings.executed),
+    }))
+}

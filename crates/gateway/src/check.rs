@@ -1,0 +1,178 @@
+//! Checks whether a gateway could start in the current environment.
+//!
+//! The checks create no schema, write no heartbeat and send no request upstream, so they are safe to
+//! run next to a live gateway.
+
+mod report;
+mod store;
+
+use std::time::Duration;
+
+use oncekey_admin::Tokens;
+use oncekey_config::{ConfigError, Environment, LoadedConfig, Sources, load};
+use oncekey_proxy::tls::Tls;
+
+use crate::admin::admin_access;
+use crate::error::{ErrorKind, GatewayError};
+use crate::files::{FileError, check_jwks_file, load_tls};
+use crate::{jwt, service};
+pub use report::{CheckResult, Report, Status};
+
+/// How long to keep retrying a failed JWKS fetch.
+const JWKS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Checks the configuration, secrets, TLS files, store, upstream and JWT key set.
+///
+/// Every network check has a timeout. Reads local files with blocking I/O. Cancel safe.
+pub async fn run(sources: &Sources) -> Report {
+    let mut report = Report::default();
+    match load(sources) {
+        Ok(loaded) => check_all(loaded, sources, &mut report).await,
+        Err(error) => report_errors(&mut report, "configuration", error, "correct the setting"),
+    }
+    report
+}
+
+/// Checks only the secrets and files that the configuration refers to. Blocks on file I/O.
+///
+/// A missing secret or file is passed to `warn`, because configurations are often checked on machines
+/// without the secrets. A file that exists but is invalid is an error.
+pub fn files(
+    loaded: &mut LoadedConfig,
+    environment: &Environment,
+    mut warn: impl FnMut(String),
+) -> Result<(), GatewayError> {
+    let secrets = [
+        loaded.admin_tokens(environment).map(drop),
+        loaded.resolve_probe_headers(environment),
+        loaded.read_encryption_keys(environment),
+    ];
+    for error in secrets.into_iter().filter_map(Result::err) {
+        warn(format!("{error}; `serve` needs it"));
+    }
+    let tls = load_tls(loaded).map(|(_, warnings)| warnings.iter().map(ToString::to_string).for_each(&mut warn));
+    for FileError { errors, missing } in [tls, check_jwks_file(loaded)].into_iter().filter_map(Result::err) {
+        if !missing {
+            return Err(errors.into());
+        }
+        warn(format!("{errors}; `serve` needs it"));
+    }
+    Ok(())
+}
+
+async fn check_all(mut loaded: LoadedConfig, sources: &Sources, report: &mut Report) {
+    let routes = loaded.config.routes.len();
+    report.ok("configuration", format_args!("valid; {routes} {}", if routes == 1 { "route" } else { "routes" }));
+    for warning in &loaded.warnings {
+        report.warn("configuration", warning, None);
+    }
+    check_secrets(&mut loaded, sources, report);
+    check_encryption(&mut loaded, sources, report);
+    let tls = check_tls(&loaded, report);
+    store::check(&loaded.config, report).await;
+    if let Some(tls) = tls {
+        check_upstream(&loaded, &tls, report).await;
+    }
+    check_jwks(&loaded, report).await;
+}
+
+fn report_errors(report: &mut Report, check: &'static str, error: ConfigError, hint: &'static str) {
+    for diagnostic in error.0 {
+        report.fail(check, ErrorKind::Config, diagnostic, hint);
+    }
+}
+
+/// Checks that the admin tokens and probe secrets are readable, without printing them.
+fn check_secrets(loaded: &mut LoadedConfig, sources: &Sources, report: &mut Report) {
+    match loaded.admin_tokens(&sources.environment) {
+        Ok(tokens) => check_admin_access(tokens, loaded.config.admin.listen.ip().is_loopback(), report),
+        Err(error) => report_errors(report, "admin token", error, "store the token in the configured variable or file"),
+    }
+    let has_probes = loaded.config.routes.iter().any(|route_config| route_config.probe.is_some());
+    match loaded.resolve_probe_headers(&sources.environment) {
+        Ok(()) if has_probes => report.ok("probe headers", "secrets are readable"),
+        Ok(()) => {}
+        Err(error) => report_errors(
+            report,
+            "probe headers",
+            error,
+            "store the secret in the variable or file named in probe_headers",
+        ),
+    }
+}
+
+fn check_encryption(loaded: &mut LoadedConfig, sources: &Sources, report: &mut Report) {
+    match loaded.read_encryption_keys(&sources.environment) {
+        Ok(()) => {
+            if let Some(encryption) = &loaded.config.store.encryption {
+                report.ok("encryption", format_args!("all keys are readable ({})", encryption.key_refs.len()));
+            }
+        }
+        Err(error) => report_errors(report, "encryption", error, "store the keys in the configured variables or files"),
+    }
+}
+
+fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
+    let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
+    if let Err(error) = admin_access(tokens, loopback) {
+        return report.fail(
+            "admin token",
+            error.kind(),
+            error,
+            "use different values for admin.token and admin.read_token",
+        );
+    }
+    match (has_write, has_read) {
+        (true, true) => report.ok("admin token", "both tokens are readable"),
+        (true, false) => report.ok("admin token", "the token is readable"),
+        (false, true) => report.ok("admin token", "only admin.read_token is set; the admin API is read-only"),
+        (false, false) if loopback => report.ok("admin token", "not set; the listener is on a loopback address"),
+        (false, false) => {
+            let found = "not set; the listener serves health and metrics only";
+            report.warn("admin token", found, Some("set admin.token to use the admin API from other machines"));
+        }
+    }
+}
+
+/// Loads the TLS files. Returns `None` if they are unusable.
+fn check_tls(loaded: &LoadedConfig, report: &mut Report) -> Option<Tls> {
+    match load_tls(loaded) {
+        Ok((tls, tls_warnings)) => {
+            if tls.listener.is_some() || tls.upstream.is_some() {
+                report.ok("TLS files", "valid");
+            }
+            for warning in tls_warnings {
+                report.warn("TLS files", warning, Some("renew expiring certificates"));
+            }
+            Some(tls)
+        }
+        Err(error) => {
+            report_errors(report, "TLS files", error.errors, "check the file's contents and permissions");
+            None
+        }
+    }
+}
+
+/// Connects to the upstream, including the TLS handshake, but sends no request.
+async fn check_upstream(loaded: &LoadedConfig, tls: &Tls, report: &mut Report) {
+    let config = &loaded.config;
+    let result = service::check_upstream(config, tls).await;
+    let url = &config.upstream.url;
+    match result {
+        Ok(()) => report.ok("upstream", format_args!("{url} accepts connections")),
+        Err(error) => {
+            let hint = "start the upstream, or check `upstream` and `upstream_tls`";
+            report.fail("upstream", ErrorKind::Unavailable, format_args!("{url}: {error}"), hint);
+        }
+    }
+}
+
+async fn check_jwks(loaded: &LoadedConfig, report: &mut Report) {
+    let Some(config) = &loaded.config.jwt else { return };
+    match jwt::check_jwks(config, JWKS_TIMEOUT).await {
+        Ok(()) => report.ok("jwt.jwks", format_args!("{} contains usable keys", config.jwks)),
+        Err(error) => {
+            report.fail("jwt.jwks", error.kind(), &error, "check jwt.jwks and the server that publishes the keys");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The results of the startup checks.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::error::{ErrorKind, GatewayError};
+
+/// The results of [`run`](super::run). Serializes to the output of `oncekey check --json`.
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    /// The results, in the order in which the checks ran.
+    pub checks: Vec<CheckResult>,
+}
+
+/// The result of one check.
+#[derive(Debug, Serialize)]
+pub struct CheckResult {
+    /// The subject of the check, such as `store` or `upstream`.
+    pub check: &'static str,
+    /// Whether the check passed.
+    pub result: Status,
+    /// The finding. It may quote a server, so escape it before printing it to a terminal.
+    pub found: String,
+    /// A suggested fix.
+    pub hint: Option<&'static str>,
+    #[serde(skip)]
+    failure: Option<ErrorKind>,
+}
+
+/// Whether a check passed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// No problem was found.
+    Ok,
+    /// The gateway would run, but something needs the operator's attention.
+    Warning,
+    /// The gateway could not start or work.
+    Failed,
+}
+
+impl Report {
+    pub(super) fn ok(&mut self, check: &'static str, found: impl fmt::Display) {
+        self.add(check, Status::Ok, found, None, None);
+    }
+
+    pub(super) fn warn(&mut self, check: &'static str, found: impl fmt::Display, hint: Option<&'static str>) {
+        self.add(check, Status::Warning, found, hint, None);
+    }
+
+    pub(super) fn fail(
+        &mut self,
+        check: &'static str,
+        failure: ErrorKind,
+        found: impl fmt::Display,
+        hint: &'static str,
+    ) {
+        self.add(check, Status::Failed, found, Some(hint), Some(failure));
+    }
+
+    fn add(
+        &mut self,
+        check: &'static str,
+        result: Status,
+        found: impl fmt::Display,
+        hint: Option<&'static str>,
+        failure: Option<ErrorKind>,
+    ) {
+        self.checks.push(CheckResult { check, result, found: found.to_string(), hint, failure });
+    }
+
+    /// Fails if any check failed. Errors that need manual action take priority over transient ones.
+    pub fn into_result(self) -> Result<(), GatewayError> {
+        let failures: Vec<_> = self.checks.iter().filter_map(|check| check.failure).collect();
+        let by_priority = [ErrorKind::Config, ErrorKind::Unavailable, ErrorKind::Other];
+        let Some(kind) = by_priority.into_iter().find(|kind| failures.contains(kind)) else { return Ok(()) };
+        Err(GatewayError::new(kind, format_args!("{} of {} checks failed", failures.len(), self.checks.len())))
+    }
+}

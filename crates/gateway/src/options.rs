@@ -1,0 +1,44 @@
+//! Derives the options of the server and the engine from the configuration.
+
+use oncekey_config::Config;
+use oncekey_engine::Settings;
+use oncekey_proxy::server::ServerOptions;
+
+/// The replay cache and the buffer of unrecorded outcomes each get `max_buffered` divided by this.
+const MEMORY_SHARES: u64 = 8;
+
+/// Returns the bytes available for buffered bodies: the shares that the engine does not use.
+pub(crate) fn body_budget(config: &Config) -> u64 {
+    config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - 2)
+}
+
+pub(crate) fn engine_settings(config: &Config) -> Settings {
+    let share = config.limits.buffered / MEMORY_SHARES;
+    Settings {
+        lease: config.store.lease,
+        cache_for: config.store.cache_for,
+        cache_bytes: share,
+        store_timeout: config.store.timeout,
+        record_retry: config.store.record_retry,
+        unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
+        max_inflight: config.limits.inflight,
+        max_waiters_all: config.limits.waiters,
+        max_records_per_scope: (config.limits.records_per_scope > 0).then_some(config.limits.records_per_scope),
+        sweep_every: config.sweep.interval,
+        sweep_batch: config.sweep.batch,
+    }
+}
+
+pub(crate) fn server_options(config: &Config) -> ServerOptions {
+    let server = &config.server;
+    ServerOptions {
+        max_connections: server.max_connections,
+        max_streams: server.max_streams,
+        max_header_bytes: server.max_header_bytes,
+        max_headers: server.max_headers,
+        head_timeout: server.head_timeout,
+        body_timeout: server.body_timeout,
+        write_timeout: server.write_timeout,
+        idle_timeout: server.idle_timeout,
+    }
+}
