@@ -94,7 +94,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 fn parse_size(text: &str) -> Result<u64, String> {
-    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let unit = text.trim_start_matches('+').trim_start_matches(|c: char| c.is_ascii_digit());
     match text.parse() {
         Ok(ByteSize(bytes)) if matches!(unit, "" | "B" | "KB" | "MB" | "GB" | "KiB" | "MiB" | "GiB") => Ok(bytes),
         _ => Err(format!("`{text}` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB")),
@@ -131,7 +131,8 @@ mod tests {
 
     #[test]
     fn parses_sizes() {
-        for (text, bytes) in [("0", 0), ("7", 7), ("7B", 7), ("64KiB", 65536), ("1MiB", 1 << 20), ("10MB", 10_000_000)]
+        for (text, bytes) in
+            [("0", 0), ("7", 7), ("+7", 7), ("7B", 7), ("64KiB", 65536), ("1MiB", 1 << 20), ("10MB", 10_000_000)]
         {
             assert_eq!(parse_size(text), Ok(bytes), "{text}");
         }
