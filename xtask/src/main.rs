@@ -20,7 +20,7 @@ Usage: cargo xtask COMMAND
 Commands:
   test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
   setup                          Install the servers and tools that the tests need
-  tidy                           Check the dependencies of each crate
+  tidy                           Check crate dependencies and documentation links
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
 
 Options of `test`:

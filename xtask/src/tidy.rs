@@ -1,6 +1,7 @@
-//! `cargo xtask tidy`: checks the dependencies of the workspace's crates.
+//! `cargo xtask tidy`: checks crate dependencies and documentation links.
 
 mod edges;
+mod links;
 mod native;
 mod providers;
 
@@ -13,8 +14,9 @@ pub(crate) fn run() -> Result {
     let mut violations = edges::check(&workspace::metadata()?);
     violations.extend(native::check()?);
     violations.extend(providers::check(&workspace::read(cargo().args(tree))?));
+    violations.extend(links::check(workspace::root())?);
     for violation in &violations {
         println!("{violation}");
     }
-    if violations.is_empty() { Ok(()) } else { Err("the dependency rules are violated".into()) }
+    if violations.is_empty() { Ok(()) } else { Err("the tidy checks failed".into()) }
 }
