@@ -1,8 +1,9 @@
-//! Which crate may know which: `core ← store ← {store-*, engine, admin} ← tower ← {proxy, config} ← gateway ← cli`.
+//! Checks the direction of dependencies between workspace crates:
+//! `core ← store ← {store-*, engine, admin} ← tower ← {proxy, config} ← gateway ← cli`.
 
 use serde_json::Value;
 
-/// Every crate of the workspace, and those of its siblings that its own code may name.
+/// Each workspace crate and the workspace crates that it may depend on.
 const EDGES: [(&str, &[&str]); 26] = [
     ("oncekey-core", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -84,7 +85,7 @@ const EDGES: [(&str, &[&str]); 26] = [
     ("xtask", &[]),
 ];
 
-/// What the tests of any crate may name besides: the shared suite, the testkit, and a real store to run on.
+/// Crates that any crate may use as a dev-dependency.
 const FOR_TESTS: [&str; 5] =
     ["oncekey-store-test", "oncekey-testkit", "oncekey-store-sqlite", "oncekey-store-postgres", "oncekey-store-sealed"];
 
@@ -96,14 +97,14 @@ pub(super) fn check(metadata: &Value) -> Vec<String> {
     for package in packages {
         let name = text(&package["name"]);
         let Some((_, allowed)) = EDGES.iter().find(|(known, _)| *known == name) else {
-            findings.push(format!("{name}: its edges aren't declared in xtask/src/tidy/edges.rs"));
+            findings.push(format!("{name}: declare its allowed dependencies in xtask/src/tidy/edges.rs"));
             continue;
         };
         for dependency in list(&package["dependencies"]) {
             let (to, for_tests) = (text(&dependency["name"]), dependency["kind"] == "dev");
             let is_ours = names.contains(&to);
             if is_ours && !allowed.contains(&to) && !(for_tests && FOR_TESTS.contains(&to)) {
-                let what = if for_tests { "its tests may not name" } else { "may not depend on" };
+                let what = if for_tests { "its tests may not depend on" } else { "may not depend on" };
                 findings.push(format!("{name}: {what} {to}"));
             }
         }
@@ -125,8 +126,8 @@ mod tests {
 
     use super::*;
 
-    /// A workspace of all declared crates, in which one has one more dependency.
-    fn with(from: &str, to: &str, kind: Option<&str>) -> Vec<String> {
+    /// Checks a workspace whose only dependency goes from `from` to `to`.
+    fn check_edge(from: &str, to: &str, kind: Option<&str>) -> Vec<String> {
         let package = |name: &str| {
             let dependency = (name == from).then(|| json!({ "name": to, "kind": kind }));
             json!({ "name": name, "dependencies": dependency.into_iter().collect::<Vec<_>>() })
@@ -136,35 +137,38 @@ mod tests {
     }
 
     #[test]
-    fn edges_along_the_direction_are_fine() {
-        assert!(with("oncekey-tower", "oncekey-engine", None).is_empty());
-        assert!(with("oncekey-gateway", "oncekey-store-sqlite", None).is_empty());
-        assert!(with("oncekey-core", "serde", None).is_empty());
+    fn accepts_declared_dependencies() {
+        assert!(check_edge("oncekey-tower", "oncekey-engine", None).is_empty());
+        assert!(check_edge("oncekey-gateway", "oncekey-store-sqlite", None).is_empty());
+        assert!(check_edge("oncekey-core", "serde", None).is_empty());
     }
 
     #[test]
-    fn edges_against_the_direction_are_found() {
-        assert_eq!(with("oncekey-core", "oncekey-store", None), ["oncekey-core: may not depend on oncekey-store"]);
-        assert_eq!(with("oncekey-engine", "oncekey-tower", None).len(), 1);
+    fn reports_reversed_dependencies() {
+        assert_eq!(
+            check_edge("oncekey-core", "oncekey-store", None),
+            ["oncekey-core: may not depend on oncekey-store"]
+        );
+        assert_eq!(check_edge("oncekey-engine", "oncekey-tower", None).len(), 1);
     }
 
     #[test]
-    fn only_the_program_and_the_facade_name_a_concrete_store() {
-        assert!(with("oncekey", "oncekey-store-sqlite", None).is_empty());
-        assert_eq!(with("oncekey-engine", "oncekey-store-sqlite", None).len(), 1);
-        assert_eq!(with("oncekey-admin", "oncekey-store-sqlite", Some("build")).len(), 1);
+    fn restricts_dependencies_on_concrete_stores() {
+        assert!(check_edge("oncekey", "oncekey-store-sqlite", None).is_empty());
+        assert_eq!(check_edge("oncekey-engine", "oncekey-store-sqlite", None).len(), 1);
+        assert_eq!(check_edge("oncekey-admin", "oncekey-store-sqlite", Some("build")).len(), 1);
     }
 
     #[test]
-    fn tests_may_use_the_suite_and_a_store_and_no_more() {
-        assert!(with("oncekey-engine", "oncekey-store-test", Some("dev")).is_empty());
-        assert!(with("oncekey-engine", "oncekey-store-sqlite", Some("dev")).is_empty());
-        assert_eq!(with("oncekey-engine", "oncekey-store-test", None).len(), 1);
-        assert_eq!(with("oncekey-store", "oncekey-cli", Some("dev")).len(), 1);
+    fn allows_only_test_support_as_extra_dev_dependencies() {
+        assert!(check_edge("oncekey-engine", "oncekey-store-test", Some("dev")).is_empty());
+        assert!(check_edge("oncekey-engine", "oncekey-store-sqlite", Some("dev")).is_empty());
+        assert_eq!(check_edge("oncekey-engine", "oncekey-store-test", None).len(), 1);
+        assert_eq!(check_edge("oncekey-store", "oncekey-cli", Some("dev")).len(), 1);
     }
 
     #[test]
-    fn a_crate_without_declared_edges_is_found() {
+    fn reports_undeclared_crate() {
         let metadata = json!({ "packages": [{ "name": "oncekey-new", "dependencies": [] }] });
         assert_eq!(check(&metadata).len(), 1);
     }
