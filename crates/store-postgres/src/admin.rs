@@ -1,21 +1,26 @@
-//! Admin commands that resolve or purge records.
+//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves, purges and
+//! reencrypts records. A change and its audit entry are written atomically.
 //!
 //! A command reads its records and evaluates them with `change`. One statement then updates those
 //! that are still unchanged and writes their audit entries.
+
+pub(crate) mod audit_log;
+pub(crate) mod gauges;
+pub(crate) mod listing;
 
 use std::collections::HashMap;
 
 use oncekey_core::{Record, RecordId, RecordedResponse, State};
 use oncekey_store::change::{self, CommandChange};
-use oncekey_store::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Operator, Resolution};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Operator, Reencryption, Resolution};
 use tokio_postgres::types::Type;
 
+use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::lookup;
-use crate::outcomes::columns;
 use crate::queue::is_queued;
-use crate::row::{self, PgTimestamp, few_rows_hint};
-use crate::session::{Param, Session};
+use crate::records;
+use crate::records::outcomes::columns;
+use crate::schema::row::{self, PgTimestamp, few_rows_hint};
 
 /// Attempts for a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
@@ -128,7 +133,7 @@ async fn plan(
     if matches!(command.action, AdminAction::Purge) && command.filter.is_none() {
         return plan_purge(session, ids, results).await;
     }
-    let mut found: HashMap<_, _> = lookup::get_metadata(session, ids)
+    let mut found: HashMap<_, _> = records::get_metadata(session, ids)
         .await?
         .into_iter()
         .map(|found| (found.record.identity.id(), found))
@@ -254,3 +259,30 @@ impl<'a> OperatorColumns<'a> {
 
 const _: () = assert!(matches!(State::Processing.name().as_bytes(), b"processing"), "must match the SQL above");
 const _: () = assert!(matches!(State::Unknown.name().as_bytes(), b"unknown"), "must match the SQL above");
+
+/// See [`oncekey_store::StoreAdmin::reencrypt`]. Locks only one row, so it cannot deadlock.
+pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryption) -> Result<bool, PgError> {
+    const UPDATE: &str = "UPDATE idempotency_keys SET request_hash = $4, recipe = $5, \
+             response_headers = coalesce($6, response_headers), \
+             response_body = CASE WHEN $6 IS NULL THEN response_body ELSE $7 END \
+         WHERE id = $1 AND token = $2 AND status = $3 RETURNING 1";
+    let (id, token, state) = (&id.as_bytes()[..], &update.token.as_bytes()[..], update.state.name());
+    let (digest, recipe) = (&update.fingerprint.digest()[..], update.fingerprint.recipe().to_string());
+    let head = update.response.as_ref().map(|response| response.encode_head());
+    let body = update.response.as_ref().and_then(|response| columns(response).1);
+    let rows = session
+        .query(
+            UPDATE,
+            &[
+                (&id, Type::BYTEA),
+                (&token, Type::BYTEA),
+                (&state, Type::TEXT),
+                (&digest, Type::BYTEA),
+                (&recipe, Type::TEXT),
+                (&head, Type::BYTEA),
+                (&body, Type::BYTEA),
+            ],
+        )
+        .await?;
+    Ok(!rows.is_empty())
+}

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, HashMap};
 use oncekey_core::GuaranteeLevel;
 use oncekey_store::Guarantee;
 
+use crate::connection::Session;
 use crate::error::PgError;
-use crate::session::Session;
 
 /// Declarable settings and their values, strongest first. All but `standbys` are PostgreSQL settings.
 const DECLARABLE: [(&str, &[&str]); 4] = [

@@ -35,43 +35,22 @@
 //! - A listing filtered by scope, key or route scans all records newer than its last result.
 
 mod admin;
-mod audit_log;
-mod changes;
-mod claims;
-mod config;
-mod direct;
-mod enqueue;
+mod connection;
 mod error;
-mod gauges;
 mod guarantee;
-mod leases;
-mod legacy;
-mod listing;
-mod lookup;
-mod outcomes;
-mod preflight;
-mod prepared;
+mod options;
 mod queue;
-mod reader;
-mod reencrypt;
-mod replays;
-mod row;
-mod scan_cursor;
+mod records;
 mod schema;
-mod scopes;
-mod session;
 mod shadow;
 mod store;
-mod sweep;
-mod tls;
 #[cfg(feature = "tower")]
 mod transactions;
-mod writer;
 
-pub use config::{PostgresOptions, UrlError};
 pub use error::SchemaError;
 pub use guarantee::{DeclarationError, DeclaredSettings};
-pub use preflight::{PreflightReport, preflight};
+pub use options::{PostgresOptions, UrlError};
+pub use schema::preflight::{PreflightReport, preflight};
 pub use schema::{MigrationReport, migrate, migration_sql};
 pub use store::PostgresStore;
 #[cfg(feature = "tower")]

@@ -4,6 +4,9 @@
 //! queue is only a hint: the record is authoritative. The statement that finishes a record also
 //! deletes its request.
 
+pub(crate) mod enqueue;
+pub(crate) mod scan_cursor;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,10 +17,10 @@ use parking_lot::Mutex;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use crate::connection::{Param, Server, Session};
 use crate::error::PgError;
-use crate::row::{self, COLUMNS, PgTimestamp, columns, few_rows_hint, micros, now};
-use crate::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
-use crate::session::{Param, Server, Session};
+use crate::queue::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
+use crate::schema::row::{self, COLUMNS, PgTimestamp, columns, few_rows_hint, micros, now};
 
 /// Whether record `k` is queued: it is `processing` and has no owner assigned.
 macro_rules! is_queued {
@@ -30,7 +33,7 @@ pub(crate) use is_queued;
 /// The deadline and earliest sweep time of a queued record.
 macro_rules! forever {
     () => {
-        concat!("(", $crate::row::now!(), " + interval '2190000 hours')")
+        concat!("(", $crate::schema::row::now!(), " + interval '2190000 hours')")
     };
 }
 pub(crate) use forever;

@@ -1,19 +1,22 @@
 //! Schema version checks and migrations.
 
+mod legacy;
+pub(crate) mod preflight;
+pub(crate) mod row;
+
 use oncekey_store::StoreError;
 
 use crate::PostgresOptions;
+use crate::connection::{Server, Session};
 use crate::error::{PgError, SchemaError};
-use crate::legacy;
-use crate::session::{Server, Session};
 
 /// The migrations in order. The schema version is the number applied. Never change a released migration.
 const MIGRATIONS: [&str; 5] = [
-    include_str!("migrations/0001.sql"),
-    include_str!("migrations/0002.sql"),
-    include_str!("migrations/0003.sql"),
-    include_str!("migrations/0004.sql"),
-    include_str!("migrations/0005.sql"),
+    include_str!("schema/migrations/0001.sql"),
+    include_str!("schema/migrations/0002.sql"),
+    include_str!("schema/migrations/0003.sql"),
+    include_str!("schema/migrations/0004.sql"),
+    include_str!("schema/migrations/0005.sql"),
 ];
 
 /// The required schema version.

@@ -5,10 +5,10 @@ use oncekey_store::ShadowCount;
 use oncekey_store::shadow::first_retained_day;
 use tokio_postgres::types::Type;
 
+use crate::connection::Session;
 use crate::error::PgError;
-use crate::row::few_rows_hint;
 use crate::schema::MIGRATION_LOCK;
-use crate::session::Session;
+use crate::schema::row::few_rows_hint;
 
 const TABLE_EXISTS: &str = "SELECT to_regclass('oncekey_shadow_counts') IS NOT NULL";
 

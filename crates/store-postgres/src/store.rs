@@ -1,4 +1,4 @@
-//! The `Store` implementation. Dispatches calls to writers and sessions, and interprets conflicts.
+//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,19 +15,18 @@ use oncekey_store::{
 };
 use tokio::sync::OnceCell;
 
-use crate::changes::Change;
-use crate::claims::{ClaimAttempt, PendingClaim};
-use crate::enqueue::Enqueue;
+use crate::admin::{self, audit_log, gauges, listing};
+use crate::connection::writer::Writer;
+use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::outcomes::PendingOutcome;
 use crate::queue::Queue;
-use crate::reader::Reader;
-use crate::session::{Server, Session};
-use crate::writer::Writer;
-use crate::{
-    PostgresOptions, admin, audit_log, gauges, guarantee, leases, listing, lookup, reencrypt, replays, schema, scopes,
-    shadow, sweep,
-};
+use crate::queue::enqueue::Enqueue;
+use crate::records::changes::Change;
+use crate::records::claims::{ClaimAttempt, PendingClaim};
+use crate::records::outcomes::PendingOutcome;
+use crate::records::reader::Reader;
+use crate::records::{self, sweep};
+use crate::{PostgresOptions, guarantee, schema, shadow};
 
 /// Attempts for a write whose record changes between the conflict and the following read.
 const MAX_ATTEMPTS: u32 = 5;
@@ -176,15 +175,15 @@ impl Store for PostgresStore {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
-        lookup::get_metadata(self.lookup_session(), ids).await.map_err(PgError::not_applied)
+        records::get_metadata(self.lookup_session(), ids).await.map_err(PgError::not_applied)
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        leases::heartbeat(self.lookup_session(), owner, lease).await.map_err(PgError::into_write_error)
+        records::heartbeat(self.lookup_session(), owner, lease).await.map_err(PgError::into_write_error)
     }
 
     async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        leases::release_lease(self.lookup_session(), owner).await.map_err(PgError::into_write_error)
+        records::release_lease(self.lookup_session(), owner).await.map_err(PgError::into_write_error)
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -193,16 +192,16 @@ impl Store for PostgresStore {
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         let server = self.scans.server();
-        let indexed = self.scope_index.get_or_try_init(|| scopes::ensure_index(server)).await;
+        let indexed = self.scope_index.get_or_try_init(|| records::ensure_scope_index(server)).await;
         indexed.map_err(PgError::not_applied)?;
-        scopes::count_scope(self.lookup_session(), namespace, scope, limit).await.map_err(PgError::not_applied)
+        records::count_scope(self.lookup_session(), namespace, scope, limit).await.map_err(PgError::not_applied)
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         if replays.is_empty() {
             return Ok(());
         }
-        replays::add_replays(&self.scans, replays).await.map_err(PgError::into_write_error)
+        records::add_replays(&self.scans, replays).await.map_err(PgError::into_write_error)
     }
 
     async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
@@ -247,7 +246,7 @@ impl StoreAdmin for PostgresStore {
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        reencrypt::reencrypt(&self.scans, id, &update).await.map_err(PgError::into_write_error)
+        admin::reencrypt(&self.scans, id, &update).await.map_err(PgError::into_write_error)
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {

@@ -1,7 +1,13 @@
-//! Admin commands: resolves or purges a record atomically with its audit entry.
+//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves, purges and
+//! reencrypts records. A change and its audit entry are written atomically.
 //!
 //! The records of one command can be in different slots. Each is therefore read, evaluated by
 //! `change`, and updated by its own compare-and-set script.
+
+pub(crate) mod audit_log;
+pub(crate) mod gauges;
+mod index_scan;
+pub(crate) mod listing;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -10,14 +16,16 @@ use futures_util::future::join_all;
 use oncekey_core::{RecordId, RecordedResponse, State};
 use oncekey_store::change::{self, CommandChange};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Resolution,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Reencryption,
+    Resolution,
 };
 
+use crate::connection::{Call, Servers};
 use crate::error::Error;
-use crate::record::{Descriptor, RawRecord, encode_time, response_arguments};
-use crate::scripts::APPLY;
-use crate::servers::{Call, Servers};
-use crate::{audit_log, keys, lookup, notifications};
+use crate::records::{self, notifications};
+use crate::schema::keys;
+use crate::schema::record::{self, Descriptor, RawRecord, encode_time, response_arguments};
+use crate::scripts::{APPLY, REENCRYPT};
 
 /// Attempts to update a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
@@ -43,7 +51,7 @@ async fn apply_one(
     attempts: u32,
 ) -> Result<ActionResult, Error> {
     for _ in 0..attempts {
-        let Some(raw) = lookup::get_raw(servers, &[id]).await?.pop().flatten() else {
+        let Some(raw) = records::get_raw(servers, &[id]).await?.pop().flatten() else {
             return Ok(ActionResult::NotFound);
         };
         let field = |name: &str| raw.fields.get(name).unwrap_or_default().to_vec();
@@ -125,4 +133,23 @@ fn fallback_subject(id: RecordId, raw: &RawRecord) -> AuditSubject {
     let [namespace, scope_source, scope, key, route] =
         [namespace, scope_source, scope, key, route].map(Cow::into_owned);
     AuditSubject { id, namespace, scope_source, scope, key, route }
+}
+
+/// See [`oncekey_store::StoreAdmin::reencrypt`].
+pub(crate) async fn reencrypt(servers: &Servers, id: RecordId, update: &Reencryption) -> Result<bool, Error> {
+    let [status, head, has_body, body] = response_arguments(update.response.as_deref());
+    let arguments: [&[u8]; 8] = [
+        &servers.time_override(),
+        update.token.as_bytes(),
+        update.state.name().as_bytes(),
+        &record::fingerprint(&update.fingerprint),
+        &status,
+        &head,
+        &has_body,
+        &body,
+    ];
+    let mut call = Call::script(&REENCRYPT, keys::bucket(id), servers.keys().for_record(id), arguments);
+    // The old encryption key may be deleted next, so wait for replicas as claims do.
+    call.wait_for_replicas = true;
+    Ok(servers.run(call).await?.is(b"done"))
 }

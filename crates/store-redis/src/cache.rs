@@ -11,11 +11,12 @@ use std::time::Duration;
 use oncekey_core::{RecordId, Timestamp, Token};
 use oncekey_store::StoreError;
 
-use crate::config::RedisOptions;
+use crate::connection::{Call, Servers};
 use crate::error::Error;
+use crate::options::RedisOptions;
+use crate::records::notifications;
+use crate::schema::keys;
 use crate::scripts::{CACHE_END, CACHE_GET, CACHE_INVALIDATE, CACHE_PUT, Script};
-use crate::servers::{Call, Servers};
-use crate::{keys, notifications};
 
 /// The maximum time between a cache lookup and the write that fills the entry.
 const MAX_READ_AGE: Duration = Duration::from_secs(2);
@@ -98,7 +99,7 @@ impl RecordCache {
     ) -> Result<bool, Error> {
         let head = [&[entry.kind.tag()][..], &entry.token.as_bytes()[..]].concat();
         let arguments = vec![
-            crate::record::encode_time(lookup_time).into_bytes(),
+            crate::schema::record::encode_time(lookup_time).into_bytes(),
             MAX_READ_AGE.as_micros().to_string().into_bytes(),
             head,
             entry.bytes,
@@ -127,7 +128,7 @@ impl RecordCache {
         script: &'static Script,
         id: RecordId,
         arguments: Vec<Vec<u8>>,
-    ) -> Result<crate::value::Value, Error> {
+    ) -> Result<crate::connection::value::Value, Error> {
         // Cache TTLs always use the server's clock, even if the records use a test clock.
         let arguments = std::iter::once(Vec::new()).chain(arguments);
         let call = Call::script(script, keys::bucket(id), [self.servers.keys().cache_entry(id)], arguments);

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, HashMap};
 use oncekey_core::GuaranteeLevel;
 use oncekey_store::Guarantee;
 
+use crate::connection::Servers;
+use crate::connection::node::Node;
 use crate::error::Error;
-use crate::node::Node;
-use crate::servers::Servers;
 
 /// Declarable settings and their values, strongest first.
 const DECLARABLE: [(&str, &[&str]); 3] = [

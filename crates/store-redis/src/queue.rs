@@ -13,12 +13,12 @@ use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
+use crate::connection::value::{Fields, Value};
+use crate::connection::{Call, Servers};
 use crate::error::Error;
-use crate::keys::{self, BUCKETS};
-use crate::record::{self, METADATA_FIELDS, RawRecord};
+use crate::schema::keys::{self, BUCKETS};
+use crate::schema::record::{self, METADATA_FIELDS, RawRecord};
 use crate::scripts::{DISCARD, READY, RESCHEDULE, RESERVE_DUE};
-use crate::servers::{Call, Servers};
-use crate::value::{Fields, Value};
 
 /// How long cached queue lengths are used. This limits how long busy buckets can delay new
 /// operations in other buckets.

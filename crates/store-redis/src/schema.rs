@@ -1,12 +1,16 @@
 //! The layout version marker. Redis needs no other schema.
 
+pub mod keys;
+pub(crate) mod preflight;
+pub(crate) mod record;
+
 use oncekey_store::StoreError;
 
 use crate::RedisOptions;
+use crate::connection::value::Value;
+use crate::connection::{Call, Servers};
 use crate::error::Error;
-use crate::record::LAYOUT_VERSION;
-use crate::servers::{Call, Servers};
-use crate::value::Value;
+use crate::schema::record::LAYOUT_VERSION;
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,9 +10,9 @@ use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
 use oncekey_store::shadow::{SHADOW_RETENTION_DAYS, first_retained_day};
 
+use crate::connection::{Call, Servers};
 use crate::error::Error;
 use crate::scripts::SHADOW;
-use crate::servers::{Call, Servers};
 
 const BUCKET: u8 = 0;
 

@@ -1,4 +1,4 @@
-//! The [`Store`] implementation, which delegates to the other modules.
+//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,14 +13,13 @@ use oncekey_store::{
     StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 
-use crate::config::RedisOptions;
-use crate::notifications::CompletionListener;
+use crate::admin::{self, audit_log, gauges, listing};
+use crate::connection::Servers;
+use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
-use crate::servers::Servers;
-use crate::{
-    admin, audit_log, claims, gauges, guarantee, leases, listing, lookup, outcomes, reencrypt, replays, schema, scopes,
-    shadow, sweep,
-};
+use crate::records::notifications::CompletionListener;
+use crate::records::{self, claims, outcomes, sweep};
+use crate::{guarantee, schema, shadow};
 
 /// A store backed by Redis or Valkey. Dropping it closes its connections, but does not cancel
 /// commands that were already sent.
@@ -74,11 +73,11 @@ impl Store for RedisStore {
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        Ok(lookup::get(&self.servers, id).await?)
+        Ok(records::get(&self.servers, id).await?)
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        Ok(lookup::get_metadata(&self.servers, ids).await?)
+        Ok(records::get_metadata(&self.servers, ids).await?)
     }
 
     fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
@@ -86,11 +85,11 @@ impl Store for RedisStore {
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        Ok(leases::heartbeat(&self.servers, owner, lease).await?)
+        Ok(records::heartbeat(&self.servers, owner, lease).await?)
     }
 
     async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        Ok(leases::release_lease(&self.servers, owner).await?)
+        Ok(records::release_lease(&self.servers, owner).await?)
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -98,11 +97,11 @@ impl Store for RedisStore {
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        Ok(scopes::count_scope(&self.servers, namespace, scope, limit).await?)
+        Ok(records::count_scope(&self.servers, namespace, scope, limit).await?)
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        Ok(replays::add_replays(&self.servers, replays).await?)
+        Ok(records::add_replays(&self.servers, replays).await?)
     }
 
     async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
@@ -146,7 +145,7 @@ impl StoreAdmin for RedisStore {
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        Ok(reencrypt::reencrypt(&self.servers, id, &update).await?)
+        Ok(admin::reencrypt(&self.servers, id, &update).await?)
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {

@@ -1,10 +1,13 @@
 //! Opens and configures connections. The `schema` module validates the file's contents.
 
-use std::fs;
+pub(crate) mod reader;
+pub(crate) mod sandbox;
+pub(crate) mod writer;
+
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};

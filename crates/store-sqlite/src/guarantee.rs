@@ -6,9 +6,8 @@ use std::path::Path;
 use oncekey_core::{GuaranteeLevel, RecordId};
 use oncekey_store::Guarantee;
 
+use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::filesystem;
-use crate::writer::{Operation, Transaction};
 
 /// The value of `PRAGMA synchronous = FULL`. Higher values are stricter.
 const FULL: i64 = 2;
@@ -47,10 +46,55 @@ impl Settings {
         if self.journal != "wal" {
             limits.push(format!("`PRAGMA journal_mode` is {} instead of wal", self.journal));
         }
-        if let Some(file_system) = filesystem::describe_if_non_durable(path) {
+        if let Some(file_system) = describe_if_non_durable(path) {
             limits.push(format!("the database file {} is on {file_system}", path.display()));
         }
         let level = if limits.is_empty() { GuaranteeLevel::AtMostOnce } else { GuaranteeLevel::BestEffort };
         Guarantee { level, limits, declared: BTreeMap::new() }
     }
+}
+
+/// File systems that may lose committed writes, by Linux magic number.
+const NON_DURABLE: [(u32, &str); 19] = [
+    (0x794c_7630, "overlayfs, which is lost when the container is removed"),
+    (0x0102_1994, "tmpfs, which is lost on reboot"),
+    (0x8584_58f6, "ramfs, which is lost on reboot"),
+    (0x0000_6969, "NFS, a network file system"),
+    (0x0000_517b, "SMB, a network file system"),
+    (0xfe53_4d42, "SMB, a network file system"),
+    (0xff53_4d42, "CIFS, a network file system"),
+    (0x0102_1997, "9p, a remote file system"),
+    (0x00c3_6400, "Ceph, a network file system"),
+    (0x5346_414f, "AFS, a network file system"),
+    (0x7375_7245, "Coda, a network file system"),
+    (0x4750_4653, "GPFS, a network file system"),
+    (0x0bd0_0bd0, "Lustre, a network file system"),
+    (0x0116_1970, "GFS2, a shared file system"),
+    (0x7461_636f, "OCFS2, a shared file system"),
+    (0x1983_0326, "BeeGFS, a network file system"),
+    (0x786f_4256, "vboxsf, a folder shared with a virtual machine"),
+    (0xbacb_acbc, "vmhgfs, a folder shared with a virtual machine"),
+    (0x6573_5546, "FUSE, whose durability is unknown"),
+];
+
+/// Describes the file system of `file` if it is not durable or cannot be identified.
+fn describe_if_non_durable(file: &Path) -> Option<String> {
+    magic(file).map_or_else(
+        || Some("an unidentified file system".to_owned()),
+        |magic| NON_DURABLE.iter().find(|(known, _)| *known == magic).map(|(_, name)| (*name).to_owned()),
+    )
+}
+
+#[cfg(target_os = "linux")]
+fn magic(file: &Path) -> Option<u32> {
+    let stats = rustix::fs::statfs(file).ok()?;
+    // The width of `f_type` varies by platform, but magic numbers always fit in 32 bits.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only the low 32 bits are used")]
+    Some(stats.f_type as u32)
+}
+
+/// An unidentified file system counts as not durable.
+#[cfg(not(target_os = "linux"))]
+fn magic(_file: &Path) -> Option<u32> {
+    None
 }

@@ -27,38 +27,20 @@
 //! - Opening, migrating and dropping the store block the calling thread.
 
 mod admin;
-mod audit_log;
-mod claims;
-mod config;
 mod connection;
 mod error;
-mod filesystem;
-mod gauges;
 mod guarantee;
-mod handle;
-mod leases;
-mod listing;
-mod lookup;
-mod outcomes;
+mod options;
 mod queue;
-mod reader;
-mod reencrypt;
-mod replays;
-mod reserve;
-mod row;
-mod sandbox;
+mod records;
 mod schema;
-mod scopes;
 mod shadow;
 mod store;
-mod sweep;
-mod tables;
 mod transactions;
-mod writer;
 
-pub use config::SqliteOptions;
 pub use error::SchemaError;
-pub use handle::{NoTransactionError, SqliteTransaction};
+pub use options::SqliteOptions;
 pub use rusqlite;
 pub use schema::{MigrationReport, migrate};
 pub use store::SqliteStore;
+pub use transactions::handle::{NoTransactionError, SqliteTransaction};

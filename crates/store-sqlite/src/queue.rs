@@ -1,11 +1,13 @@
 //! Enqueues, reschedules and discards requests. The `reserve` module hands them to workers.
 
+pub(crate) mod reserve;
+
 use oncekey_core::{Record, RecordId, Timestamp, Token};
 use oncekey_store::{QueuedRequest, RetrySchedule, change};
 use rusqlite::{Connection, params};
 
+use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::writer::{Operation, Transaction};
 
 /// Stores the request of a newly queued record, replacing any earlier one.
 ///

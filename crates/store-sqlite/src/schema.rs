@@ -1,10 +1,11 @@
 //! Schema validation and migrations.
 
+pub(crate) mod row;
+
 use std::io::ErrorKind;
 
-use rusqlite::Connection;
-
 use oncekey_store::StoreError;
+use rusqlite::Connection;
 
 use crate::SqliteOptions;
 use crate::connection::{self, AccessMode, DatabaseFile};
@@ -14,8 +15,11 @@ use crate::error::{Error, SchemaError};
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
 /// The schema version is the number of migrations applied. Never change a released migration.
-const MIGRATIONS: [&str; 3] =
-    [include_str!("migrations/0001.sql"), include_str!("migrations/0002.sql"), include_str!("migrations/0003.sql")];
+const MIGRATIONS: [&str; 3] = [
+    include_str!("schema/migrations/0001.sql"),
+    include_str!("schema/migrations/0002.sql"),
+    include_str!("schema/migrations/0003.sql"),
+];
 
 /// The schema version of this build.
 #[expect(clippy::cast_possible_truncation, reason = "a handful of migrations")]

@@ -5,8 +5,8 @@ use oncekey_store::ShadowCount;
 use oncekey_store::shadow::first_retained_day;
 use rusqlite::{Connection, params};
 
+use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::writer::{Operation, Transaction};
 
 /// The table is created on first use. It is safe to drop while no route is in shadow mode.
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS shadow_counts ( \

@@ -1,4 +1,4 @@
-//! The [`Store`] implementation, which delegates to the writer and reader threads.
+//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,24 +16,21 @@ use oncekey_store::{
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
-use crate::admin::ApplyCommand;
-use crate::audit_log::LogSweep;
-use crate::claims::InsertClaim;
+use crate::admin::audit_log::{self, LogSweep};
+use crate::admin::{ApplyCommand, Reencrypt, gauges, listing};
+use crate::connection::reader::ReaderPool;
+use crate::connection::writer::Writer;
 use crate::connection::{self, DatabaseFile};
 use crate::error::Error;
 use crate::guarantee::ReadSettings;
-use crate::leases::{Heartbeat, ReleaseLease};
-use crate::outcomes::RecordOutcome;
+use crate::queue::reserve::{self, ReserveDue};
 use crate::queue::{Discard, Reschedule};
-use crate::reader::ReaderPool;
-use crate::reencrypt::Reencrypt;
-use crate::replays::AddReplays;
-use crate::reserve::ReserveDue;
-use crate::scopes::CreateScopeIndex;
-use crate::shadow::SaveCounts;
-use crate::sweep::Sweep;
-use crate::writer::Writer;
-use crate::{SqliteOptions, audit_log, gauges, listing, lookup, reserve, schema, scopes, shadow};
+use crate::records::claims::InsertClaim;
+use crate::records::outcomes::RecordOutcome;
+use crate::records::sweep::Sweep;
+use crate::records::{self, AddReplays, CreateScopeIndex, Heartbeat, ReleaseLease};
+use crate::shadow::{self, SaveCounts};
+use crate::{SqliteOptions, schema};
 
 /// A store backed by SQLite. Dropping it finishes submitted writes, which blocks for about one commit.
 pub struct SqliteStore {
@@ -127,12 +124,12 @@ impl Store for SqliteStore {
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         let clock = self.clock.clone();
-        self.lookups.run(move |connection| lookup::get(connection, id, clock.now())).await
+        self.lookups.run(move |connection| records::get(connection, id, clock.now())).await
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let (clock, ids) = (self.clock.clone(), ids.to_vec());
-        self.lookups.run(move |connection| lookup::get_metadata(connection, &ids, clock.now())).await
+        self.lookups.run(move |connection| records::get_metadata(connection, &ids, clock.now())).await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -150,7 +147,7 @@ impl Store for SqliteStore {
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.scopes_indexed.get_or_try_init(|| self.writer.run(CreateScopeIndex)).await?;
         let (namespace, scope) = (namespace.clone(), scope.clone());
-        self.scans.run(move |connection| scopes::count_scope(connection, &namespace, &scope, limit)).await
+        self.scans.run(move |connection| records::count_scope(connection, &namespace, &scope, limit)).await
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {

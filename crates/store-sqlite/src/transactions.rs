@@ -5,6 +5,9 @@
 //! can only run once. If another operation aborts its batch, the result is
 //! [`TransactionResult::RetryableConflict`] and the handler runs again.
 
+pub(crate) mod handle;
+pub(crate) mod tables;
+
 use std::any::Any;
 use std::cell::RefCell;
 use std::collections::HashSet;
@@ -22,16 +25,16 @@ use oncekey_store::{
 use parking_lot::Mutex;
 use rusqlite::Connection;
 
-use crate::claims::{decide, existing, put};
+use crate::connection::reader::ReaderPool;
+use crate::connection::sandbox::{Privilege, Sandbox};
+use crate::connection::writer::{Operation, Transaction, Writer};
 use crate::error::Error;
-use crate::handle::SqliteTransaction;
-use crate::lookup;
-use crate::outcomes::{body_size, check_event, write_outcome};
-use crate::reader::ReaderPool;
-use crate::row::StoredRecord;
-use crate::sandbox::{Privilege, Sandbox};
+use crate::records;
+use crate::records::claims::{decide, existing, put};
+use crate::records::outcomes::{body_size, check_event, write_outcome};
+use crate::schema::row::StoredRecord;
 use crate::store::SqliteStore;
-use crate::writer::{Operation, Transaction, Writer};
+use crate::transactions::handle::SqliteTransaction;
 
 /// The bytes that a callback is assumed to write. 64 callbacks fill a batch.
 const CALLBACK_SIZE_ESTIMATE: usize = 128 * 1024;
@@ -41,7 +44,7 @@ impl TransactionalStore for SqliteStore {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
         let (id, clock) = (claim.identity.id(), self.clock.clone());
         let Some(lock) = RecordLock::try_acquire(&self.locked_ids, id) else { return Ok(BeginResult::Busy) };
-        let found = self.lookups.run(move |connection| lookup::get(connection, id, clock.now())).await?;
+        let found = self.lookups.run(move |connection| records::get(connection, id, clock.now())).await?;
         let current = found.as_ref().map(|found| (&found.record, found.owner_alive));
         let now = found.as_ref().map_or_else(|| self.clock.now(), |found| found.now);
         let attempt = match change::on_claim(current, &claim, now) {
@@ -121,7 +124,7 @@ impl oncekey_store::Transaction for LazyTransaction {
                 if found.response.is_none() && found.record.response_status.is_some() =>
             {
                 // Load the large response from a reader. If the record was deleted since, retry.
-                let current = lookups.run(move |connection| lookup::get(connection, id, clock.now())).await?;
+                let current = lookups.run(move |connection| records::get(connection, id, clock.now())).await?;
                 Ok(current.map_or(TransactionResult::RetryableConflict, |found| {
                     TransactionResult::RecordExists(Box::new(found))
                 }))

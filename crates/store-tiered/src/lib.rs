@@ -36,7 +36,6 @@
 mod cache;
 mod durable_time;
 mod entry;
-mod listing;
 mod lock_mode;
 mod store;
 

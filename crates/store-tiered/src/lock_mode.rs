@@ -4,6 +4,8 @@
 //! saves a commit before execution but weakens the guarantee. If Redis loses the claim in a flush,
 //! eviction or failover, a duplicate can execute.
 
+mod listing;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +24,6 @@ use oncekey_store_redis::RedisStore;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-
-use crate::listing;
 
 /// Delay between attempts to remove a finished claim from Redis.
 const RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -14,9 +14,9 @@ use super::driver::{Connection, Pool};
 use super::error::TransactionError;
 use super::open::OpenTransaction;
 use super::protocol::{LockResult, Script};
+use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::reader::Reader;
-use crate::session::{Server, Session};
+use crate::records::reader::Reader;
 use crate::store::PostgresStore;
 
 /// Attempts to begin a transaction when pooled connections turn out to be broken.

@@ -8,7 +8,7 @@ use tokio_postgres::types::{ToSql, Type};
 
 use super::error::TransactionError;
 use super::protocol::{Commit, Rows, Script, Value};
-use crate::session::Param;
+use crate::connection::Param;
 
 /// When a record expires, and when it was written.
 pub(super) type Times = (Timestamp, Timestamp);

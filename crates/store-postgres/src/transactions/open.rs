@@ -18,9 +18,9 @@ use super::driver::{BorrowedConnection, Connection};
 use super::error::TransactionError;
 use super::protocol::{Commit, Script, Value, millis};
 use super::record::PendingRecord;
+use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::lookup;
-use crate::session::{Param, Session};
+use crate::records;
 
 pub(super) struct OpenTransaction<L: BorrowedConnection> {
     pub(super) context: Arc<TransactionContext>,
@@ -252,7 +252,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
             }
             return Err(failure);
         }
-        lookup::get(&session, self.claim.identity.id()).await
+        records::get(&session, self.claim.identity.id()).await
     }
 
     /// Records an unknown outcome after the handler committed or rolled back on its own. Its

@@ -19,10 +19,9 @@ use super::error::TransactionError;
 use super::handle::BorrowedClient;
 use super::protocol::{Commit, PREPARE, Rows, Script, Value};
 use super::record::{INSERT, INSERT_TYPES};
+use crate::connection::{Param, direct, tls};
 use crate::error::PgError;
-use crate::session::Param;
 use crate::store::PostgresStore;
-use crate::{direct, tls};
 
 /// Resets session state that a handler may have changed. Equivalent to deadpool's
 /// `RecyclingMethod::Clean`, but pipelined to save a round trip.

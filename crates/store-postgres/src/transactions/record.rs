@@ -5,7 +5,7 @@ use oncekey_store::{Claim, Outcome};
 use tokio_postgres::types::Type;
 
 use super::protocol::{Value, as_micros};
-use crate::row::micros;
+use crate::schema::row::micros;
 
 macro_rules! columns {
     () => {

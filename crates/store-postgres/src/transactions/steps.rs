@@ -15,6 +15,7 @@ use http::request::Parts;
 use oncekey_store::{Fence, StoreError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use statements::{PendingStep, SETUP, StepId};
 use tokio::time::timeout;
 
 use super::context::TransactionContext;
@@ -24,7 +25,6 @@ use super::handle::PgTransaction;
 use super::pooled::ClientPool;
 use super::{TransactionOptions, protocol};
 use crate::store::PostgresStore;
-use statements::{PendingStep, SETUP, StepId};
 
 pub use error::PgStepsError;
 
@@ -228,7 +228,7 @@ impl Shared {
     async fn query(
         &self,
         sql: &str,
-        params: &[crate::session::Param<'_>],
+        params: &[crate::connection::Param<'_>],
     ) -> Result<Vec<tokio_postgres::Row>, TransactionError> {
         let mut last_error = TransactionError::Unexpected;
         for _ in 0..MAX_ATTEMPTS {

@@ -32,7 +32,8 @@ async fn version_2_is_upgraded_in_place() {
     let (done, running) = (claim("done"), claim("running"));
     {
         let connection = database.raw();
-        for migration in [include_str!("../../src/migrations/0001.sql"), include_str!("../../src/migrations/0002.sql")]
+        for migration in
+            [include_str!("../../src/schema/migrations/0001.sql"), include_str!("../../src/migrations/0002.sql")]
         {
             connection.execute_batch(migration).expect("apply migration");
         }

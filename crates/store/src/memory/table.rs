@@ -131,7 +131,7 @@ impl Table {
         self.records.insert(id, entry);
     }
 
-    /// Implements [`crate::Store::reserve_due`].
+    /// Implements [`crate::OperationQueue::reserve_due`].
     pub(super) fn reserve_due(&mut self, limit: u32, reserve_for: Duration, now: Timestamp) -> Vec<ReservedOperation> {
         let mut reserved = Vec::new();
         while reserved.len() < limit as usize

@@ -9,9 +9,9 @@ use serde::Serialize;
 use tokio_postgres::types::Type;
 
 use super::error::{self, PgStepsError};
-use crate::outcomes::transition_states;
-use crate::row::PgTimestamp;
-use crate::session::Param;
+use crate::connection::Param;
+use crate::records::outcomes::transition_states;
+use crate::schema::row::PgTimestamp;
 use crate::transactions::error::TransactionError;
 use crate::transactions::pooled::PooledClient;
 use crate::transactions::protocol::{FORCE_INDEXES, SAVE_SETTINGS, millis, restore_settings};

@@ -1,0 +1,124 @@
+//! Lists and trims the audit log, and logs manual sweeps.
+
+use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_store::{
+    AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, Cursor, MAX_AUDIT_ENTRIES,
+    Operator, SweepStats,
+};
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::admin::OperatorColumns;
+use crate::admin::listing::parse_cursor;
+use crate::connection::Session;
+use crate::error::PgError;
+use crate::schema::row::{PgTimestamp, micros};
+
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
+pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
+    const INSERT: &str = "\
+        INSERT INTO idempotency_audit (at, action, deleted, lapsed, who, via, origin, reason, call) \
+        VALUES (coalesce($1, statement_timestamp()), 'sweep', $2, $3, $4, $5, $6, $7, $8)";
+    let now = session.server().clock_override();
+    let count = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
+    let (deleted, expired) = (count(stats.deleted), count(stats.marked_unknown));
+    let OperatorColumns { who, via, origin, reason, call } = OperatorColumns::new(Some(operator));
+    let params = [
+        (&now as _, Type::TIMESTAMPTZ),
+        (&deleted as _, Type::INT8),
+        (&expired as _, Type::INT8),
+        (&who as _, Type::TEXT),
+        (&via as _, Type::TEXT),
+        (&origin as _, Type::TEXT),
+        (&reason as _, Type::TEXT),
+        (&call as _, Type::TEXT),
+    ];
+    session.query(INSERT, &params).await.map(drop)
+}
+
+/// See [`oncekey_store::StoreAdmin::audit_log`].
+pub(crate) async fn list(
+    session: &Session,
+    filter: &AuditFilter,
+    cursor: Option<Cursor>,
+    limit: u32,
+) -> Result<AuditPage, PgError> {
+    const LIST: &str = "\
+        SELECT no, at, id, namespace, scope_source, account_id, idempotency_key, route, before, after, response_status, \
+            deleted, lapsed, who, via, origin, reason, call \
+        FROM idempotency_audit WHERE no < $1 AND ($2 IS NULL OR id = $2) AND ($3 IS NULL OR namespace = $3) \
+            AND ($4 IS NULL OR account_id = $4) AND ($5 IS NULL OR idempotency_key = $5) ORDER BY no DESC LIMIT $6";
+    let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
+    let id = filter.id.as_ref().map(|id| &id.as_bytes()[..]);
+    let fetch_limit = i64::from(limit).saturating_add(1);
+    let params = [
+        (&before as _, Type::INT8),
+        (&id as _, Type::BYTEA),
+        (&filter.namespace as _, Type::TEXT),
+        (&filter.scope as _, Type::TEXT),
+        (&filter.key as _, Type::TEXT),
+        (&fetch_limit as _, Type::INT8),
+    ];
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let rows = session.read(LIST, &params).await?;
+    let entries = rows.iter().take(limit).map(decode).collect::<Result<Vec<_>, _>>()?;
+    let last = rows.get(entries.len().wrapping_sub(1)).filter(|_| rows.len() > limit);
+    let next = last.map(|row| row.try_get::<_, i64>(0)).transpose()?.map(|number| Cursor(number.to_string()));
+    Ok(AuditPage { entries, next })
+}
+
+fn decode(row: &Row) -> Result<AuditEntry, PgError> {
+    let state = |column: usize| -> Result<Option<State>, PgError> {
+        let name: Option<&str> = row.try_get(column)?;
+        name.map(|name| name.parse().map_err(|()| PgError::Other("audit entry has an invalid state"))).transpose()
+    };
+    let count = |column: usize| -> Result<u64, PgError> {
+        Ok(u64::try_from(row.try_get::<_, Option<i64>>(column)?.unwrap_or(0)).unwrap_or(0))
+    };
+    let change = match row.try_get::<_, Option<&[u8]>>(2)? {
+        Some(id) => AuditChange::Record {
+            subject: AuditSubject {
+                id: RecordId::from_bytes(id.try_into().map_err(|_| PgError::Other("record ID has the wrong length"))?),
+                namespace: row.try_get(3)?,
+                scope_source: row.try_get(4)?,
+                scope: row.try_get(5)?,
+                key: row.try_get(6)?,
+                route: row.try_get(7)?,
+            },
+            before: state(8)?.unwrap_or(State::Unknown),
+            after: state(9)?,
+            response_status: row.try_get::<_, Option<i16>>(10)?.and_then(|status| u16::try_from(status).ok()),
+        },
+        None => AuditChange::Sweep { deleted: count(11)?, marked_unknown: count(12)? },
+    };
+    let operator = Operator {
+        name: row.try_get(13)?,
+        via: row.try_get(14)?,
+        address: row.try_get(15)?,
+        reason: row.try_get(16)?,
+        call_id: row.try_get(17)?,
+    };
+    Ok(AuditEntry { at: row.try_get::<_, PgTimestamp>(1)?.0, operator, change })
+}
+
+/// Deletes up to `limit` entries that exceed the age or size limit. Returns the number deleted.
+pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Result<i64, PgError> {
+    // Only the oldest entries are scanned, which usually means reading one page.
+    const TRIM: &str = "\
+        WITH oldest AS MATERIALIZED (SELECT no, at FROM idempotency_audit ORDER BY no LIMIT $2), \
+        surplus AS MATERIALIZED ( \
+            SELECT a.no FROM idempotency_audit AS a JOIN oldest USING (no) \
+            WHERE oldest.at <= $1 - $3 * interval '1 microsecond' \
+                OR oldest.no <= (SELECT max(no) FROM idempotency_audit) - $4 \
+            FOR UPDATE OF a SKIP LOCKED) \
+        DELETE FROM idempotency_audit AS a USING surplus WHERE a.no = surplus.no RETURNING 1";
+    let (at, age) = (PgTimestamp(now), micros(AUDIT_RETENTION));
+    let max_entries = i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX);
+    let params = [
+        (&at as _, Type::TIMESTAMPTZ),
+        (&limit as _, Type::INT8),
+        (&age as _, Type::INT8),
+        (&max_entries as _, Type::INT8),
+    ];
+    Ok(i64::try_from(session.query(TRIM, &params).await?.len()).unwrap_or(i64::MAX))
+}

@@ -1,0 +1,126 @@
+//! Reads gauges at a cost that is independent of the table size.
+//!
+//! The state column has no index, so that writing an outcome updates none. Counts by state and the
+//! queue length are therefore sampled in large tables. Unknown records have their own index and are
+//! counted. Processing records are searched at both ends of the unexpired claims: the newest and
+//! those nearest their deadline.
+
+use std::time::Duration;
+
+use oncekey_core::State;
+use oncekey_store::Gauges;
+use tokio_postgres::SimpleQueryRow;
+
+use crate::admin::listing;
+use crate::connection::Session;
+use crate::error::PgError;
+use crate::queue::far_future;
+use crate::queue::scan_cursor::ScanPosition;
+use crate::schema::row::PgTimestamp;
+
+/// Pages to sample (4 MB). Smaller tables are counted exactly.
+const SAMPLE_PAGES: f64 = 500.0;
+
+const CLAIMS_PER_END: u32 = 5_000;
+
+const MAX_UNKNOWN: u32 = 100_000;
+
+/// Prevents full scans when table statistics are missing or stale. The settings last for one
+/// message, so they cannot leak to a pooler's other clients.
+const FORCE_INDEXES: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
+
+/// Selects the number of live claims, the number of expired claims not yet swept, and the age of
+/// the oldest live claim in microseconds. Queued records are excluded by their deadline.
+fn processing_sql(now: &str) -> String {
+    let end = |direction: &str| {
+        format!(
+            "(SELECT id, status, owner, started_at FROM idempotency_keys \
+             WHERE deadline > {now} AND deadline < {now} + {} ORDER BY deadline {direction} LIMIT {CLAIMS_PER_END})",
+            far_future!()
+        )
+    };
+    format!(
+        "WITH seen AS ({} UNION {}), open AS ( \
+            SELECT seen.started_at, coalesce(n.alive_until > {now}, false) AS live \
+            FROM seen LEFT JOIN idempotency_nodes AS n USING (owner) WHERE seen.status = 'processing') \
+         SELECT count(*) FILTER (WHERE live), count(*) FILTER (WHERE NOT live), \
+            (extract(epoch FROM {now} - min(started_at) FILTER (WHERE live)) * 1000000)::bigint \
+         FROM open",
+        end("ASC"),
+        end("DESC"),
+    )
+}
+
+/// Counts unknown records through the only index on `unknown_since`.
+fn unknown_sql() -> String {
+    format!(
+        "SELECT count(*) FROM (SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL LIMIT {MAX_UNKNOWN}) AS unknown"
+    )
+}
+
+/// Selects the microseconds since the earliest expiry. Sweep order differs from expiry order by the
+/// execution time, so several rows are examined.
+fn expired_sql(now: &str) -> String {
+    format!(
+        "SELECT (extract(epoch FROM {now} - min(expires_at)) * 1000000)::bigint \
+         FROM (SELECT expires_at FROM idempotency_keys WHERE sweep_at <= {now} ORDER BY sweep_at LIMIT 1000) AS first \
+         WHERE expires_at <= {now}"
+    )
+}
+
+/// Selects the number of unfinished queued operations, the number not yet started, and the age in
+/// microseconds of the next one from `first_turn` on. Large queues are sampled.
+fn backlog_sql(now: &str, first_turn: i64) -> String {
+    let scale = format!(
+        "greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
+    );
+    format!(
+        "SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, ( \
+            SELECT (extract(epoch FROM {now} - since) * 1000000)::bigint FROM idempotency_accepted \
+            WHERE turn IS NOT NULL AND turn >= {first_turn} ORDER BY turn, since LIMIT 1) \
+         FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / {scale})"
+    )
+}
+
+/// See [`oncekey_store::StoreAdmin::gauges`].
+pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result<Gauges, PgError> {
+    let (mut stats, is_exact) = listing::count(session, SAMPLE_PAGES).await?;
+    let clock_override = session.server().clock_override();
+    let now = clock_override.map_or_else(
+        || "statement_timestamp()".to_owned(),
+        |PgTimestamp(now)| format!("(timestamptz 'epoch' + interval '{} microseconds')", now.as_micros()),
+    );
+    let sql = [
+        FORCE_INDEXES.to_owned(),
+        processing_sql(&now),
+        unknown_sql(),
+        expired_sql(&now),
+        backlog_sql(&now, queue_start.turn.0),
+    ]
+    .join("; ");
+    let rows = session.read_simple(&sql).await?;
+    let [claims, unknown, expired, backlog] = &rows[..] else {
+        return Err(PgError::Other("gauge query returned an unexpected number of rows"));
+    };
+    if !is_exact {
+        let unknown = number(unknown, 0).unwrap_or(0) + number(claims, 1).unwrap_or(0);
+        let processing = number(claims, 0).unwrap_or(0) + number(backlog, 1).unwrap_or(0);
+        for (state, count) in [(State::Processing, processing), (State::Unknown, unknown)] {
+            stats.records.insert(state.name(), count);
+        }
+    }
+    let age = |row, column| number(row, column).map(Duration::from_micros);
+    Ok(Gauges {
+        stats,
+        oldest_processing: age(claims, 2),
+        oldest_expired: age(expired, 0),
+        backlog: number(backlog, 0).unwrap_or(0),
+        oldest_queued: age(backlog, 2),
+    })
+}
+
+/// Parses a numeric column, clamping negative ages to zero.
+fn number(row: &SimpleQueryRow, column: usize) -> Option<u64> {
+    let number: i64 = row.get(column)?.parse().ok()?;
+    Some(u64::try_from(number).unwrap_or(0))
+}

@@ -1,0 +1,158 @@
+//! Lists and counts records. These queries can be slow and use a separate connection.
+
+use std::collections::BTreeMap;
+
+use oncekey_core::State;
+use oncekey_store::{Cursor, Filter, ListedRecord, Page, Stats};
+use tokio_postgres::types::Type;
+
+use crate::connection::Session;
+use crate::error::PgError;
+use crate::queue::{far_future, is_queued};
+use crate::schema::row::{self, PgTimestamp, columns, micros};
+
+/// Prefilters in SQL. `Filter::matches` makes the final decision on each decoded record.
+macro_rules! list {
+    ($with:expr, $of:literal, $states:literal) => {
+        concat!(
+            $with,
+            "SELECT ",
+            columns!(),
+            " FROM ",
+            $of,
+            " LEFT JOIN idempotency_nodes AS n ON n.owner = k.owner WHERE k.claim_no < $2 AND ",
+            $states,
+            " AND ($3 IS NULL OR k.namespace = $3) AND ($4 IS NULL OR k.account_id = $4) \
+             AND ($5 IS NULL OR k.idempotency_key = $5) AND ($6 IS NULL OR k.route = $6) \
+             AND ($7 IS NULL OR k.started_at <= coalesce($1, statement_timestamp()) - $7 * interval '1 microsecond') \
+             ORDER BY k.claim_no DESC LIMIT $9"
+        )
+    };
+}
+
+/// All records, newest claim first.
+const LIST: &str = list!("", "idempotency_keys AS k", "($8 IS NULL OR k.status = $8)");
+
+/// The few records whose effective state may be processing or unknown. A claim either has a
+/// deadline after the sweep position or is already marked unknown. Queued records have a far-future
+/// deadline and are never unknown.
+const LIST_OPEN: &str = list!(
+    concat!(
+        "WITH open AS MATERIALIZED ( \
+         SELECT id FROM idempotency_keys WHERE unknown_since IS NOT NULL \
+         UNION ALL SELECT id FROM idempotency_keys WHERE status = 'processing' AND deadline > \
+             coalesce((SELECT least(lapsed_until, coalesce($1, statement_timestamp())) - interval '1 minute' \
+              FROM idempotency_sweeps), '-infinity') \
+             AND deadline < CASE $8 WHEN 'unknown' THEN coalesce($1, statement_timestamp()) + ",
+        far_future!(),
+        " ELSE 'infinity' END) "
+    ),
+    "open JOIN idempotency_keys AS k USING (id)",
+    "($8 IS NULL OR k.status = $8 OR k.status = 'processing')"
+);
+
+/// Maximum rows per query, balancing memory use against round trips.
+const CHUNK: i64 = 500;
+
+/// See [`oncekey_store::StoreAdmin::list`].
+pub(crate) async fn list(
+    session: &Session,
+    filter: &Filter,
+    cursor: Option<Cursor>,
+    limit: u32,
+) -> Result<Page, PgError> {
+    let mut before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
+    let is_open = matches!(filter.state, Some(State::Processing | State::Unknown));
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let chunk = i64::try_from(limit).unwrap_or(CHUNK).saturating_add(1).min(CHUNK);
+    let (mut page, mut last) = (Page { records: Vec::new(), next: None }, None);
+    loop {
+        let now: Option<PgTimestamp> = session.server().clock_override();
+        let rows = session
+            .read(
+                if is_open { LIST_OPEN } else { LIST },
+                &[
+                    (&now, Type::TIMESTAMPTZ),
+                    (&before, Type::INT8),
+                    (&filter.namespace, Type::TEXT),
+                    (&filter.scope, Type::TEXT),
+                    (&filter.key, Type::TEXT),
+                    (&filter.route, Type::TEXT),
+                    (&filter.older_than.map(micros), Type::INT8),
+                    (&filter.state.map(State::name), Type::TEXT),
+                    (&chunk, Type::INT8),
+                ],
+            )
+            .await?;
+        for row in &rows {
+            let stored = row::decode(row)?;
+            before = stored.claim_no;
+            if !filter.matches(&stored.record, stored.owner_alive, stored.now) {
+                continue;
+            }
+            if page.records.len() == limit {
+                page.next = last.map(|claim_no: i64| Cursor(claim_no.to_string()));
+                return Ok(page);
+            }
+            last = Some(stored.claim_no);
+            page.records.push(ListedRecord { record: stored.record, owner_alive: stored.owner_alive, now: stored.now });
+        }
+        if i64::try_from(rows.len()).is_ok_and(|read| read < chunk) {
+            return Ok(page);
+        }
+    }
+}
+
+/// Returns the sequence number after which a page starts.
+pub(crate) fn parse_cursor(cursor: &Cursor) -> Result<i64, PgError> {
+    cursor.0.parse().ok().filter(|claim_no| *claim_no >= 0).ok_or(PgError::Other("invalid cursor"))
+}
+
+/// Tables up to this many pages are counted exactly (400 MB, read in a second or two).
+const EXACT_PAGES: f64 = 50_000.0;
+
+/// Returns record counts and storage size. Counts are estimated for large tables.
+pub(crate) async fn stats(session: &Session) -> Result<Stats, PgError> {
+    Ok(count(session, EXACT_PAGES).await?.0)
+}
+
+/// Returns counts by effective state, the size of tables and indexes, and whether the counts are
+/// exact. A table larger than `max_pages` is sampled down to about that size.
+pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, bool), PgError> {
+    const SIZE: &str = "\
+        SELECT pg_relation_size('idempotency_keys') / current_setting('block_size')::bigint, \
+               pg_total_relation_size('idempotency_keys') + pg_total_relation_size('idempotency_nodes') \
+               + pg_total_relation_size('idempotency_audit') + pg_total_relation_size('idempotency_accepted')";
+    const COUNT: &str = concat!(
+        "SELECT CASE WHEN ",
+        is_queued!(),
+        " THEN k.status WHEN k.status = 'processing' AND (k.deadline <= coalesce($1, statement_timestamp()) \
+                    OR n.alive_until IS NULL OR n.alive_until <= coalesce($1, statement_timestamp())) \
+               THEN 'unknown' ELSE k.status END, count(*) \
+        FROM idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN idempotency_nodes AS n USING (owner) GROUP BY 1"
+    );
+    let sizes = session.read(SIZE, &[]).await?;
+    let size = sizes.first().ok_or(PgError::Other("size query returned no rows"))?;
+    let (pages, bytes): (i64, i64) = (size.try_get(0)?, size.try_get(1)?);
+    #[expect(clippy::cast_precision_loss, reason = "the sample size is approximate")]
+    let fraction = (max_pages / (pages.max(1) as f64)).min(1.0);
+    #[expect(clippy::cast_possible_truncation, reason = "a percentage")]
+    let percent = (fraction * 100.0) as f32;
+    let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
+    let now = session.server().clock_override();
+    for row in session.read(COUNT, &[(&now, Type::TIMESTAMPTZ), (&percent, Type::FLOAT4)]).await? {
+        let state = row.try_get::<_, &str>(0)?.parse::<State>().ok();
+        let count: i64 = row.try_get(1)?;
+        #[expect(
+            clippy::cast_precision_loss,
+            clippy::cast_possible_truncation,
+            clippy::cast_sign_loss,
+            reason = "a count"
+        )]
+        let count = if fraction < 1.0 { (count as f64 / fraction) as u64 } else { u64::try_from(count).unwrap_or(0) };
+        if let Some(state) = state {
+            *records.entry(state.name()).or_default() += count;
+        }
+    }
+    Ok((Stats { records, bytes: u64::try_from(bytes).unwrap_or(0) }, fraction >= 1.0))
+}

@@ -1,0 +1,252 @@
+//! Shared connections that open lazily and reconnect after a failure.
+//!
+//! Statements are pipelined, so a few connections serve all readers in a process. Each statement is
+//! its own transaction. A paused process therefore holds no locks, and PgBouncer may route each
+//! statement to a different backend. Frequent statements are prepared on direct connections (see
+//! `prepared`).
+
+pub(crate) mod direct;
+pub(crate) mod prepared;
+pub(crate) mod tls;
+pub(crate) mod writer;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use oncekey_store::Clock;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+use tokio_postgres::error::{DbError, Severity};
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{AsyncMessage, Client, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
+use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_util::task::TaskTracker;
+
+use crate::PostgresOptions;
+use crate::connection::prepared::{StatementCache, disable_jit};
+use crate::error::PgError;
+use crate::schema::row::PgTimestamp;
+
+const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
+
+/// A parameter with an explicit type, so the server need not infer it.
+pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
+
+/// Connection settings and background tasks shared by all sessions.
+pub(crate) struct Server {
+    options: PostgresOptions,
+    tls: MakeRustlsConnect,
+    tasks: TaskTracker,
+}
+
+#[derive(Clone)]
+struct OpenConnection {
+    client: Arc<Client>,
+    /// Set when the server sends a warning. Cleared by `take_warning`.
+    warned: Arc<AtomicBool>,
+    prepared: Option<Arc<StatementCache>>,
+}
+
+/// A slot for one connection.
+pub(crate) struct Session {
+    server: Arc<Server>,
+    connection: Mutex<Option<OpenConnection>>,
+    timeout: Option<Duration>,
+    /// Whether the session runs only short statements, for which it forces index plans.
+    short_queries: bool,
+}
+
+impl Server {
+    pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
+        let tls = tls::connector(&options.verify)?;
+        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new() }))
+    }
+
+    pub(crate) fn options(&self) -> &PostgresOptions {
+        &self.options
+    }
+
+    pub(crate) fn tasks(&self) -> &TaskTracker {
+        &self.tasks
+    }
+
+    /// Returns the test clock's time, which statements use instead of the server's.
+    pub(crate) fn clock_override(&self) -> Option<PgTimestamp> {
+        self.options.clock.as_ref().map(|clock: &Arc<dyn Clock>| PgTimestamp(clock.now()))
+    }
+
+    async fn connect(&self, short_queries: bool) -> Result<OpenConnection, PgError> {
+        let (client, connection) = self.options.config.connect(self.tls.clone()).await?;
+        let warned = Arc::new(AtomicBool::new(false));
+        self.tasks.spawn(drive(connection, warned.clone()));
+        let prepared = if short_queries {
+            StatementCache::set_up(&client).await?.map(Arc::new)
+        } else {
+            disable_jit(&client).await?;
+            None
+        };
+        Ok(OpenConnection { client: Arc::new(client), warned, prepared })
+    }
+}
+
+impl OpenConnection {
+    async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        Ok(self.client.query_typed(sql, params).await?)
+    }
+
+    async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        match &self.prepared {
+            Some(prepared) => prepared.query(&self.client, sql, params).await,
+            None => self.query(sql, params).await,
+        }
+    }
+
+    /// Whether `failure` broke the connection. The client may not have noticed the close yet.
+    fn is_broken_by(&self, failure: &PgError) -> bool {
+        let (PgError::Postgres(error) | PgError::Connect(error)) = failure else { return false };
+        let severity = error.as_db_error().and_then(DbError::parsed_severity);
+        self.client.is_closed() || error.is_closed() || matches!(severity, Some(Severity::Fatal | Severity::Panic))
+    }
+}
+
+/// Polls a connection until its client is dropped or it fails.
+async fn drive<S, T>(mut connection: Connection<S, T>, warned: Arc<AtomicBool>)
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+    T: AsyncRead + AsyncWrite + Unpin,
+{
+    while let Some(message) = std::future::poll_fn(|context| connection.poll_message(context)).await {
+        match message {
+            Ok(AsyncMessage::Notice(notice)) if notice.parsed_severity() == Some(Severity::Warning) => {
+                tracing::warn!(code = notice.code().code(), "PostgreSQL warning: {}", notice.message());
+                warned.store(true, Ordering::Release);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                tracing::debug!(%error, "PostgreSQL connection lost");
+                return;
+            }
+        }
+    }
+}
+
+impl Session {
+    /// Creates a session for short statements, with the configured timeout.
+    pub(crate) fn new(server: &Arc<Server>) -> Self {
+        let time_limit = Some(server.options.timeout);
+        Self { server: Arc::clone(server), connection: Mutex::default(), timeout: time_limit, short_queries: true }
+    }
+
+    /// Creates a session for slow statements. It still has a timeout, or a hung server would stop
+    /// sweeping forever.
+    pub(crate) fn for_scans(server: &Arc<Server>) -> Self {
+        Self { timeout: Some(SCAN_TIMEOUT), short_queries: false, ..Self::new(server) }
+    }
+
+    /// Creates a session for migrations and index builds.
+    pub(crate) fn without_timeout(server: &Arc<Server>) -> Self {
+        Self { timeout: None, short_queries: false, ..Self::new(server) }
+    }
+
+    pub(crate) fn server(&self) -> &Arc<Server> {
+        &self.server
+    }
+
+    /// Connects if necessary. On failure, no statement was sent.
+    pub(crate) async fn connect(&self) -> Result<(), PgError> {
+        self.connection().await.map(drop)
+    }
+
+    async fn connection(&self) -> Result<OpenConnection, PgError> {
+        let mut connection = self.connection.lock().await;
+        if let Some(connection) = connection.as_ref().filter(|connection| !connection.client.is_closed()) {
+            return Ok(connection.clone());
+        }
+        // Boxed to keep the future small in the common case of an open connection.
+        let connecting = Box::pin(self.server.connect(self.short_queries));
+        let fresh = match timeout(self.server.options.timeout, connecting).await {
+            Ok(connected) => connected.map_err(PgError::while_connecting)?,
+            Err(_) => return Err(PgError::Other("timed out connecting to PostgreSQL")),
+        };
+        *connection = Some(fresh.clone());
+        Ok(fresh)
+    }
+
+    /// Drops a broken connection unless it has already been replaced.
+    async fn discard(&self, broken: &OpenConnection) {
+        let mut connection = self.connection.lock().await;
+        if connection.as_ref().is_some_and(|connection| Arc::ptr_eq(&connection.client, &broken.client)) {
+            *connection = None;
+        }
+    }
+
+    /// Runs and commits one statement. It is sent on the first poll after connecting, and dropping
+    /// the future does not cancel it on the server.
+    pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        self.with_timeout(&connection, connection.query(sql, params)).await
+    }
+
+    /// Like `query`, but prepares the statement if possible. The parameter types must not vary.
+    pub(crate) async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        self.with_timeout(&connection, connection.query_cached(sql, params)).await
+    }
+
+    async fn with_timeout<T>(
+        &self,
+        connection: &OpenConnection,
+        query: impl Future<Output = Result<T, PgError>>,
+    ) -> Result<T, PgError> {
+        let result = match self.timeout {
+            Some(time_limit) => timeout(time_limit, query).await.unwrap_or(Err(PgError::Timeout)),
+            None => query.await,
+        };
+        if let Err(failure) = &result
+            && (matches!(failure, PgError::Timeout) || connection.is_broken_by(failure))
+        {
+            self.discard(connection).await;
+        }
+        result
+    }
+
+    /// Runs a read-only statement. Retries once if the connection is broken, so that readers do not
+    /// notice a server restart.
+    pub(crate) async fn read(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        match self.with_timeout(&connection, connection.query(sql, params)).await {
+            Err(failure) if connection.is_broken_by(&failure) => self.query(sql, params).await,
+            result => result,
+        }
+    }
+
+    /// Runs several read-only statements in one message and one transaction, which allows `SET LOCAL`.
+    pub(crate) async fn read_simple(&self, sql: &str) -> Result<Vec<SimpleQueryRow>, PgError> {
+        let connection = self.connection().await?;
+        let query = async { Ok(connection.client.simple_query(sql).await?) };
+        let messages = self.with_timeout(&connection, query).await?;
+        let row = |message| if let SimpleQueryMessage::Row(row) = message { Some(row) } else { None };
+        Ok(messages.into_iter().filter_map(row).collect())
+    }
+
+    /// Like `read`, but prepares the statement if possible.
+    pub(crate) async fn read_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        let connection = self.connection().await?;
+        match self.with_timeout(&connection, connection.query_cached(sql, params)).await {
+            Err(failure) if connection.is_broken_by(&failure) => self.query_cached(sql, params).await,
+            result => result,
+        }
+    }
+
+    /// Runs several statements in the simple protocol.
+    pub(crate) async fn batch(&self, sql: &str) -> Result<(), PgError> {
+        Ok(self.connection().await?.client.batch_execute(sql).await?)
+    }
+
+    /// Returns whether the server has sent a warning since the last call.
+    pub(crate) async fn take_warning(&self) -> bool {
+        self.connection.lock().await.as_ref().is_some_and(|connection| connection.warned.swap(false, Ordering::AcqRel))
+    }
+}

@@ -1,0 +1,115 @@
+//! A per-connection cache of prepared statements.
+//!
+//! Parsing and planning cost more than finding a record. Statements are prepared only on direct
+//! connections (see `direct`): behind a pooler, names could collide and one client could run
+//! another's statement. The cache is bounded because its keys are constants.
+//!
+//! A plan lasts as long as its connection, while the table may grow from empty to millions of
+//! unanalyzed rows. The session therefore disables plans that suit only small tables.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use parking_lot::Mutex;
+use tokio::sync::OnceCell;
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Row, Statement};
+
+use crate::connection::{Param, direct};
+use crate::error::PgError;
+
+/// A connection stops preparing statements after this many invalidations.
+const MAX_INVALIDATIONS: u32 = 5;
+
+/// Forces index-based plans that are computed once.
+const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
+                        SET enable_material = off; SET plan_cache_mode = force_generic_plan; SET jit = off";
+
+/// Disables JIT for infrequent statements. On large tables their cost is overestimated, so the
+/// server would spend longer compiling them than running them.
+pub(crate) async fn disable_jit(client: &Client) -> Result<(), tokio_postgres::Error> {
+    configure_session(client, "SET jit = off").await.map(drop)
+}
+
+/// Applies session settings. Behind a pooler, changes nothing and returns `false`.
+async fn configure_session(client: &Client, settings: &str) -> Result<bool, tokio_postgres::Error> {
+    let Some(startup_pid) = direct::backend_pid(client).await else { return Ok(false) };
+    let rows = client.query_typed("SELECT pg_backend_pid()", &[]).await?;
+    if rows.first().and_then(|row| row.try_get::<_, i32>(0).ok()) != Some(startup_pid) {
+        return Ok(false);
+    }
+    client.batch_execute(settings).await?;
+    Ok(true)
+}
+
+/// The prepared statements of one connection, keyed by SQL text.
+#[derive(Default)]
+pub(crate) struct StatementCache {
+    statements: Mutex<HashMap<&'static str, Arc<OnceCell<Statement>>>>,
+    invalidations: AtomicU32,
+}
+
+impl StatementCache {
+    /// Configures the session for short statements. Behind a pooler, changes nothing and returns `None`.
+    pub(crate) async fn set_up(client: &Client) -> Result<Option<Self>, tokio_postgres::Error> {
+        if !configure_session(client, SETTINGS).await? {
+            return Ok(None);
+        }
+        Ok(Some(Self::default()))
+    }
+
+    /// Runs a statement, preparing it if the cache is still enabled. A statement that was
+    /// deallocated or whose result type changed is rejected before it runs, so it is safe to resend
+    /// unprepared.
+    pub(crate) async fn query(
+        &self,
+        client: &Client,
+        sql: &'static str,
+        params: &[Param<'_>],
+    ) -> Result<Vec<Row>, PgError> {
+        if self.invalidations.load(Ordering::Relaxed) < MAX_INVALIDATIONS {
+            let cell = Arc::clone(self.statements.lock().entry(sql).or_default());
+            match run(&cell, client, sql, params).await {
+                Err(failure) if is_stale_statement(&failure) => self.invalidate(sql, &cell),
+                result => return result,
+            }
+        }
+        Ok(client.query_typed(sql, params).await?)
+    }
+
+    /// Removes a statement unless it has already been replaced.
+    fn invalidate(&self, sql: &'static str, stale: &Arc<OnceCell<Statement>>) {
+        let mut statements = self.statements.lock();
+        if statements.get(sql).is_some_and(|cell| Arc::ptr_eq(cell, stale)) {
+            statements.remove(sql);
+            self.invalidations.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}
+
+async fn run(
+    cell: &OnceCell<Statement>,
+    client: &Client,
+    sql: &'static str,
+    params: &[Param<'_>],
+) -> Result<Vec<Row>, PgError> {
+    let prepare = || async {
+        let types: Vec<Type> = params.iter().map(|(_, kind)| kind.clone()).collect();
+        client.prepare_typed(sql, &types).await.map_err(|error| PgError::from(error).while_preparing())
+    };
+    let statement = cell.get_or_try_init(prepare).await?;
+    let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
+    Ok(client.query(statement, &values).await?)
+}
+
+/// Whether the statement was rejected only because it was prepared.
+fn is_stale_statement(failure: &PgError) -> bool {
+    let code = failure.rejection_code();
+    code.is_some_and(|code| {
+        *code == SqlState::INVALID_SQL_STATEMENT_NAME
+            || *code == SqlState::DUPLICATE_PSTATEMENT
+            || *code == SqlState::FEATURE_NOT_SUPPORTED
+    })
+}

@@ -1,0 +1,296 @@
+//! Group commit. One writer handles claims and outcomes, and another handles enqueues.
+//!
+//! A writer commits everything that is pending as one batch. It never waits to fill a batch,
+//! because the next one accumulates during the commit. It normally uses one connection, since two
+//! would halve the batches and double the WAL flushes. However, a flood of claims or a locked row
+//! must not delay outcomes, so urgent writes overflow to a second connection.
+//!
+//! This module handles queueing, batching and errors. The SQL is in `changes` and `enqueue`.
+
+use std::collections::{HashSet, VecDeque};
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use oncekey_core::RecordId;
+use oncekey_store::StoreError;
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
+
+use crate::connection::{Server, Session};
+use crate::error::PgError;
+
+/// Limits on the operations and body bytes in a batch, which bound its latency.
+const BATCH_OPERATIONS: usize = 512;
+const BATCH_BYTES: usize = 8 * 1024 * 1024;
+
+/// Attempts for a batch that hits a deadlock or serialization failure.
+const MAX_ATTEMPTS: u32 = 5;
+
+/// Long enough for another node's commit, and short enough that isolating a blocked operation
+/// barely delays the others.
+const BATCH_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// Urgent writes move to the second connection if their delay or number exceeds these limits.
+const MAX_URGENT_DELAY: Duration = Duration::from_millis(5);
+const MAX_URGENT_PENDING: usize = 256;
+
+/// An operation that can be written in batches.
+pub(crate) trait BatchWrite: Send + Sync + 'static {
+    /// The result returned to the caller.
+    type Output: Send + 'static;
+
+    /// State carried from one batch to the next.
+    type State: Default + Send + 'static;
+
+    /// Returns the record ID. A batch has at most one operation per record.
+    fn id(&self) -> RecordId;
+
+    /// Returns the body size in bytes.
+    fn size(&self) -> usize;
+
+    /// Whether this operation takes priority over others.
+    fn is_urgent(&self) -> bool {
+        false
+    }
+
+    /// Writes a batch that is sorted by urgency and then by ID. Each statement must autocommit and
+    /// be idempotent.
+    ///
+    /// Returns results in batch order, and operations may fail individually. Waits up to
+    /// `lock_timeout` for row locks.
+    fn write(
+        batch: &[&Self],
+        session: &Session,
+        lock_timeout: Duration,
+        state: &mut Self::State,
+    ) -> impl Future<Output = Result<Vec<ItemResult<Self>>, PgError>> + Send;
+}
+
+/// The result of one operation, or `None` if nothing was written for it.
+pub(crate) type ItemResult<W> = Option<Result<<W as BatchWrite>::Output, PgError>>;
+
+struct Job<W: BatchWrite> {
+    item: W,
+    reply: oneshot::Sender<Result<Option<W::Output>, StoreError>>,
+}
+
+/// A handle to a writer. After it is dropped, the writer finishes the submitted operations.
+pub(crate) struct Writer<W: BatchWrite> {
+    normal: mpsc::Sender<Job<W>>,
+    urgent: mpsc::Sender<Job<W>>,
+}
+
+impl<W: BatchWrite> Writer<W> {
+    /// Starts a writer. Must be called within a Tokio runtime.
+    pub(crate) fn start(server: &Arc<Server>) -> Self {
+        let capacity = server.options().queue.max(1);
+        let ((normal, normal_rx), (urgent, urgent_rx), (overflow, overflow_rx)) =
+            (mpsc::channel(capacity), mpsc::channel(capacity), mpsc::channel(capacity));
+        let unconfirmed = Arc::default();
+        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(Queues {
+            normal: normal_rx,
+            urgent: urgent_rx,
+            overflow,
+        }));
+        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
+        Self { normal, urgent }
+    }
+
+    /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after
+    /// that does not cancel it.
+    pub(crate) async fn run(&self, item: W) -> Result<Option<W::Output>, StoreError> {
+        let queue = if item.is_urgent() { &self.urgent } else { &self.normal };
+        let (reply, receiver) = oneshot::channel();
+        queue.try_send(Job { item, reply }).map_err(|error| match error {
+            TrySendError::Full(_) => PgError::QueueFull.not_applied(),
+            TrySendError::Closed(_) => PgError::Closed.not_applied(),
+        })?;
+        // The runtime shut down or the task panicked, possibly after committing.
+        receiver.await.unwrap_or_else(|_| Err(StoreError::MayHaveBeenApplied(PgError::Closed.into())))
+    }
+}
+
+struct Queues<W: BatchWrite> {
+    normal: mpsc::Receiver<Job<W>>,
+    urgent: mpsc::Receiver<Job<W>>,
+    /// Feeds the second connection.
+    overflow: mpsc::Sender<Job<W>>,
+}
+
+impl<W: BatchWrite> Queues<W> {
+    /// Moves queued jobs to `pending`, urgent ones first, waiting if there are none. Returns
+    /// `false` once the queues are closed and empty.
+    async fn fill(&mut self, pending: &mut VecDeque<Job<W>>) -> bool {
+        if pending.is_empty() {
+            let first = tokio::select! {
+                biased;
+                Some(job) = self.urgent.recv() => job,
+                Some(job) = self.normal.recv() => job,
+                else => return false,
+            };
+            pending.push_back(first);
+        }
+        if self.urgent.len() > MAX_URGENT_PENDING && !self.normal.is_empty() {
+            while self.overflow.capacity() > 0
+                && let Ok(job) = self.urgent.try_recv()
+            {
+                let _ = self.overflow.try_send(job);
+            }
+        }
+        for queue in [&mut self.urgent, &mut self.normal] {
+            while pending.len() < BATCH_OPERATIONS
+                && let Ok(job) = queue.try_recv()
+            {
+                pending.push_back(job);
+            }
+        }
+        true
+    }
+
+    /// Waits for a batch. If it is slow, forwards urgent jobs to the second connection meanwhile.
+    async fn wait_for_batch(&mut self, write: impl Future<Output = ()>) {
+        let mut write = pin!(write);
+        if timeout(MAX_URGENT_DELAY, &mut write).await.is_ok() {
+            return;
+        }
+        loop {
+            tokio::select! {
+                biased;
+                () = &mut write => return,
+                Some(job) = self.urgent.recv(), if self.overflow.capacity() > 0 => {
+                    let _ = self.overflow.try_send(job);
+                }
+            }
+        }
+    }
+}
+
+/// A task that writes batches on its own connection.
+struct WriterTask<W: BatchWrite> {
+    session: Session,
+    /// Counts commits that may not have reached a standby. Both tasks share it, because a write
+    /// that failed on one may be retried on the other.
+    unconfirmed: Arc<AtomicU64>,
+    /// The value of `unconfirmed` when replication was last confirmed.
+    confirmed: u64,
+    state: W::State,
+}
+
+impl<W: BatchWrite> WriterTask<W> {
+    fn new(server: &Arc<Server>, unconfirmed: &Arc<AtomicU64>) -> Self {
+        Self {
+            session: Session::new(server),
+            unconfirmed: Arc::clone(unconfirmed),
+            confirmed: 0,
+            state: W::State::default(),
+        }
+    }
+
+    async fn run(mut self, mut queues: Queues<W>) {
+        let mut pending = VecDeque::new();
+        while queues.fill(&mut pending).await {
+            queues.wait_for_batch(self.write_all(next_batch(&mut pending))).await;
+        }
+    }
+
+    async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job<W>>) {
+        let (mut received, mut pending) = (Vec::new(), VecDeque::new());
+        while !pending.is_empty() || queue.recv_many(&mut received, BATCH_OPERATIONS).await > 0 {
+            pending.extend(received.drain(..));
+            self.write_all(next_batch(&mut pending)).await;
+        }
+    }
+
+    /// Writes a batch and replies to every caller. A rejected batch is bisected so that only the
+    /// offending operation fails. Only a batch of one waits for the full lock timeout.
+    async fn write_all(&mut self, batch: Vec<Job<W>>) {
+        let mut parts = vec![batch];
+        while let Some(mut part) = parts.pop() {
+            let configured = self.session.server().options().lock_timeout;
+            let lock_timeout = if part.len() > 1 { configured.min(BATCH_LOCK_TIMEOUT) } else { configured };
+            let items: Vec<_> = part.iter().map(|job| &job.item).collect();
+            match self.write(&items, lock_timeout).await {
+                Ok(written) => {
+                    for (job, written) in part.into_iter().zip(written) {
+                        // The caller may have been cancelled.
+                        let _ = job.reply.send(written.transpose().map_err(PgError::into_write_error));
+                    }
+                }
+                Err(failure) if part.len() > 1 && failure.rejection_code().is_some() => {
+                    let second = part.split_off(part.len() / 2);
+                    parts.extend([second, part]);
+                }
+                Err(failure) => {
+                    for job in part {
+                        _ = job.reply.send(Err(failure.clone().into_write_error()));
+                    }
+                }
+            }
+        }
+    }
+
+    async fn write(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
+        for _ in 1..MAX_ATTEMPTS {
+            match self.write_once(batch, lock_timeout).await {
+                // The retry uses the same tokens, so earlier writes are recognized.
+                Err(failure) if failure.is_transient() => {}
+                result => return result,
+            }
+        }
+        self.write_once(batch, lock_timeout).await
+    }
+
+    async fn write_once(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
+        self.session.connect().await?;
+        self.confirm_replication().await?;
+        let written = W::write(batch, &self.session, lock_timeout, &mut self.state).await;
+        let is_ambiguous = written.as_ref().is_err_and(|failure| failure.rejection_code().is_none());
+        // These statements warn only if their wait for synchronous replication is cancelled.
+        if is_ambiguous || self.session.take_warning().await {
+            self.unconfirmed.fetch_add(1, Ordering::Release);
+        }
+        let written = written?;
+        self.confirm_replication().await?;
+        Ok(written)
+    }
+
+    /// If any commit is unconfirmed, commits a no-op. Once that reaches the synchronous standbys,
+    /// so have all earlier commits.
+    async fn confirm_replication(&mut self) -> Result<(), PgError> {
+        let unconfirmed = self.unconfirmed.load(Ordering::Acquire);
+        if unconfirmed == self.confirmed {
+            return Ok(());
+        }
+        let result = self.session.query("UPDATE idempotency_sweeps SET one = one", &[]).await;
+        if self.session.take_warning().await || result.is_err() {
+            return Err(PgError::NotReplicated);
+        }
+        self.confirmed = unconfirmed;
+        Ok(())
+    }
+}
+
+/// Takes the next batch, sorted by urgency and then by ID so that nodes lock rows in the same
+/// order. A second job for the same record is deferred to a later batch.
+fn next_batch<W: BatchWrite>(pending: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
+    let (mut batch, mut ids, mut bytes) = (Vec::new(), HashSet::new(), 0);
+    let mut deferred = VecDeque::new();
+    while batch.len() < BATCH_OPERATIONS
+        && bytes < BATCH_BYTES
+        && let Some(job) = pending.pop_front()
+    {
+        if ids.insert(job.item.id()) {
+            bytes += job.item.size();
+            batch.push(job);
+        } else {
+            deferred.push_back(job);
+        }
+    }
+    deferred.append(pending);
+    *pending = deferred;
+    batch.sort_unstable_by_key(|job| (!job.item.is_urgent(), *job.item.id().as_bytes()));
+    batch
+}

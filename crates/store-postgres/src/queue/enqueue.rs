@@ -1,0 +1,126 @@
+//! Enqueues operations in batches. Each claim commits together with its request.
+//!
+//! Enqueueing has its own writer, so large or numerous requests do not delay immediate claims. The
+//! statements are variants of those in `claims`.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::RecordId;
+use oncekey_store::{Claim, QueuedRequest};
+use tokio_postgres::types::Type;
+
+use crate::connection::Session;
+use crate::connection::writer::{BatchWrite, ItemResult};
+use crate::error::PgError;
+use crate::queue::forever;
+use crate::records::claims::{
+    ClaimAttempt, ExpectedColumns, PendingClaim, claims, claims_cte, collect_results, expected_ctes, insert, replace,
+    run,
+};
+use crate::schema::row::{few_rows_hint, lock_timeout, now};
+
+/// See [`oncekey_store::OperationQueue::enqueue`].
+pub(crate) struct Enqueue {
+    claim: PendingClaim,
+    request: QueuedRequest,
+}
+
+impl Enqueue {
+    pub(crate) fn new(claim: Arc<Claim>, request: QueuedRequest) -> Self {
+        Self { claim: PendingClaim::new(claim), request }
+    }
+}
+
+/// Stores `$requests` for the `granted` claims, replacing leftover requests, and returns those claims.
+///
+/// For fairness across scopes, an operation's turn follows the last turn of its scope and is never
+/// before the global next turn (protocol rule L6). The subquery is hashed, whereas a join would be
+/// quadratic.
+macro_rules! store_requests {
+    ($requests:literal, $since:expr) => {
+        concat!(
+            ", scopes AS MATERIALIZED ( \
+                SELECT id, token, place, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope \
+                FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE \
+            ), kept AS ( \
+                INSERT INTO idempotency_accepted (id, token, request, since, scope, turn) \
+                SELECT id, token, (",
+            $requests,
+            "::bytea[])[place], ",
+            $since,
+            ", scope, greatest(last_value, ( \
+                    SELECT a.turn + 1 FROM idempotency_accepted AS a WHERE a.scope = scopes.scope AND a.turn >= last_value \
+                    ORDER BY a.scope DESC, a.turn DESC LIMIT 1)) \
+                    + row_number() OVER (PARTITION BY scope ORDER BY place) - 1 \
+                FROM scopes, idempotency_turns \
+                ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request, since = excluded.since, \
+                    scope = excluded.scope, turn = excluded.turn, due_at = NULL \
+            ) SELECT id, attempts, started_at FROM granted"
+        )
+    };
+}
+
+/// See `claims::INSERT`.
+const ENQUEUE: &str = concat!(
+    "WITH ",
+    claims_cte!(),
+    ", granted AS (",
+    insert!("claims", forever!(), forever!(), 0),
+    ")",
+    store_requests!("$19", now!()),
+);
+
+/// See `claims::REPLACE`. The old record's `created_at` may be in the future if a server with a
+/// different clock wrote it. The record must still not appear newer than its request.
+const REENQUEUE: &str = concat!(
+    "WITH ",
+    expected_ctes!(),
+    ", granted AS (",
+    replace!(forever!(), forever!(), 0, "k.attempts"),
+    ", k.created_at)",
+    store_requests!("$22", "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = scopes.id)"),
+);
+
+impl BatchWrite for Enqueue {
+    type Output = ClaimAttempt;
+    type State = ();
+
+    fn id(&self) -> RecordId {
+        self.claim.id()
+    }
+
+    fn size(&self) -> usize {
+        self.request.0.len()
+    }
+
+    async fn write(
+        batch: &[&Self],
+        session: &Session,
+        lock_timeout: Duration,
+        (): &mut (),
+    ) -> Result<Vec<ItemResult<Self>>, PgError> {
+        let mut results = HashMap::with_capacity(batch.len());
+        let replacing: Vec<&Self> = batch.iter().filter(|item| item.claim.replaces()).copied().collect();
+        if !replacing.is_empty() {
+            let (claims, requests) = unzip(&replacing);
+            let expected = ExpectedColumns::new(&claims);
+            let [token, state, fresh] = expected.params();
+            let extra_params = [token, state, fresh, (&requests as _, Type::BYTEA_ARRAY)];
+            collect_results(&mut results, &run(REENQUEUE, &claims, &extra_params, session, lock_timeout).await?)?;
+        }
+        // Includes failed replacements, because the expected record may have been deleted.
+        let remaining: Vec<&Self> = batch.iter().filter(|item| !results.contains_key(&item.id())).copied().collect();
+        if !remaining.is_empty() {
+            let (claims, requests) = unzip(&remaining);
+            let extra_params = [(&requests as _, Type::BYTEA_ARRAY)];
+            collect_results(&mut results, &run(ENQUEUE, &claims, &extra_params, session, lock_timeout).await?)?;
+        }
+        Ok(batch.iter().map(|item| results.remove(&item.id())).collect())
+    }
+}
+
+fn unzip<'a>(batch: &[&'a Enqueue]) -> (Vec<&'a PendingClaim>, Vec<&'a [u8]>) {
+    batch.iter().map(|item| (&item.claim, &item.request.0[..])).unzip()
+}

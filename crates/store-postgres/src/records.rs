@@ -1,0 +1,179 @@
+//! The operations behind [`Store`](oncekey_store::Store).
+//!
+//! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
+
+pub(crate) mod changes;
+pub(crate) mod claims;
+pub(crate) mod outcomes;
+pub(crate) mod reader;
+pub(crate) mod sweep;
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_store::RecordSnapshot;
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
+
+use crate::connection::{Server, Session};
+use crate::error::PgError;
+use crate::schema::row::{self, PgTimestamp, columns, few_rows_hint, micros};
+
+/// Maximum records per statement. Limits both latency and the memory used by bodies.
+pub(crate) const MAX_BATCH: usize = 32;
+
+/// Reads a record and its response.
+#[cfg(feature = "tower")]
+pub(crate) async fn get(session: &Session, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
+    get_many(session, &[id]).await?.pop().unwrap_or(Ok(None))
+}
+
+/// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
+pub(crate) async fn get_many(
+    session: &Session,
+    ids: &[RecordId],
+) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
+    const SELECT: &str = concat!(
+        "SELECT ",
+        columns!(),
+        ", k.response_headers, k.response_body \
+         FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS n USING (owner) WHERE k.id = ANY ($2)"
+    );
+    let now = session.server().clock_override();
+    let id_bytes: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
+    let rows = session.read_cached(SELECT, &[(&now, Type::TIMESTAMPTZ), (&id_bytes, Type::BYTEA_ARRAY)]).await?;
+    let mut rows_by_id = HashMap::new();
+    for row in &rows {
+        rows_by_id.insert(row.try_get::<_, &[u8]>(1)?, row);
+    }
+    Ok(id_bytes.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
+}
+
+/// Reads records without their responses, omitting missing ones.
+pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
+    const SELECT_METADATA: &str = concat!(
+        "SELECT ",
+        columns!(),
+        " FROM unnest($2::bytea[]) WITH ORDINALITY AS wanted (id, place) JOIN idempotency_keys AS k USING (id) \
+         LEFT JOIN idempotency_nodes AS n USING (owner)",
+        few_rows_hint!()
+    );
+    let now = session.server().clock_override();
+    let ids: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
+    let rows = session.read_cached(SELECT_METADATA, &[(&now, Type::TIMESTAMPTZ), (&ids, Type::BYTEA_ARRAY)]).await?;
+    rows.iter().map(|row| Ok(row::decode(row)?.into_snapshot(None))).collect()
+}
+
+/// See [`oncekey_store::Store::heartbeat`].
+pub(crate) async fn heartbeat(session: &Session, owner: OwnerId, lease: Duration) -> Result<Timestamp, PgError> {
+    const HEARTBEAT: &str = "\
+        WITH clock AS MATERIALIZED (SELECT coalesce($1, clock_timestamp()) AS now) \
+        INSERT INTO idempotency_nodes AS n (owner, alive_until) \
+        SELECT $2, now + $3 * interval '1 microsecond' FROM clock \
+        ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until \
+        RETURNING (SELECT now FROM clock)";
+    let (now, owner, lease) = (session.server().clock_override(), &owner.as_bytes()[..], micros(lease));
+    let params: &[_] = &[(&now as _, Type::TIMESTAMPTZ), (&owner as _, Type::BYTEA), (&lease as _, Type::INT8)];
+    let rows = session.query(HEARTBEAT, params).await?;
+    let row = rows.first().ok_or(PgError::Other("heartbeat returned no rows"))?;
+    Ok(row.try_get::<_, PgTimestamp>(0)?.0)
+}
+
+/// See [`oncekey_store::Store::release_lease`]. The row remains until a sweep has marked the
+/// owner's claims unknown.
+pub(crate) async fn release_lease(session: &Session, owner: OwnerId) -> Result<(), PgError> {
+    const RELEASE: &str = "UPDATE idempotency_nodes SET alive_until = '-infinity' WHERE owner = $1";
+    session.query(RELEASE, &[(&&owner.as_bytes()[..], Type::BYTEA)]).await.map(drop)
+}
+
+/// Does not block writes. The indexed columns never change, so outcomes remain HOT updates.
+const CREATE_SCOPE_INDEX: &str = "CREATE INDEX CONCURRENTLY IF NOT EXISTS idempotency_keys_scope \
+    ON idempotency_keys (account_id, scope_source, namespace)";
+
+/// Drops the invalid index left by an interrupted build.
+const DROP_SCOPE_INDEX: &str = "DROP INDEX CONCURRENTLY IF EXISTS idempotency_keys_scope";
+
+/// How often to check another node's index build, which sends no notification.
+const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Creates the index for [`count_scope`], or waits for another node to do so. It is created on first
+/// use, so deployments without quotas do not pay for it.
+///
+/// This can take minutes, so it uses a separate connection.
+/// Creating the index requires ownership of the table.
+pub(crate) async fn ensure_scope_index(server: &Arc<Server>) -> Result<(), PgError> {
+    const INDEX_STATUS: &str = "SELECT i.indisvalid, EXISTS (SELECT FROM pg_stat_progress_create_index AS p \
+            WHERE p.relid = i.indrelid AND p.datname = current_database()) \
+        FROM pg_index AS i WHERE i.indexrelid = to_regclass('idempotency_keys_scope')";
+    let session = Session::without_timeout(server);
+    loop {
+        let rows = session.read(INDEX_STATUS, &[]).await?;
+        let status = rows.first().map(|row| Ok::<_, PgError>((row.try_get(0)?, row.try_get(1)?))).transpose()?;
+        match status {
+            Some((true, _)) => return Ok(()),
+            Some((false, true)) => tokio::time::sleep(INDEX_POLL_INTERVAL).await,
+            Some((false, false)) => alter_index(&session, DROP_SCOPE_INDEX).await?,
+            None => alter_index(&session, CREATE_SCOPE_INDEX).await?,
+        }
+    }
+}
+
+/// Concurrent builds deadlock and the server aborts one. That error is ignored so that the caller
+/// checks again.
+async fn alter_index(session: &Session, sql: &str) -> Result<(), PgError> {
+    match session.batch(sql).await {
+        Err(failure) if failure.rejection_code() == Some(&SqlState::T_R_DEADLOCK_DETECTED) => Ok(()),
+        result => result,
+    }
+}
+
+/// See [`oncekey_store::Store::count_scope`].
+pub(crate) async fn count_scope(
+    session: &Session,
+    namespace: &Namespace,
+    scope: &Scope,
+    limit: u64,
+) -> Result<u64, PgError> {
+    const COUNT: &str = "SELECT count(*) FROM (SELECT FROM idempotency_keys \
+        WHERE account_id = $1 AND scope_source = $2 AND namespace = $3 LIMIT $4) AS counted";
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let params: &[_] = &[
+        (&scope.value() as _, Type::TEXT),
+        (&scope.source() as _, Type::TEXT),
+        (&namespace.as_str() as _, Type::TEXT),
+        (&limit as _, Type::INT8),
+    ];
+    let rows = session.read(COUNT, params).await?;
+    let count = rows.first().map_or(Ok(0), |row| row.try_get::<_, i64>(0))?;
+    Ok(u64::try_from(count).unwrap_or(0))
+}
+
+const MAX_REPLAY_ATTEMPTS: u32 = 5;
+
+/// See [`oncekey_store::Store::add_replays`]. All nodes update the same popular records, so the IDs
+/// are sorted to avoid deadlocks. If the server locks in another order and deadlocks anyway, the
+/// update is retried.
+pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) -> Result<(), PgError> {
+    const UPDATE: &str = concat!(
+        "UPDATE idempotency_keys AS k SET replays = k.replays + c.replays \
+         FROM unnest($1::bytea[], $2::bigint[]) WITH ORDINALITY AS c (id, replays, place)",
+        few_rows_hint!(),
+        " AND k.id = c.id"
+    );
+    let mut sums = BTreeMap::<[u8; 16], i64>::new();
+    for (id, count) in replays {
+        *sums.entry(*id.as_bytes()).or_default() += i64::from(*count);
+    }
+    let ids: Vec<&[u8]> = sums.keys().map(|id| &id[..]).collect();
+    let counts: Vec<i64> = sums.values().copied().collect();
+    let params: &[_] = &[(&ids as _, Type::BYTEA_ARRAY), (&counts as _, Type::INT8_ARRAY)];
+    for _ in 1..MAX_REPLAY_ATTEMPTS {
+        match session.query(UPDATE, params).await {
+            Err(failure) if failure.is_transient() => {}
+            result => return result.map(drop),
+        }
+    }
+    session.query(UPDATE, params).await.map(drop)
+}

@@ -1,0 +1,115 @@
+//! Writes a mixed batch of claims and outcomes.
+//!
+//! Concurrent writes share one statement and one commit, because the statement overhead and WAL
+//! flush cost as much as writing a dozen records.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use oncekey_core::RecordId;
+use oncekey_store::StoreError;
+
+use crate::connection::Session;
+use crate::connection::writer::{BatchWrite, ItemResult, Writer};
+use crate::error::PgError;
+use crate::records::claims::{self, ClaimAttempt, DuplicateRate, PendingClaim, claim_first, claims, insert};
+use crate::records::outcomes::{self, OutcomeTimes, PendingOutcome, expires, record, record_first};
+use crate::schema::row::{few_rows_hint, lock_timeout, now};
+
+/// A pending write to one record.
+pub(crate) enum Change {
+    Claim(PendingClaim),
+    Outcome(PendingOutcome),
+}
+
+pub(crate) enum ChangeResult {
+    Claim(ClaimAttempt),
+    Outcome(OutcomeTimes),
+}
+
+/// Claims are written first to prevent deadlocks between nodes. A statement that waits for
+/// another's claim has not written any outcome yet, and only claims wait for a written outcome.
+const CLAIM_AND_RECORD: &str = concat!(
+    "WITH claimed AS (",
+    claim_first!(),
+    "), ended AS (",
+    record_first!("$19::bytea[], $20::bytea[], $21::text[], $22::text[], $23::smallint[], $24::bytea[], $25::bytea[]"),
+    ") SELECT id, attempts, started_at, NULL::timestamptz FROM claimed UNION ALL TABLE ended"
+);
+
+impl Writer<Change> {
+    /// Writes a claim. Returns `None` if an existing record prevents it.
+    pub(crate) async fn claim(&self, claim: PendingClaim) -> Result<Option<ClaimAttempt>, StoreError> {
+        let result = self.run(Change::Claim(claim)).await?;
+        Ok(result.and_then(|result| if let ChangeResult::Claim(claim) = result { Some(claim) } else { None }))
+    }
+
+    /// Writes an outcome. Returns `None` if the record is missing or its token or state does not match.
+    pub(crate) async fn record_outcome(&self, outcome: PendingOutcome) -> Result<Option<OutcomeTimes>, StoreError> {
+        let result = self.run(Change::Outcome(outcome)).await?;
+        Ok(result.and_then(|result| if let ChangeResult::Outcome(recorded) = result { Some(recorded) } else { None }))
+    }
+}
+
+impl BatchWrite for Change {
+    type Output = ChangeResult;
+    type State = DuplicateRate;
+
+    fn id(&self) -> RecordId {
+        match self {
+            Self::Claim(claim) => claim.id(),
+            Self::Outcome(outcome) => outcome.id(),
+        }
+    }
+
+    fn size(&self) -> usize {
+        match self {
+            Self::Claim(_) => 0,
+            Self::Outcome(outcome) => outcome.size(),
+        }
+    }
+
+    /// Outcomes take priority because a finished response is waiting for them.
+    fn is_urgent(&self) -> bool {
+        matches!(self, Self::Outcome(_))
+    }
+
+    async fn write(
+        batch: &[&Self],
+        session: &Session,
+        lock_timeout: Duration,
+        duplicates: &mut DuplicateRate,
+    ) -> Result<Vec<ItemResult<Self>>, PgError> {
+        let (mut claims, mut outcomes) = (Vec::new(), Vec::new());
+        for change in batch {
+            match change {
+                Self::Claim(claim) => claims.push(claim),
+                Self::Outcome(outcome) => outcomes.push(outcome),
+            }
+        }
+        let (mut claim_results, mut recorded) =
+            (HashMap::with_capacity(claims.len()), HashMap::with_capacity(outcomes.len()));
+        let new = claims::handle_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
+        if new.is_empty() {
+            outcomes::run(outcomes::RECORD, &outcomes, session, lock_timeout, &mut recorded).await?;
+        } else {
+            let columns = outcomes::Columns::new(&outcomes);
+            let rows = if outcomes.is_empty() {
+                claims::run(claims::INSERT, &new, &[], session, lock_timeout).await?
+            } else {
+                claims::run(CLAIM_AND_RECORD, &new, &columns.params(), session, lock_timeout).await?
+            };
+            claims::collect_results(&mut claim_results, &rows)?;
+            outcomes::collect_results(&mut recorded, &rows)?;
+        }
+        outcomes::run(outcomes::RECORD_AND_DISCARD, &outcomes, session, lock_timeout, &mut recorded).await?;
+        duplicates.update(&claims, &claim_results);
+        let take_result = |change: &&Self| match change {
+            Self::Claim(claim) => claim_results.remove(&claim.id()).map(|result| result.map(ChangeResult::Claim)),
+            Self::Outcome(outcome) => {
+                recorded.remove(&outcome.id()).map(|recorded| Ok(ChangeResult::Outcome(recorded)))
+            }
+        };
+        Ok(batch.iter().map(take_result).collect())
+    }
+}

@@ -1,0 +1,206 @@
+//! Writes outcomes in batches.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use oncekey_core::{Event, RecordId, RecordedResponse, State, Timestamp, Token, transition};
+use oncekey_store::Outcome;
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::connection::{Param, Session};
+use crate::error::PgError;
+use crate::schema::row::{self, PgTimestamp, few_rows_hint, lock_timeout, now};
+
+/// See [`oncekey_store::Store::record_outcome`].
+pub(crate) struct PendingOutcome {
+    id: RecordId,
+    token: Token,
+    outcome: Outcome,
+    head: Option<Vec<u8>>,
+    /// The target state. `from` lists the valid source states.
+    state: State,
+    from: String,
+}
+
+/// When an outcome was written and when it expires.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OutcomeTimes {
+    pub(crate) expires: Timestamp,
+    pub(crate) now: Timestamp,
+}
+
+/// The expiry time of record `k` with outcome `o`.
+macro_rules! expires {
+    () => {
+        concat!(
+            "(",
+            now!(),
+            " + CASE o.state WHEN 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond')"
+        )
+    };
+}
+
+/// Writes outcomes. `$1` is the test clock override and `$2` the lock timeout. `from_states` comes
+/// from the core state machine.
+///
+/// Indexed columns change only if the record is or was unknown. Otherwise they keep their values,
+/// which allows a heap-only (HOT) update.
+macro_rules! record {
+    ($arrays:literal) => {
+        concat!(
+            "UPDATE idempotency_keys AS k SET status = o.state, completed_at = ",
+            now!(),
+            ", expires_at = ",
+            expires!(),
+            ", sweep_at = CASE o.state WHEN 'unknown' THEN ",
+            expires!(),
+            " ELSE least(k.sweep_at, ",
+            expires!(),
+            ") END, unknown_since = CASE o.state WHEN 'unknown' THEN ",
+            now!(),
+            " END, response_status = o.response_status, response_headers = o.response_headers, response_body = o.response_body \
+             FROM unnest(",
+            $arrays,
+            ") WITH ORDINALITY AS o (id, token, state, from_states, response_status, response_headers, response_body, place)",
+            few_rows_hint!(),
+            " AND ",
+            lock_timeout!(),
+            " AND k.id = o.id AND k.token = o.token AND k.status = ANY (string_to_array(o.from_states, ' '))"
+        )
+    };
+}
+
+/// Fast path for first attempts. These were never queued, so there is no request to delete.
+macro_rules! record_first {
+    ($arrays:literal) => {
+        concat!(
+            record!($arrays),
+            " AND k.created_at = k.started_at AND k.attempts > 0 RETURNING k.id, NULL::integer, k.completed_at, k.expires_at"
+        )
+    };
+}
+pub(crate) use {expires, record, record_first};
+
+pub(crate) const RECORD: &str =
+    record_first!("$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]");
+
+/// Writes all other outcomes and deletes the queued requests of finished operations.
+pub(crate) const RECORD_AND_DISCARD: &str = concat!(
+    "WITH written AS (",
+    record!("$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]"),
+    " RETURNING k.id, k.expires_at, k.completed_at, k.status), \
+     gone AS (DELETE FROM idempotency_accepted AS a USING written AS w WHERE a.id = w.id AND w.status <> 'unknown') \
+     SELECT id, NULL::integer, completed_at, expires_at FROM written"
+);
+
+impl PendingOutcome {
+    /// Returns `None` if the event does not finish a claim.
+    pub(crate) fn new(id: RecordId, token: Token, outcome: Outcome) -> Option<Self> {
+        let (state, from) = transition_states(outcome.event)?;
+        let head = outcome.response.as_ref().map(|response| response.encode_head());
+        Some(Self { id, token, outcome, head, state, from })
+    }
+
+    pub(crate) fn id(&self) -> RecordId {
+        self.id
+    }
+
+    /// Returns the body size in bytes.
+    pub(crate) fn size(&self) -> usize {
+        self.response().and_then(|response| columns(response).1).map_or(0, <[u8]>::len)
+    }
+
+    fn response(&self) -> Option<&RecordedResponse> {
+        self.outcome.response.as_deref()
+    }
+}
+
+/// Returns the target state and the space-separated source states of an outcome event.
+pub(crate) fn transition_states(event: Event) -> Option<(State, String)> {
+    if !matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown) {
+        return None;
+    }
+    let allowed = |from: &State| transition(Some(*from), event, true);
+    let from: Vec<State> = State::ALL.into_iter().filter(|from| allowed(from).is_ok()).collect();
+    let state = allowed(from.first()?).ok()?;
+    let names: Vec<_> = from.into_iter().map(State::name).collect();
+    Some((state, names.join(" ")))
+}
+
+/// Returns the status and body columns of a response.
+pub(crate) fn columns(response: &RecordedResponse) -> (i16, Option<&[u8]>) {
+    let body = response.body.stored_bytes().map(|bytes| &bytes[..]);
+    (i16::try_from(response.status.as_u16()).unwrap_or(i16::MAX), body)
+}
+
+/// A batch of outcomes as array parameters.
+pub(crate) struct Columns<'a> {
+    ids: Vec<&'a [u8]>,
+    tokens: Vec<&'a [u8]>,
+    states: Vec<&'static str>,
+    from: Vec<&'a str>,
+    statuses: Vec<Option<i16>>,
+    heads: Vec<Option<&'a [u8]>>,
+    bodies: Vec<Option<&'a [u8]>>,
+}
+
+impl<'a> Columns<'a> {
+    pub(crate) fn new(batch: &[&'a PendingOutcome]) -> Self {
+        let responses = || batch.iter().map(|item| item.response().map(columns));
+        Self {
+            ids: batch.iter().map(|item| &item.id.as_bytes()[..]).collect(),
+            tokens: batch.iter().map(|item| &item.token.as_bytes()[..]).collect(),
+            states: batch.iter().map(|item| item.state.name()).collect(),
+            from: batch.iter().map(|item| &item.from[..]).collect(),
+            statuses: responses().map(|response| response.map(|(status, _)| status)).collect(),
+            heads: batch.iter().map(|item| item.head.as_deref()).collect(),
+            bodies: responses().map(|response| response.and_then(|(_, body)| body)).collect(),
+        }
+    }
+
+    pub(crate) fn params(&self) -> [Param<'_>; 7] {
+        [
+            (&self.ids, Type::BYTEA_ARRAY),
+            (&self.tokens, Type::BYTEA_ARRAY),
+            (&self.states, Type::TEXT_ARRAY),
+            (&self.from, Type::TEXT_ARRAY),
+            (&self.statuses, Type::INT2_ARRAY),
+            (&self.heads, Type::BYTEA_ARRAY),
+            (&self.bodies, Type::BYTEA_ARRAY),
+        ]
+    }
+}
+
+/// Runs `sql` for the outcomes that are not yet in `recorded`.
+pub(crate) async fn run(
+    sql: &'static str,
+    batch: &[&PendingOutcome],
+    session: &Session,
+    lock_timeout: Duration,
+    recorded: &mut HashMap<RecordId, OutcomeTimes>,
+) -> Result<(), PgError> {
+    let batch: Vec<_> = batch.iter().filter(|item| !recorded.contains_key(&item.id)).copied().collect();
+    if batch.is_empty() {
+        return Ok(());
+    }
+    let lock_timeout = lock_timeout.as_millis().max(1).to_string();
+    let now = session.server().clock_override();
+    let columns = Columns::new(&batch);
+    let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&lock_timeout, Type::TEXT)];
+    params.extend(columns.params());
+    collect_results(recorded, &session.query_cached(sql, &params).await?)
+}
+
+/// Collects the written outcomes. Rows with an attempt count belong to claims.
+pub(crate) fn collect_results(recorded: &mut HashMap<RecordId, OutcomeTimes>, rows: &[Row]) -> Result<(), PgError> {
+    for row in rows {
+        if row.try_get::<_, Option<i32>>(1)?.is_some() {
+            continue;
+        }
+        let times =
+            OutcomeTimes { now: row.try_get::<_, PgTimestamp>(2)?.0, expires: row.try_get::<_, PgTimestamp>(3)?.0 };
+        recorded.insert(row::id(row.try_get(0)?)?, times);
+    }
+    Ok(())
+}

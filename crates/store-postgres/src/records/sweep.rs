@@ -1,0 +1,90 @@
+//! Sweeps one bounded batch (protocol rule D5). Nodes can sweep concurrently, skipping each other's
+//! locked rows.
+
+use oncekey_core::{Event, State, Timestamp, transition};
+use oncekey_store::SweepStats;
+use tokio_postgres::types::Type;
+
+use crate::admin::audit_log;
+use crate::connection::Session;
+use crate::error::PgError;
+use crate::queue::far_future;
+use crate::schema::row::PgTimestamp;
+
+/// Marks matching claims unknown. A claim past its deadline is marked as of that deadline, so the
+/// result does not depend on when the sweep ran. `$1` is the sweep time, `$2` the limit and `$3`
+/// the state.
+macro_rules! mark {
+    ($which:expr) => {
+        concat!(
+            "WITH lapsed AS MATERIALIZED ( \
+                 SELECT k.id FROM idempotency_keys AS k WHERE k.status = 'processing' AND ",
+            $which,
+            " ORDER BY k.deadline LIMIT $2 FOR NO KEY UPDATE OF k SKIP LOCKED) \
+             UPDATE idempotency_keys AS k SET status = $3, completed_at = least($1, k.deadline), \
+                 expires_at = least($1, k.deadline) + k.unknown_ttl_micros * interval '1 microsecond', \
+                 sweep_at = least($1, k.deadline) + k.unknown_ttl_micros * interval '1 microsecond', \
+                 unknown_since = least($1, k.deadline) \
+             FROM lapsed WHERE k.id = lapsed.id AND k.status = 'processing' RETURNING 1"
+        )
+    };
+}
+
+/// Marks claims past their deadline, starting shortly before the previous sweep's position.
+const MARK_OVERDUE: &str = mark!(
+    "k.deadline <= $1 AND k.deadline > \
+         coalesce((SELECT least(lapsed_until, $1) - interval '1 minute' FROM idempotency_sweeps), '-infinity')"
+);
+
+/// Marks claims whose owner's lease expired, excluding overdue and queued ones. Usually no lease
+/// has expired, and the `EXISTS` check then avoids a table scan.
+const MARK_ABANDONED: &str = mark!(concat!(
+    "k.deadline > $1 AND k.deadline < $1 + ",
+    far_future!(),
+    " AND EXISTS (SELECT FROM idempotency_nodes WHERE alive_until <= $1) \
+         AND k.owner = ANY (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until <= $1))"
+));
+
+/// Deletes up to `$2` expired records, including claims that outlived `unknown_ttl` without being
+/// marked. Also deletes their steps and queued requests, at the cost of one index lookup each.
+const DELETE: &str = "\
+    WITH expired AS MATERIALIZED ( \
+        SELECT id FROM idempotency_keys WHERE sweep_at <= $1 AND (expires_at <= $1 OR (status = 'processing' \
+            AND deadline + unknown_ttl_micros * interval '1 microsecond' <= $1)) \
+        ORDER BY sweep_at LIMIT $2 FOR UPDATE SKIP LOCKED), \
+    steps AS (DELETE FROM idempotency_steps AS s USING expired WHERE s.id = expired.id), \
+    accepted AS (DELETE FROM idempotency_accepted AS a USING expired WHERE a.id = expired.id) \
+    DELETE FROM idempotency_keys AS k USING expired WHERE k.id = expired.id RETURNING 1";
+
+/// See [`oncekey_store::Store::sweep`].
+pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Result<SweepStats, PgError> {
+    let Ok(state) = transition(Some(State::Processing), Event::ExpireClaim, true) else {
+        return Ok(SweepStats::default());
+    };
+    let (at, limit) = (PgTimestamp(now), i64::from(limit));
+    let run = async |sql: &str, limit: i64, state: Option<&str>| -> Result<i64, PgError> {
+        let mut params: Vec<crate::connection::Param<'_>> = vec![(&at, Type::TIMESTAMPTZ), (&limit, Type::INT8)];
+        params.extend(state.as_ref().map(|state| (state as _, Type::TEXT)));
+        Ok(i64::try_from(session.query(sql, &params).await?.len()).unwrap_or(i64::MAX))
+    };
+    // Mark first, so that a long-expired claim is deleted in the same sweep.
+    let overdue = run(MARK_OVERDUE, limit, Some(state.name())).await?;
+    if overdue < limit {
+        let save_position = "UPDATE idempotency_sweeps SET lapsed_until = $1 WHERE lapsed_until <> $1";
+        session.query(save_position, &[(&at, Type::TIMESTAMPTZ)]).await?;
+    }
+    let abandoned = run(MARK_ABANDONED, limit - overdue, Some(state.name())).await?;
+    let marked = overdue + abandoned;
+    if marked < limit {
+        // A missing lease is equivalent to an expired one.
+        session.query("DELETE FROM idempotency_nodes WHERE alive_until <= $1", &[(&at, Type::TIMESTAMPTZ)]).await?;
+    }
+    let deleted = run(DELETE, limit, None).await?;
+    let trimmed = audit_log::trim(session, now, limit).await?;
+    let count = |count: i64| u64::try_from(count).unwrap_or(0);
+    Ok(SweepStats {
+        deleted: count(deleted),
+        marked_unknown: count(marked),
+        has_more: [deleted, marked, trimmed].contains(&limit),
+    })
+}

@@ -1,0 +1,175 @@
+//! The audit log. Each entry is stored in its record's bucket by the script that changes the record.
+
+use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_store::{
+    AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, Cursor, MAX_AUDIT_ENTRIES,
+    Operator, SweepStats,
+};
+
+use crate::admin::index_scan::IndexScan;
+use crate::connection::value::Value;
+use crate::connection::{Call, Servers};
+use crate::error::Error;
+use crate::records::sweep;
+use crate::schema::record::encode_time;
+use crate::scripts::LOG_SWEEP;
+
+/// Length of the unique prefix of each member: the server time in digits and the bucket marker.
+const TIEBREAK_LEN: usize = 17;
+
+/// The bucket for sweep entries, which have no record.
+const SWEEP_BUCKET: u8 = 0;
+
+/// The number of parts in a record entry and in a sweep entry.
+const PART_COUNTS: (usize, usize) = (14, 8);
+
+/// Returns the byte between a member's timestamp and its encoded entry.
+pub(crate) fn bucket_marker(bucket: u8) -> Vec<u8> {
+    vec![b'0' + bucket]
+}
+
+/// Encodes an entry as length-prefixed parts. Its time is stored separately, as the score.
+pub(crate) fn encode(entry: &AuditEntry) -> Vec<u8> {
+    let operator = &entry.operator;
+    let optional = |text: &Option<String>| text.as_ref().map(String::as_bytes).map(<[u8]>::to_vec);
+    let text = |text: &str| Some(text.as_bytes().to_vec());
+    let mut parts = vec![
+        text(&operator.name),
+        text(&operator.via),
+        optional(&operator.address),
+        optional(&operator.reason),
+        text(&operator.call_id),
+    ];
+    match &entry.change {
+        AuditChange::Sweep { deleted, marked_unknown: lapsed } => {
+            parts.extend([text("sweep"), text(&deleted.to_string()), text(&lapsed.to_string())]);
+        }
+        AuditChange::Record { subject, before, after, response_status } => parts.extend([
+            Some(subject.id.as_bytes().to_vec()),
+            text(&subject.namespace),
+            text(&subject.scope_source),
+            text(&subject.scope),
+            text(&subject.key),
+            text(&subject.route),
+            text(before.name()),
+            after.map(|after| after.name().as_bytes().to_vec()),
+            response_status.map(|status| status.to_string().into_bytes()),
+        ]),
+    }
+    let mut bytes = Vec::new();
+    for part in parts {
+        match part {
+            None => bytes.extend([0xff; 4]),
+            Some(part) => {
+                bytes.extend(u32::try_from(part.len()).unwrap_or(u32::MAX - 1).to_be_bytes());
+                bytes.extend(part);
+            }
+        }
+    }
+    bytes
+}
+
+fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
+    let mut parts = Vec::new();
+    while let Some((length, rest)) = bytes.split_first_chunk::<4>() {
+        let length = u32::from_be_bytes(*length);
+        if length == u32::MAX {
+            parts.push(None);
+            bytes = rest;
+            continue;
+        }
+        let (part, rest) =
+            rest.split_at_checked(usize::try_from(length).unwrap_or(usize::MAX)).ok_or(Error::UnexpectedReply)?;
+        parts.push(Some(part));
+        bytes = rest;
+    }
+    let text = |index: usize| -> Result<Option<String>, Error> {
+        let part = parts.get(index).copied().flatten();
+        part.map(|part| String::from_utf8(part.to_vec()).map_err(|_| Error::UnexpectedReply)).transpose()
+    };
+    let required = |index: usize| text(index)?.ok_or(Error::UnexpectedReply);
+    let number = |index: usize| required(index)?.parse().map_err(|_| Error::UnexpectedReply);
+    let state = |index: usize| -> Result<Option<State>, Error> {
+        text(index)?.map(|name| name.parse().map_err(|()| Error::UnexpectedReply)).transpose()
+    };
+    let operator =
+        Operator { name: required(0)?, via: required(1)?, address: text(2)?, reason: text(3)?, call_id: required(4)? };
+    let change = if parts.len() == PART_COUNTS.1 {
+        AuditChange::Sweep { deleted: number(6)?, marked_unknown: number(7)? }
+    } else if parts.len() == PART_COUNTS.0 {
+        let id = parts[5].and_then(|id| id.try_into().ok()).map(RecordId::from_bytes).ok_or(Error::UnexpectedReply)?;
+        let (namespace, scope_source, scope) = (required(6)?, required(7)?, required(8)?);
+        let subject = AuditSubject { id, namespace, scope_source, scope, key: required(9)?, route: required(10)? };
+        let response_status = text(13)?.map(|status| status.parse().map_err(|_| Error::UnexpectedReply)).transpose()?;
+        AuditChange::Record {
+            subject,
+            before: state(11)?.ok_or(Error::UnexpectedReply)?,
+            after: state(12)?,
+            response_status,
+        }
+    } else {
+        return Err(Error::UnexpectedReply);
+    };
+    Ok(AuditEntry { at, operator, change })
+}
+
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
+pub(crate) async fn log_sweep(servers: &Servers, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
+    let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
+    let entry = AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change };
+    let arguments = [servers.time_override(), bucket_marker(SWEEP_BUCKET), encode(&entry)];
+    let call = Call::script(&LOG_SWEEP, SWEEP_BUCKET, servers.keys().for_bucket(SWEEP_BUCKET), arguments);
+    servers.run(Call { at_most_once: true, ..call }).await.map(drop)
+}
+
+/// See [`oncekey_store::StoreAdmin::audit_log`].
+pub(crate) async fn list(
+    servers: &Servers,
+    filter: &AuditFilter,
+    cursor: Option<Cursor>,
+    limit: u32,
+) -> Result<AuditPage, Error> {
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let mut entries = IndexScan::new(servers, "trail", TIEBREAK_LEN, cursor.as_ref())?;
+    let mut page = AuditPage { entries: Vec::new(), next: None };
+    let mut last = None;
+    while let Some((position, member)) = entries.next().await? {
+        let entry = decode(&member[TIEBREAK_LEN..], position.at())?;
+        if !filter.matches(&entry) {
+            continue;
+        }
+        if page.entries.len() == limit {
+            page.next = last;
+            break;
+        }
+        page.entries.push(entry);
+        last = Some(position.cursor());
+    }
+    Ok(page)
+}
+
+/// Deletes up to `limit` entries that exceed the age or size limit, and returns their count.
+pub(crate) async fn trim(servers: &Servers, now: Timestamp, limit: usize) -> Result<usize, Error> {
+    let index = |bucket| servers.keys().index(bucket, "trail");
+    let counts =
+        servers.run_per_bucket(|bucket| Call::plain(bucket, redis::cmd("ZCARD").arg(index(bucket)).to_owned()));
+    let counts = counts.await?.iter().map(Value::count).collect::<Result<Vec<_>, _>>()?;
+    let surplus = usize::try_from(counts.iter().sum::<u64>().saturating_sub(MAX_AUDIT_ENTRIES)).unwrap_or(usize::MAX);
+    // While the log is over its size limit, the oldest entries are deleted regardless of age.
+    let age = i64::try_from(AUDIT_RETENTION.as_micros()).unwrap_or(i64::MAX);
+    let cutoff = Timestamp::from_micros(now.as_micros().saturating_sub(age));
+    let (mut oldest, _) = sweep::find_due(servers, &["trail"], if surplus > 0 { now } else { cutoff }, limit).await?;
+    let expired = oldest.iter().take_while(|(at, ..)| *at <= cutoff).count();
+    oldest.truncate(expired.max(surplus));
+    let calls = oldest.iter().map(|(_, bucket, member)| {
+        let mut command = redis::cmd("ZREM");
+        command.arg(index(*bucket)).arg(member);
+        Call::plain(*bucket, command)
+    });
+    servers.run_all(calls).await.into_iter().try_for_each(|removed| removed.map(drop))?;
+    Ok(oldest.len())
+}
+
+pub(crate) fn score(entry: &AuditEntry) -> String {
+    encode_time(entry.at)
+}

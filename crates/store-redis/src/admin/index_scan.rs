@@ -1,0 +1,127 @@
+//! Merges an index across all buckets in descending order, for listings and the audit log.
+
+use std::collections::VecDeque;
+use std::fmt::Write as _;
+
+use oncekey_core::Timestamp;
+use oncekey_store::Cursor;
+
+use crate::connection::{Call, Servers};
+use crate::error::Error;
+use crate::schema::keys::BUCKETS;
+
+/// The number of members fetched from a bucket per call.
+const CHUNK_SIZE: usize = 16;
+
+/// A position in the scan, ordered by time and then by the member's leading bytes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Position {
+    at: Timestamp,
+    tiebreak: Vec<u8>,
+}
+
+impl Position {
+    fn start() -> Self {
+        Self { at: Timestamp::from_micros(i64::MAX), tiebreak: Vec::new() }
+    }
+
+    pub(crate) fn at(&self) -> Timestamp {
+        self.at
+    }
+
+    pub(crate) fn cursor(&self) -> Cursor {
+        let mut cursor = format!("{}-", self.at.as_micros());
+        for byte in &self.tiebreak {
+            let _ = write!(cursor, "{byte:02x}"); // Writing to a String cannot fail.
+        }
+        Cursor(cursor)
+    }
+
+    fn from_cursor(cursor: &Cursor, tiebreak_len: usize) -> Result<Self, Error> {
+        let invalid = || Error::InvalidArgument("invalid cursor for this store");
+        let (at, digits) = cursor.0.split_once('-').ok_or_else(invalid)?;
+        let at = at.parse().map(Timestamp::from_micros).map_err(|_| invalid())?;
+        if digits.len() != 2 * tiebreak_len || !digits.is_ascii() {
+            return Err(invalid());
+        }
+        let byte = |index: usize| u8::from_str_radix(&digits[2 * index..2 * index + 2], 16).map_err(|_| invalid());
+        Ok(Self { at, tiebreak: (0..tiebreak_len).map(byte).collect::<Result<_, _>>()? })
+    }
+}
+
+/// Yields index members from newest to oldest.
+pub(crate) struct IndexScan<'a> {
+    servers: &'a Servers,
+    index: &'static str,
+    tiebreak_len: usize,
+    scans: Vec<BucketScan>,
+}
+
+struct BucketScan {
+    fetched: VecDeque<(Position, Vec<u8>)>,
+    /// The position after which the next fetch starts.
+    after: Position,
+    is_exhausted: bool,
+}
+
+impl<'a> IndexScan<'a> {
+    /// Starts a scan after `cursor`. The first `tiebreak_len` bytes order members with equal times.
+    pub(crate) fn new(
+        servers: &'a Servers,
+        index: &'static str,
+        tiebreak_len: usize,
+        cursor: Option<&Cursor>,
+    ) -> Result<Self, Error> {
+        let after =
+            cursor.map_or_else(|| Ok(Position::start()), |cursor| Position::from_cursor(cursor, tiebreak_len))?;
+        let scan = |_| BucketScan { fetched: VecDeque::new(), after: after.clone(), is_exhausted: false };
+        Ok(Self { servers, index, tiebreak_len, scans: (0..BUCKETS).map(scan).collect() })
+    }
+
+    /// Returns the next member and its position.
+    pub(crate) async fn next(&mut self) -> Result<Option<(Position, Vec<u8>)>, Error> {
+        self.fetch().await?;
+        let newest = self.scans.iter_mut().max_by(|left, right| {
+            let first = |scan: &BucketScan| scan.fetched.front().map(|(position, _)| position.clone());
+            first(left).cmp(&first(right))
+        });
+        Ok(newest.and_then(|scan| scan.fetched.pop_front()))
+    }
+
+    /// Refills every empty buffer whose bucket has more members.
+    async fn fetch(&mut self) -> Result<(), Error> {
+        let needs_fetch = |scan: &BucketScan| scan.fetched.is_empty() && !scan.is_exhausted;
+        let mut skip = 0;
+        while self.scans.iter().any(needs_fetch) {
+            let pending: Vec<u8> =
+                (0..BUCKETS).filter(|bucket| needs_fetch(&self.scans[usize::from(*bucket)])).collect();
+            let calls = pending.iter().map(|bucket| self.call(*bucket, skip));
+            for (bucket, reply) in pending.iter().zip(self.servers.run_all(calls).await) {
+                let (scan, tiebreak_len) = (&mut self.scans[usize::from(*bucket)], self.tiebreak_len);
+                let members = reply?.pairs()?;
+                scan.is_exhausted = members.len() < CHUNK_SIZE;
+                for (member, score) in members {
+                    let tiebreak = member.get(..tiebreak_len).ok_or(Error::UnexpectedReply)?.to_vec();
+                    let position = Position { at: score.score()?, tiebreak };
+                    if position < scan.after {
+                        scan.fetched.push_back((position, member));
+                    }
+                }
+                if let Some((last, _)) = scan.fetched.back() {
+                    scan.after = last.clone();
+                }
+            }
+            // A buffer is still empty only if more than a chunk of members share one timestamp.
+            skip += CHUNK_SIZE;
+        }
+        Ok(())
+    }
+
+    fn call(&self, bucket: u8, skip: usize) -> Call {
+        let scan = &self.scans[usize::from(bucket)];
+        let mut command = redis::cmd("ZREVRANGEBYSCORE");
+        command.arg(self.servers.keys().index(bucket, self.index)).arg(scan.after.at.as_micros()).arg("-inf");
+        command.arg("WITHSCORES").arg("LIMIT").arg(skip).arg(CHUNK_SIZE);
+        Call::plain(bucket, command)
+    }
+}

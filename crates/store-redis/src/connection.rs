@@ -1,0 +1,322 @@
+//! Routes calls to the server that owns a bucket, and retries when the topology changes.
+
+pub(crate) mod node;
+mod replication;
+pub(crate) mod stream;
+pub(crate) mod value;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use parking_lot::{Mutex, RwLock};
+use redis::Cmd;
+use tokio::time::{Instant, sleep};
+
+use crate::connection::node::{Command, ConnectOptions, Node};
+use crate::connection::value::Value;
+use crate::error::Error;
+use crate::options::{Address, RedisOptions, Topology};
+use crate::schema::keys::{self, BUCKETS, Keys};
+use crate::scripts::Script;
+
+/// The initial and maximum delay between retries.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+
+/// Initial capacity of a script command, in arguments and bytes.
+const COMMAND_CAPACITY: (usize, usize) = (32, 1024);
+
+/// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
+pub struct Servers {
+    options: RedisOptions,
+    connect_options: ConnectOptions,
+    sentinels: Vec<Arc<Node>>,
+    nodes: Mutex<HashMap<Address, Arc<Node>>>,
+    /// The master of each bucket. Empty until the first refresh.
+    map: RwLock<Arc<[Arc<Node>]>>,
+    /// Locked for the duration of a refresh.
+    last_refresh: tokio::sync::Mutex<Option<Instant>>,
+}
+
+const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A command and the bucket to route it to.
+#[derive(Clone, Debug)]
+pub struct Call {
+    pub(crate) bucket: u8,
+    pub(crate) command: Command,
+    pub(crate) wait_for_replicas: bool,
+    /// Disables retries after a lost reply, for commands that are not idempotent.
+    pub(crate) at_most_once: bool,
+}
+
+impl Call {
+    /// Creates a script call. All `keys` must be in the bucket's slot.
+    pub fn script<const KEYS: usize>(
+        script: &'static Script,
+        bucket: u8,
+        keys: [impl AsRef<[u8]>; KEYS],
+        arguments: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Self {
+        let mut command = Cmd::with_capacity(COMMAND_CAPACITY.0, COMMAND_CAPACITY.1);
+        command.arg("EVALSHA").arg(script.digest.as_str()).arg(KEYS);
+        for key in keys {
+            command.arg(key.as_ref());
+        }
+        for argument in arguments {
+            command.arg(argument.as_ref());
+        }
+        Self { bucket, command: Command::Script(script, command), wait_for_replicas: false, at_most_once: false }
+    }
+
+    /// Creates a call for a read-only or idempotent command on the bucket's keys.
+    pub fn plain(bucket: u8, command: Cmd) -> Self {
+        Self { bucket, command: Command::Plain(command), wait_for_replicas: false, at_most_once: false }
+    }
+}
+
+impl Servers {
+    /// Creates a client without connecting.
+    pub fn new(options: RedisOptions) -> Result<Self, Error> {
+        let connect_options = ConnectOptions::for_masters(&options)?;
+        let sentinels = match &options.topology {
+            Topology::Sentinel(addresses, _) => {
+                let connect_options = ConnectOptions::for_sentinels(&options)?;
+                addresses.iter().map(|address| Node::new(address.clone(), connect_options.clone())).collect()
+            }
+            Topology::Single(_) | Topology::Cluster(_) => Vec::new(),
+        };
+        let last_refresh = tokio::sync::Mutex::new(None);
+        Ok(Self {
+            options,
+            connect_options,
+            sentinels,
+            nodes: Mutex::default(),
+            map: RwLock::new(Arc::new([])),
+            last_refresh,
+        })
+    }
+
+    /// Returns the client's options.
+    pub fn options(&self) -> &RedisOptions {
+        &self.options
+    }
+
+    /// Returns the store's key names.
+    pub fn keys(&self) -> &Keys {
+        &self.options.keys
+    }
+
+    /// Returns the test clock's time as a script argument. An empty value selects the server's clock.
+    pub fn time_override(&self) -> Vec<u8> {
+        let time = self.options.clock.as_ref().map(|clock| crate::schema::record::encode_time(clock.now()));
+        time.unwrap_or_default().into_bytes()
+    }
+
+    /// Runs a call, retrying transient errors until [`RedisOptions::timeout`]. Writes are also
+    /// retried after a lost reply, since the scripts recognize their own earlier attempt.
+    pub async fn run(&self, call: Call) -> Result<Value, Error> {
+        let deadline = Instant::now() + self.options.timeout;
+        let mut backoff = BACKOFF.0;
+        // After one ambiguous attempt, a later error does not prove that the write was not applied.
+        let mut ambiguous = None;
+        loop {
+            let error = match self.try_once(&call).await {
+                Ok(value) => return Ok(value),
+                Err(error) => error,
+            };
+            if matches!(error, Error::NoReply { .. } | Error::NotReplicated { .. }) && call.command.writes() {
+                ambiguous = Some(error.clone());
+            }
+            let is_lost = call.at_most_once && ambiguous.is_some();
+            if !error.is_transient() || is_lost || Instant::now() + backoff >= deadline {
+                return Err(match ambiguous.unwrap_or(error) {
+                    // A lost reply to a read is not ambiguous.
+                    Error::NoReply { address, cause } if !call.command.writes() => {
+                        Error::Unreachable { address, cause }
+                    }
+                    error => error,
+                });
+            }
+            let moved = matches!(error.code(), Some("MOVED"));
+            if !moved {
+                sleep(backoff).await;
+                backoff = (backoff * 2).min(BACKOFF.1);
+            }
+            if !matches!(error.code(), Some("LOADING" | "TRYAGAIN" | "BUSY" | "NOREPLICAS"))
+                && !matches!(error, Error::NotReplicated { .. })
+            {
+                // If the refresh fails, the next attempt reports the problem.
+                let _ = self.refresh(Some(call.bucket)).await;
+            }
+        }
+    }
+
+    async fn try_once(&self, call: &Call) -> Result<Value, Error> {
+        let node = self.node(call.bucket).await?;
+        let reply = Self::run_on(&node, call, false).await;
+        match &reply {
+            // The slot is migrating and this key is already on the target.
+            Err(Error::Rejected { code, detail }) if code == "ASK" => match parse_redirect(detail, &node.address) {
+                Some(address) => Self::run_on(&self.node_at(address), call, true).await,
+                None => reply,
+            },
+            // Follow the redirect first, then refresh the whole map.
+            Err(Error::Rejected { code, detail }) if code == "MOVED" => match parse_redirect(detail, &node.address) {
+                Some(address) => {
+                    let moved = Self::run_on(&self.node_at(address), call, false).await;
+                    let _ = self.refresh(Some(call.bucket)).await;
+                    moved
+                }
+                None => reply,
+            },
+            _ => reply,
+        }
+    }
+
+    async fn run_on(node: &Arc<Node>, call: &Call, asking: bool) -> Result<Value, Error> {
+        if call.wait_for_replicas && node.options().wait_replicas > 0 {
+            node.run_replicated(&call.command, asking).await
+        } else {
+            node.run(&call.command, asking).await
+        }
+    }
+
+    /// Runs calls concurrently and returns their results in order.
+    pub async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Error>> {
+        join_all(calls.into_iter().map(|call| self.run(call))).await
+    }
+
+    /// Runs one call per bucket. Fails if any call fails.
+    pub async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
+        self.run_all((0..BUCKETS).map(call)).await.into_iter().collect()
+    }
+
+    /// Returns the distinct servers that own buckets.
+    pub(crate) async fn masters(&self) -> Result<Vec<Arc<Node>>, Error> {
+        self.node(0).await?;
+        let mut masters: Vec<Arc<Node>> = Vec::new();
+        for node in self.map.read().iter() {
+            if !masters.iter().any(|known| known.address == node.address) {
+                masters.push(Arc::clone(node));
+            }
+        }
+        Ok(masters)
+    }
+
+    async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
+        if let Some(node) = self.map.read().get(usize::from(bucket)) {
+            return Ok(Arc::clone(node));
+        }
+        self.refresh(None).await?;
+        let map = self.map.read();
+        map.get(usize::from(bucket)).cloned().ok_or_else(|| Error::NoMaster("no server owns the bucket".to_owned()))
+    }
+
+    fn node_at(&self, address: Address) -> Arc<Node> {
+        let mut nodes = self.nodes.lock();
+        let node = nodes.entry(address.clone()).or_insert_with(|| Node::new(address, self.connect_options.clone()));
+        Arc::clone(node)
+    }
+
+    /// Refreshes the bucket map. Concurrent callers share one refresh.
+    async fn refresh(&self, bucket: Option<u8>) -> Result<(), Error> {
+        let address_in =
+            |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket.unwrap_or(0))).map(|node| node.address.clone());
+        let before = address_in(&self.map.read());
+        let mut last_refresh = self.last_refresh.lock().await;
+        let is_fresh = last_refresh.is_some_and(|at: Instant| at.elapsed() < MIN_REFRESH_INTERVAL) && before.is_some();
+        if is_fresh || address_in(&self.map.read()) != before {
+            return Ok(());
+        }
+        let map: Vec<Arc<Node>> = match &self.options.topology {
+            Topology::Single(address) => vec![self.node_at(address.clone()); usize::from(BUCKETS)],
+            Topology::Sentinel(_, master) => {
+                vec![self.node_at(self.query_sentinels(master).await?); usize::from(BUCKETS)]
+            }
+            Topology::Cluster(seeds) => self.query_cluster(seeds).await?,
+        };
+        // Close connections to servers that no longer own a bucket.
+        if matches!(self.options.topology, Topology::Sentinel(..) | Topology::Cluster(_)) {
+            self.nodes.lock().retain(|address, _| map.iter().any(|node| node.address == *address));
+        }
+        *self.map.write() = map.into();
+        *last_refresh = Some(Instant::now());
+        Ok(())
+    }
+
+    async fn query_sentinels(&self, master: &str) -> Result<Address, Error> {
+        let mut last_error = Error::NoMaster("no sentinels are configured".to_owned());
+        for sentinel in &self.sentinels {
+            let mut command = redis::cmd("SENTINEL");
+            command.arg("get-master-addr-by-name").arg(master);
+            match sentinel.send(&command, false).await {
+                Ok(Value::Array(parts)) if parts.len() == 2 => {
+                    let port = u16::try_from(parts[1].number()?).map_err(|_| Error::UnexpectedReply)?;
+                    return Ok(Address { host: parts[0].text()?.to_owned(), port });
+                }
+                Ok(_) => {
+                    last_error = Error::NoMaster(format!(
+                        "sentinel {} does not monitor a master named {master}",
+                        sentinel.address
+                    ));
+                }
+                Err(error) => last_error = error,
+            }
+        }
+        Err(match last_error {
+            // Nothing was sent to the master, so no write can have been applied.
+            Error::NoReply { address, cause } => Error::Unreachable { address, cause },
+            error => error,
+        })
+    }
+
+    async fn query_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Node>>, Error> {
+        let known: Vec<Address> = self.nodes.lock().keys().cloned().collect();
+        let mut last_error = Error::NoMaster("no cluster nodes are configured".to_owned());
+        for address in known.iter().chain(seeds) {
+            // Replicas also know the slot map.
+            let node = Node::new(address.clone(), self.connect_options.allow_replicas());
+            match node.send(redis::cmd("CLUSTER").arg("SLOTS"), false).await {
+                Ok(slots) => match self.parse_slots(slots, address)? {
+                    Some(map) => return Ok(map),
+                    None => last_error = Error::NoMaster("the cluster has slots without a master".to_owned()),
+                },
+                Err(Error::NoReply { address: endpoint, cause }) => {
+                    last_error = Error::Unreachable { address: endpoint, cause }
+                }
+                Err(error) => last_error = error,
+            }
+        }
+        Err(last_error)
+    }
+
+    /// Maps buckets to masters from a CLUSTER SLOTS reply, in which each range is
+    /// `[first, last, [host, port, …], …]`.
+    fn parse_slots(&self, slots: Value, queried: &Address) -> Result<Option<Vec<Arc<Node>>>, Error> {
+        let mut ranges = Vec::new();
+        for range in slots.into_vec()? {
+            let mut parts = range.into_vec()?.into_iter();
+            let mut next = || parts.next().ok_or(Error::UnexpectedReply);
+            let (first, last, master) = (next()?.number()?, next()?.number()?, next()?.into_vec()?);
+            let [host, port, ..] = &master[..] else { return Err(Error::UnexpectedReply) };
+            // An empty host means the host that was queried.
+            let host = host.text().ok().filter(|host| !host.is_empty()).unwrap_or(&queried.host).to_owned();
+            let port = u16::try_from(port.number()?).map_err(|_| Error::UnexpectedReply)?;
+            ranges.push((first..=last, self.node_at(Address { host, port })));
+        }
+        let master = |bucket| {
+            let slot = i64::from(keys::slot(self.keys(), bucket));
+            ranges.iter().find(|(range, _)| range.contains(&slot)).map(|(_, node)| Arc::clone(node))
+        };
+        Ok((0..BUCKETS).map(master).collect())
+    }
+}
+
+/// Parses the `SLOT HOST:PORT` detail of a MOVED or ASK error.
+fn parse_redirect(detail: &str, queried: &Address) -> Option<Address> {
+    let (host, port) = detail.split_whitespace().nth(1)?.rsplit_once(':')?;
+    let host = if host.is_empty() { queried.host.clone() } else { host.to_owned() };
+    Some(Address { host, port: port.parse().ok()? })
+}

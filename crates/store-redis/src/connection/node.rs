@@ -1,0 +1,286 @@
+//! Connections to one server, opened lazily and reopened after a failure.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use redis::aio::{MultiplexedConnection, PubSub};
+use redis::{Arg, AsyncConnectionConfig, Cmd, Pipeline, RedisConnectionInfo, RedisResult, Value as Raw};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::connection::replication::ReplicatedWriter;
+use crate::connection::stream::{Connector, Stream};
+use crate::connection::value::Value;
+use crate::error::Error;
+use crate::options::{Address, Credentials, RedisOptions};
+use crate::scripts::Script;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Debug)]
+pub(crate) enum Command {
+    /// An EVALSHA command and the script that it runs.
+    Script(&'static Script, Cmd),
+    /// A read-only or idempotent command.
+    Plain(Cmd),
+}
+
+impl Command {
+    /// Returns `true` if a lost reply makes the command's effect unknown.
+    pub(crate) fn writes(&self) -> bool {
+        match self {
+            Self::Script(script, ..) => script.writes,
+            Self::Plain(_) => false,
+        }
+    }
+
+    fn cmd(&self) -> &Cmd {
+        match self {
+            Self::Script(_, cmd) | Self::Plain(cmd) => cmd,
+        }
+    }
+
+    /// Converts EVALSHA to EVAL, which also makes the server cache the script.
+    fn with_source(&self) -> Cmd {
+        let Self::Script(script, by_digest) = self else { return self.cmd().clone() };
+        let mut cmd = redis::cmd("EVAL");
+        cmd.arg(script.text);
+        for argument in by_digest.args_iter().skip(2) {
+            if let Arg::Simple(argument) = argument {
+                cmd.arg(argument);
+            }
+        }
+        cmd
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct ConnectOptions {
+    connector: Connector,
+    credentials: Credentials,
+    database: i64,
+    /// The response timeout, after which the connection is dropped.
+    timeout: Duration,
+    connections: usize,
+    /// Whether to reject connections to replicas.
+    masters_only: bool,
+    pub(crate) wait_replicas: u32,
+}
+
+impl ConnectOptions {
+    pub(crate) fn for_masters(options: &RedisOptions) -> Result<Self, Error> {
+        Ok(Self {
+            connector: Connector::new(&options.encryption)?,
+            credentials: options.credentials.clone(),
+            database: options.database,
+            timeout: options.timeout,
+            connections: usize::try_from(options.connections.max(1)).unwrap_or(1),
+            masters_only: true,
+            wait_replicas: options.wait_replicas,
+        })
+    }
+
+    pub(crate) fn for_sentinels(options: &RedisOptions) -> Result<Self, Error> {
+        let credentials = options.sentinel_credentials.clone();
+        Ok(Self { credentials, database: 0, connections: 1, masters_only: false, ..Self::for_masters(options)? })
+    }
+
+    pub(crate) fn allow_replicas(&self) -> Self {
+        Self { masters_only: false, connections: 1, ..self.clone() }
+    }
+
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
+    fn info(&self) -> RedisConnectionInfo {
+        let mut info = RedisConnectionInfo::default().set_db(self.database).set_skip_set_lib_name();
+        if let Some(user) = &self.credentials.user {
+            info = info.set_username(user);
+        }
+        if let Some(password) = &self.credentials.password {
+            info = info.set_password(password);
+        }
+        info
+    }
+}
+
+pub(crate) struct Node {
+    pub(crate) address: Address,
+    options: ConnectOptions,
+    connections: Vec<Mutex<Option<MultiplexedConnection>>>,
+    /// One lock per entry of `connections`, so that concurrent callers connect only once.
+    connect_locks: Vec<tokio::sync::Mutex<()>>,
+    next: AtomicUsize,
+    /// The connections' I/O tasks, aborted when the node is dropped.
+    drivers: Mutex<JoinSet<()>>,
+    replicated_writer: ReplicatedWriter,
+}
+
+impl Node {
+    pub(crate) fn new(address: Address, options: ConnectOptions) -> Arc<Self> {
+        let count = options.connections;
+        Arc::new(Self {
+            address,
+            connections: (0..count).map(|_| Mutex::new(None)).collect(),
+            connect_locks: (0..count).map(|_| tokio::sync::Mutex::new(())).collect(),
+            next: AtomicUsize::new(0),
+            drivers: Mutex::default(),
+            replicated_writer: ReplicatedWriter::default(),
+            options,
+        })
+    }
+
+    fn display_address(&self) -> String {
+        self.address.to_string()
+    }
+
+    fn unreachable(&self, cause: impl std::fmt::Display) -> Error {
+        Error::Unreachable { address: self.display_address(), cause: cause.to_string().into() }
+    }
+
+    /// Runs a command. Set `asking` to follow an ASK redirect during a slot migration.
+    pub(crate) async fn run(&self, command: &Command, asking: bool) -> Result<Value, Error> {
+        let reply = self.send(command.cmd(), asking).await;
+        match reply {
+            Err(error) if error.code() == Some("NOSCRIPT") => self.send(&command.with_source(), asking).await,
+            reply => reply,
+        }
+    }
+
+    /// Runs a script and waits for replicas to acknowledge its writes.
+    pub(crate) async fn run_replicated(self: &Arc<Self>, command: &Command, asking: bool) -> Result<Value, Error> {
+        let reply = self.replicated_writer.run(self, command.cmd().clone(), asking).await;
+        match reply {
+            Err(error) if error.code() == Some("NOSCRIPT") => {
+                self.replicated_writer.run(self, command.with_source(), asking).await
+            }
+            reply => reply,
+        }
+    }
+
+    pub(crate) async fn send(&self, cmd: &Cmd, asking: bool) -> Result<Value, Error> {
+        let index = self.next.fetch_add(1, Ordering::Relaxed) % self.connections.len();
+        let mut connection = self.connection(index).await?;
+        let sent = if asking {
+            let mut pipeline = Pipeline::new();
+            pipeline.cmd("ASKING").add_command(cmd.clone());
+            let replies = connection.send_packed_commands(&pipeline, 0, 2).await;
+            replies.map(|mut replies| replies.pop().unwrap_or(Raw::Nil))
+        } else {
+            connection.send_packed_command(cmd).await
+        };
+        match sent {
+            Ok(raw) => decode_reply(raw),
+            Err(error) => Err(self.handle_error(index, Error::from_connection(&error, &self.display_address()))),
+        }
+    }
+
+    /// Drops the connection unless the error is a reply from the server.
+    fn handle_error(&self, index: usize, error: Error) -> Error {
+        if error.code().is_none() {
+            *self.connections[index].lock() = None;
+        }
+        error
+    }
+
+    async fn connection(&self, index: usize) -> Result<MultiplexedConnection, Error> {
+        if let Some(connection) = &*self.connections[index].lock() {
+            return Ok(connection.clone());
+        }
+        let _guard = self.connect_locks[index].lock().await;
+        if let Some(connection) = &*self.connections[index].lock() {
+            return Ok(connection.clone());
+        }
+        // Boxed to keep this future small in the common, already connected case.
+        let connection = Box::pin(self.connect()).await?;
+        *self.connections[index].lock() = Some(connection.clone());
+        Ok(connection)
+    }
+
+    /// Opens a connection. With `masters_only` it checks the role, since claims must never read
+    /// from a replica.
+    pub(crate) async fn connect(&self) -> Result<MultiplexedConnection, Error> {
+        let connect_timeout = CONNECT_TIMEOUT.min(self.options.timeout);
+        let timed_out = || self.unreachable("connection timed out");
+        let stream =
+            timeout(connect_timeout, self.options.connector.connect(&self.address)).await.map_err(|_| timed_out())?;
+        let stream = stream.map_err(|error| self.unreachable(error))?;
+        let (sender, connected) = oneshot::channel();
+        {
+            let mut drivers = self.drivers.lock();
+            while drivers.try_join_next().is_some() {}
+            drivers.spawn(drive(self.options.info(), stream, self.options.timeout, sender));
+        }
+        let connected = timeout(connect_timeout, connected).await.map_err(|_| timed_out())?.map_err(|_| timed_out())?;
+        // Only the handshake was sent, so no write can have been applied.
+        let mut connection =
+            connected.map_err(|error| match Error::from_connection(&error, &self.display_address()) {
+                Error::NoReply { cause, .. } => self.unreachable(cause),
+                rejected => rejected,
+            })?;
+        if self.options.masters_only {
+            self.reject_replica(&mut connection).await?;
+        }
+        Ok(connection)
+    }
+
+    async fn reject_replica(&self, connection: &mut MultiplexedConnection) -> Result<(), Error> {
+        let role = connection.send_packed_command(&redis::cmd("ROLE")).await;
+        let role = role.map_err(|error| self.unreachable(error)).and_then(decode_reply);
+        match role {
+            Ok(Value::Array(parts)) if !parts.first().is_some_and(|role| role.is(b"master")) => {
+                Err(Error::NoMaster(format!("{} is a replica; the store requires a master", self.address)))
+            }
+            // If ROLE is not permitted, the first write detects a replica.
+            Err(Error::Rejected { code, .. }) if code == "NOPERM" || code == "ERR" => Ok(()),
+            Ok(_) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(crate) async fn connect_pubsub(&self) -> Result<PubSub, Error> {
+        let connecting = async {
+            let stream =
+                self.options.connector.connect(&self.address).await.map_err(|error| self.unreachable(error))?;
+            let info = self.options.info();
+            PubSub::new(&info, stream).await.map_err(|error| self.unreachable(error))
+        };
+        timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| self.unreachable("connection timed out"))?
+    }
+
+    pub(crate) fn options(&self) -> &ConnectOptions {
+        &self.options
+    }
+}
+
+/// Performs the handshake and drives the connection until it closes. Stops early if the node is
+/// dropped or the caller stops waiting.
+async fn drive(
+    info: RedisConnectionInfo,
+    stream: Box<dyn Stream>,
+    response_timeout: Duration,
+    connected: oneshot::Sender<RedisResult<MultiplexedConnection>>,
+) {
+    let config = AsyncConnectionConfig::new().set_response_timeout(Some(response_timeout));
+    match timeout(response_timeout, MultiplexedConnection::new_with_config(&info, stream, config)).await {
+        Ok(Ok((connection, driver))) => {
+            if connected.send(Ok(connection)).is_ok() {
+                driver.await;
+            }
+        }
+        Ok(Err(error)) => drop(connected.send(Err(error))),
+        Err(_) => {}
+    }
+}
+
+/// Converts a raw reply, mapping a server error to [`Error::Rejected`].
+pub(crate) fn decode_reply(raw: Raw) -> Result<Value, Error> {
+    match raw {
+        Raw::ServerError(error) => Err(Error::rejected(&error)),
+        raw => Value::from_raw(raw),
+    }
+}

@@ -1,0 +1,113 @@
+//! Sends claims that need replica acknowledgement (`wait_replicas`) in batches, each followed by one WAIT.
+//!
+//! WAIT blocks its connection, so these claims use a dedicated one. Claims that arrive in the
+//! meantime form the next batch. The claims and WAIT share a pipeline because WAIT covers only the
+//! writes of its own connection; on another connection it would succeed immediately.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use redis::aio::MultiplexedConnection;
+use redis::{Cmd, Pipeline};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinSet;
+
+use crate::connection::node::{Node, decode_reply};
+use crate::connection::value::Value;
+use crate::error::Error;
+
+const MAX_BATCH: usize = 256;
+
+/// Callers wait when this many claims are already queued.
+const QUEUE_CAPACITY: usize = 4096;
+
+struct Job {
+    command: Cmd,
+    asking: bool,
+    reply: oneshot::Sender<Result<Value, Error>>,
+}
+
+/// Batches claims for one server. Its task starts on first use and stops when the node is dropped.
+#[derive(Default)]
+pub(crate) struct ReplicatedWriter {
+    jobs: Mutex<Option<mpsc::Sender<Job>>>,
+    task: Mutex<JoinSet<()>>,
+}
+
+impl ReplicatedWriter {
+    pub(crate) async fn run(&self, node: &Arc<Node>, command: Cmd, asking: bool) -> Result<Value, Error> {
+        let (reply, receiver) = oneshot::channel();
+        let jobs = self.jobs.lock().get_or_insert_with(|| self.spawn(Arc::downgrade(node))).clone();
+        let closed = || Error::Unreachable { address: node.address.to_string(), cause: "the store is closing".into() };
+        jobs.send(Job { command, asking, reply }).await.map_err(|_| closed())?;
+        receiver.await.map_err(|_| closed())?
+    }
+
+    fn spawn(&self, node: Weak<Node>) -> mpsc::Sender<Job> {
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
+        self.task.lock().spawn(send_all(node, receiver));
+        sender
+    }
+}
+
+async fn send_all(node: Weak<Node>, mut jobs: mpsc::Receiver<Job>) {
+    let (mut batch, mut connection) = (Vec::new(), None);
+    while jobs.recv_many(&mut batch, MAX_BATCH).await > 0 {
+        let Some(node) = node.upgrade() else { return };
+        let replies = send(&node, &mut connection, &mut batch).await;
+        for (index, job) in batch.drain(..).enumerate() {
+            let reply = match &replies {
+                Ok(replies) => replies.get(index).cloned().unwrap_or(Err(Error::UnexpectedReply)),
+                Err(error) => Err(error.clone()),
+            };
+            let _ = job.reply.send(reply); // The caller may have been cancelled.
+        }
+    }
+}
+
+/// Sends a batch. Successful replies become errors if too few replicas acknowledge it.
+async fn send(
+    node: &Node,
+    slot: &mut Option<MultiplexedConnection>,
+    batch: &mut [Job],
+) -> Result<Vec<Result<Value, Error>>, Error> {
+    let connection = match slot {
+        Some(connection) => connection,
+        None => slot.insert(node.connect().await?),
+    };
+    let required = node.options().wait_replicas;
+    // WAIT must return before the connection's response timeout.
+    let wait_timeout = node.options().timeout() / 2;
+    let mut pipeline = Pipeline::new();
+    for job in &mut *batch {
+        if job.asking {
+            pipeline.cmd("ASKING");
+        }
+        pipeline.add_command(job.command.take());
+    }
+    pipeline.cmd("WAIT").arg(required).arg(wait_timeout.max(Duration::from_millis(1)).as_millis().to_string());
+    let count = batch.iter().map(|job| 1 + usize::from(job.asking)).sum::<usize>() + 1;
+    let result = connection.send_packed_commands(&pipeline, 0, count).await;
+    let mut replies = match result {
+        Ok(replies) => replies.into_iter(),
+        Err(error) => {
+            *slot = None;
+            return Err(Error::from_connection(&error, &node.address.to_string()));
+        }
+    };
+    let mut values = Vec::with_capacity(batch.len());
+    for job in batch {
+        if job.asking {
+            replies.next();
+        }
+        values.push(replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply));
+    }
+    let acknowledged = replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply)?.number()?;
+    if acknowledged < i64::from(required) {
+        for value in values.iter_mut().filter(|value| value.is_ok()) {
+            *value = Err(Error::NotReplicated { acknowledged, required });
+        }
+    }
+    Ok(values)
+}

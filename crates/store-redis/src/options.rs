@@ -1,0 +1,345 @@
+//! Store options and URL parsing.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_store::Clock;
+
+use crate::guarantee::DeclaredSettings;
+use crate::schema::keys::Keys;
+
+/// A server's host and port.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Address {
+    /// Name or IP address, without brackets.
+    pub host: String,
+    /// TCP port.
+    pub port: u16,
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.host.contains(':') {
+            write!(f, "[{}]:{}", self.host, self.port)
+        } else {
+            write!(f, "{}:{}", self.host, self.port)
+        }
+    }
+}
+
+/// The layout of a Redis deployment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Topology {
+    /// A standalone server.
+    Single(Address),
+    /// Sentinel addresses and the name of the master.
+    Sentinel(Vec<Address>, String),
+    /// Cluster nodes from which the others are discovered.
+    Cluster(Vec<Address>),
+}
+
+/// Transport encryption for connections.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Encryption {
+    /// Plain TCP.
+    None,
+    /// TLS. The certificate must match the host and chain to a root in the given PEM file, or to a
+    /// system root if there is no file.
+    Tls(Option<PathBuf>),
+}
+
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(crate) struct Credentials {
+    pub(crate) user: Option<String>,
+    pub(crate) password: Option<String>,
+}
+
+/// Connection options for a Redis store.
+#[derive(Clone)]
+pub struct RedisOptions {
+    pub(crate) topology: Topology,
+    pub(crate) encryption: Encryption,
+    pub(crate) credentials: Credentials,
+    pub(crate) sentinel_credentials: Credentials,
+    pub(crate) database: i64,
+    pub(crate) keys: Keys,
+    pub(crate) clock: Option<Arc<dyn Clock>>,
+    /// The number of multiplexed connections to each server. Defaults to 2.
+    pub connections: u32,
+    /// How long a call is retried during a failover, slot migration or restart. Defaults to 5s.
+    pub timeout: Duration,
+    /// Replicas that must have acknowledged a claim before it is granted. Default 0.
+    pub wait_replicas: u32,
+    /// Server settings to assume when they cannot be read. Empty by default.
+    pub declared: DeclaredSettings,
+}
+
+/// An invalid Redis URL. The message never includes the URL, which may contain a password.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct UrlError(String);
+
+fn invalid<T>(reason: &str) -> Result<T, UrlError> {
+    Err(UrlError(reason.to_owned()))
+}
+
+const SCHEMES: [(&str, Scheme); 4] = [
+    ("redis", Scheme::Single),
+    ("rediss", Scheme::SingleTls),
+    ("redis-cluster", Scheme::Cluster),
+    ("redis-sentinel", Scheme::Sentinel),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scheme {
+    Single,
+    SingleTls,
+    Cluster,
+    Sentinel,
+}
+
+impl Scheme {
+    fn default_port(self) -> u16 {
+        if self == Self::Sentinel { 26379 } else { 6379 }
+    }
+}
+
+impl RedisOptions {
+    /// Parses a URL in one of these forms:
+    ///
+    /// - `redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE]`, or `rediss://…` for TLS
+    /// - `redis-cluster://[USER:PASSWORD@]HOST:PORT,HOST:PORT[,…]`
+    /// - `redis-sentinel://[USER:PASSWORD@]HOST:PORT,…/MASTER[/DATABASE]`
+    ///
+    /// These query parameters are supported:
+    ///
+    /// - `tls=true` enables TLS for Cluster and Sentinel.
+    /// - `tls_ca=PATH` replaces the system root certificates with those in a PEM file.
+    /// - `prefix=TEXT` sets the key prefix. Defaults to `oncekey`.
+    /// - `sentinel_user` and `sentinel_password` authenticate to the sentinels.
+    ///
+    /// The user, password and parameter values are percent-decoded.
+    pub fn from_url(url: &str) -> Result<Self, UrlError> {
+        let Some((scheme, rest)) = url.split_once("://") else { return invalid("missing scheme") };
+        let Some((_, kind)) = SCHEMES.iter().find(|(known, _)| *known == scheme) else {
+            return invalid("unsupported scheme; use redis://, rediss://, redis-cluster:// or redis-sentinel://");
+        };
+        let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
+        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let (credentials, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
+        let addresses =
+            hosts.split(',').map(|host| parse_address(host, kind.default_port())).collect::<Result<Vec<_>, _>>()?;
+        let (topology, database) = parse_topology(*kind, addresses, path)?;
+        let mut options = Self {
+            topology,
+            encryption: if *kind == Scheme::SingleTls { Encryption::Tls(None) } else { Encryption::None },
+            credentials: parse_credentials(credentials)?,
+            sentinel_credentials: Credentials::default(),
+            database,
+            keys: Keys::new("oncekey"),
+            clock: None,
+            connections: 2,
+            timeout: Duration::from_secs(5),
+            wait_replicas: 0,
+            declared: DeclaredSettings::default(),
+        };
+        for pair in parameters.split('&').filter(|pair| !pair.is_empty()) {
+            let Some((name, value)) = pair.split_once('=') else {
+                return invalid("parameters must have the form NAME=VALUE");
+            };
+            options.set(name, percent_decode(value)?)?;
+        }
+        Ok(options)
+    }
+
+    fn set(&mut self, name: &str, value: String) -> Result<(), UrlError> {
+        let is_sentinel = matches!(self.topology, Topology::Sentinel(..));
+        match (name, &self.encryption) {
+            ("tls", Encryption::None) if value == "true" && !matches!(self.topology, Topology::Single(_)) => {
+                self.encryption = Encryption::Tls(None);
+            }
+            ("tls", _) => {
+                return invalid("invalid `tls`; use `tls=true` for Cluster or Sentinel, or rediss:// for one server");
+            }
+            ("tls_ca", Encryption::Tls(_)) => self.encryption = Encryption::Tls(Some(value.into())),
+            ("tls_ca", Encryption::None) => return invalid("`tls_ca` requires rediss:// or a preceding `tls=true`"),
+            ("prefix", _) if value.is_empty() || value.contains(['{', '}']) => {
+                return invalid("`prefix` must not be empty or contain braces");
+            }
+            ("prefix", _) => self.keys = Keys::new(&value),
+            ("sentinel_user", _) if is_sentinel => self.sentinel_credentials.user = Some(value),
+            ("sentinel_password", _) if is_sentinel => self.sentinel_credentials.password = Some(value),
+            _ => return invalid("unknown parameter; use tls, tls_ca, prefix, sentinel_user or sentinel_password"),
+        }
+        Ok(())
+    }
+
+    /// Uses `clock` instead of the server's clock. For tests only, since all nodes must share one clock.
+    #[must_use]
+    pub fn with_clock(mut self, clock: Arc<dyn Clock>) -> Self {
+        self.clock = Some(clock);
+        self
+    }
+
+    /// Sets the key prefix. Defaults to `oncekey`.
+    #[must_use]
+    pub fn with_prefix(mut self, prefix: &str) -> Self {
+        self.keys = Keys::new(prefix);
+        self
+    }
+
+    /// Appends `subprefix` to the key prefix to get a separate key space. It must not contain braces.
+    #[must_use]
+    pub fn with_subprefix(mut self, subprefix: &str) -> Self {
+        self.keys = self.keys.with_subprefix(subprefix);
+        self
+    }
+
+    /// Returns `true` for a cluster, where some keys can be unavailable while others are served.
+    pub fn is_cluster(&self) -> bool {
+        matches!(self.topology, Topology::Cluster(_))
+    }
+
+    /// Returns the URL without credentials and parameters, for display.
+    pub fn location(&self) -> String {
+        let tls = matches!(self.encryption, Encryption::Tls(_));
+        let list = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>().join(",");
+        match &self.topology {
+            Topology::Single(address) => {
+                format!("{}://{address}/{}", if tls { "rediss" } else { "redis" }, self.database)
+            }
+            Topology::Sentinel(addresses, master) => format!("redis-sentinel://{}/{master}", list(addresses)),
+            Topology::Cluster(addresses) => format!("redis-cluster://{}", list(addresses)),
+        }
+    }
+}
+
+impl fmt::Debug for RedisOptions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RedisOptions").field("url", &self.location()).finish_non_exhaustive()
+    }
+}
+
+fn parse_topology(kind: Scheme, mut addresses: Vec<Address>, path: &str) -> Result<(Topology, i64), UrlError> {
+    let database = |text: &str| match text.parse::<u16>() {
+        Ok(number) => Ok(i64::from(number)),
+        Err(_) if text.is_empty() => Ok(0),
+        Err(_) => invalid("the database must be a number"),
+    };
+    match kind {
+        Scheme::Cluster if path.is_empty() => Ok((Topology::Cluster(addresses), 0)),
+        Scheme::Cluster => invalid("a cluster URL must not name a database"),
+        Scheme::Sentinel => {
+            let (master, number) = path.split_once('/').unwrap_or((path, ""));
+            let master = percent_decode(master)?;
+            if master.is_empty() {
+                return invalid("missing master name; use redis-sentinel://HOST:PORT,…/MASTER");
+            }
+            Ok((Topology::Sentinel(addresses, master), database(number)?))
+        }
+        Scheme::Single | Scheme::SingleTls => match (addresses.pop(), addresses.is_empty()) {
+            (Some(address), true) => Ok((Topology::Single(address), database(path)?)),
+            _ => invalid("expected one host; use redis-cluster:// or redis-sentinel:// for several"),
+        },
+    }
+}
+
+fn parse_address(text: &str, port: u16) -> Result<Address, UrlError> {
+    let (host, port) = match text.rsplit_once(':') {
+        // Colons inside brackets belong to an IPv6 address.
+        Some((host, number)) if !number.contains(']') => {
+            (host, number.parse().or_else(|_| invalid("the port must be a number up to 65535"))?)
+        }
+        _ => (text, port),
+    };
+    let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+    if host.is_empty() {
+        return invalid("missing host");
+    }
+    Ok(Address { host: host.to_owned(), port })
+}
+
+fn parse_credentials(text: &str) -> Result<Credentials, UrlError> {
+    let Some((user, password)) = text.split_once(':') else {
+        return if text.is_empty() {
+            Ok(Credentials::default())
+        } else {
+            invalid("missing password; use USER:PASSWORD@")
+        };
+    };
+    let non_empty = |text: &str| percent_decode(text).map(|text| Some(text).filter(|text| !text.is_empty()));
+    Ok(Credentials { user: non_empty(user)?, password: non_empty(password)? })
+}
+
+fn percent_decode(text: &str) -> Result<String, UrlError> {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+    while let Some((first, tail)) = rest.split_first() {
+        rest = tail;
+        if *first != b'%' {
+            bytes.push(*first);
+            continue;
+        }
+        let digits = tail.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
+        match digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
+            Some(byte) => bytes.push(byte),
+            None => return invalid("`%` must be followed by two hexadecimal digits"),
+        }
+        rest = &tail[2..];
+    }
+    String::from_utf8(bytes).or_else(|_| invalid("percent-encoded value is not valid UTF-8"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(url: &str) -> RedisOptions {
+        RedisOptions::from_url(url).expect("valid URL")
+    }
+
+    #[test]
+    fn urls_parse_and_display_without_secrets() {
+        for (url, expected) in [
+            ("redis://h", "redis://h:6379/0"),
+            ("redis://:s3cret@h:1/7", "redis://h:1/7"),
+            ("rediss://me:s3cret%40@[::1]:1?tls_ca=/s3cret", "rediss://[::1]:1/0"),
+            ("redis-cluster://me:s3cret@a:1,b:2?tls=true", "redis-cluster://a:1,b:2"),
+            ("redis-sentinel://a,b:2/main/3?sentinel_password=s3cret", "redis-sentinel://a:26379,b:2/main"),
+        ] {
+            let options = options(url);
+            assert_eq!(options.location(), expected, "{url}");
+            assert!(!format!("{options:?}").contains("s3cret"));
+        }
+        let parsed = options("rediss://me:p%40ss@h/2?tls_ca=/etc/a%20b.pem");
+        assert_eq!(
+            (parsed.credentials.user.as_deref(), parsed.credentials.password.as_deref()),
+            (Some("me"), Some("p@ss"))
+        );
+        assert_eq!((parsed.database, parsed.encryption), (2, Encryption::Tls(Some("/etc/a b.pem".into()))));
+    }
+
+    #[test]
+    fn url_errors_omit_secrets() {
+        for url in [
+            "mysql://user:s3cret@h",
+            "redis://user:s3cret@",
+            "redis://s3cret@h",
+            "redis://:s3cret@h:x",
+            "redis://:s3cret@h/x",
+            "redis://:s3cret@a,b",
+            "redis://:s3cret@h?tls=true",
+            "redis://:s3cret@h?tls_ca=/x",
+            "redis://:s3cret@h?nonsense=s3cret",
+            "redis://:s3cret@h?prefix=%7b",
+            "redis://:s3cret%zz@h",
+            "redis-cluster://:s3cret@a/1",
+            "redis-sentinel://:s3cret@a",
+        ] {
+            let error = RedisOptions::from_url(url).expect_err(url).to_string();
+            assert!(!error.contains("s3cret"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! Completion notifications over pub/sub, for waiters on other nodes. Waiters also poll, since
+//! notifications can be lost.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use oncekey_core::RecordId;
+use parking_lot::Mutex;
+use tokio::sync::broadcast;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::connection::Servers;
+use crate::error::Error;
+use crate::schema::keys::Keys;
+
+/// A waiter that lags by more notifications than this is woken to poll.
+const CHANNEL_CAPACITY: usize = 1024;
+
+const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+
+/// How long to stay subscribed without waiters. Each notification costs about as much to process as
+/// a command reply.
+const MAX_IDLE_SECS: u32 = 5;
+
+/// Returns the channel and message that a script publishes when a record's claim ends.
+pub(crate) fn script_arguments(keys: &Keys, id: RecordId) -> [Vec<u8>; 2] {
+    [keys.channel().into(), id.to_string().into_bytes()]
+}
+
+/// Receives completion notifications. It holds a connection only while there are waiters.
+pub struct CompletionListener {
+    completions: broadcast::Sender<RecordId>,
+    task: Mutex<JoinSet<()>>,
+}
+
+impl Default for CompletionListener {
+    fn default() -> Self {
+        Self { completions: broadcast::channel(CHANNEL_CAPACITY).0, task: Mutex::default() }
+    }
+}
+
+impl CompletionListener {
+    /// Resolves when a notification arrives for one of `ids`, or when notifications were dropped.
+    pub fn watch(&self, servers: &Arc<Servers>, ids: &[RecordId]) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        let (mut completions, ids) = (self.completions.subscribe(), ids.to_vec());
+        {
+            let mut task = self.task.lock();
+            while task.try_join_next().is_some() {}
+            if task.is_empty() {
+                task.spawn(listen(Arc::clone(servers), self.completions.clone()));
+            }
+        }
+        Box::pin(async move {
+            loop {
+                match completions.recv().await {
+                    Ok(id) if !ids.contains(&id) => {}
+                    Ok(_) | Err(RecvError::Lagged(_)) => return,
+                    Err(RecvError::Closed) => std::future::pending().await,
+                }
+            }
+        })
+    }
+}
+
+/// Listens until idle. One subscription is enough, since a cluster forwards messages to all nodes.
+async fn listen(servers: Arc<Servers>, completions: broadcast::Sender<RecordId>) {
+    let reconnect_loop = async {
+        loop {
+            if let Err(failure) = listen_once(&servers, &completions).await {
+                tracing::debug!(%failure, "cannot subscribe to completion notifications");
+            }
+            sleep(RECONNECT_DELAY).await;
+        }
+    };
+    tokio::select! {
+        () = reconnect_loop => {}
+        () = wait_until_idle(&completions) => {}
+    }
+}
+
+/// Resolves after [`MAX_IDLE_SECS`] without waiters. A waiter that races with this falls back to
+/// polling or subscribes again.
+async fn wait_until_idle(completions: &broadcast::Sender<RecordId>) {
+    let mut idle = 0;
+    while idle < MAX_IDLE_SECS {
+        sleep(Duration::from_secs(1)).await;
+        idle = if completions.receiver_count() == 0 { idle + 1 } else { 0 };
+    }
+}
+
+async fn listen_once(servers: &Servers, completions: &broadcast::Sender<RecordId>) -> Result<(), Error> {
+    let masters = servers.masters().await?;
+    let Some(master) = masters.first() else { return Ok(()) };
+    let mut pubsub = master.connect_pubsub().await?;
+    let subscribed = pubsub.subscribe(servers.keys().channel()).await;
+    subscribed.map_err(|error| Error::from_connection(&error, &master.address.to_string()))?;
+    let mut messages = pubsub.on_message();
+    while let Some(message) = messages.next().await {
+        let id = std::str::from_utf8(message.get_payload_bytes()).ok().and_then(|text| text.parse().ok());
+        if let Some(id) = id {
+            let _ = completions.send(id); // There may be no waiters.
+        }
+    }
+    Ok(())
+}

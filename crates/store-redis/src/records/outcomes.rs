@@ -1,0 +1,56 @@
+//! Records outcomes.
+
+use oncekey_core::{Event, RecordId, State, Timestamp, Token, transition};
+use oncekey_store::change::{self, OutcomeChange};
+use oncekey_store::{Outcome, WriteResult};
+
+use crate::connection::{Call, Servers};
+use crate::error::Error;
+use crate::records::{self, notifications};
+use crate::schema::keys;
+use crate::schema::record::response_arguments;
+use crate::scripts::OUTCOME;
+
+/// See [`oncekey_store::Store::record_outcome`].
+pub(crate) async fn record_outcome(
+    servers: &Servers,
+    id: RecordId,
+    token: Token,
+    outcome: &Outcome,
+) -> Result<WriteResult, Error> {
+    let (event, response) = (outcome.event, outcome.response.as_deref());
+    if !matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown) {
+        return Err(Error::InvalidArgument("the event is not a valid outcome"));
+    }
+    let Ok(state) = transition(Some(State::Processing), event, true) else {
+        return Err(Error::InvalidArgument("the event is not a valid outcome"));
+    };
+    let source_states = State::ALL.into_iter().filter(|before| transition(Some(*before), event, true).is_ok());
+    let [status, head, has_body, body] = response_arguments(response);
+    let [channel, message] = notifications::script_arguments(servers.keys(), id);
+    let arguments: [&[u8]; 9] = [
+        &servers.time_override(),
+        token.as_bytes(),
+        state.name().as_bytes(),
+        &status,
+        &head,
+        &has_body,
+        &body,
+        &channel,
+        &message,
+    ];
+    let arguments = arguments.into_iter().chain(source_states.map(|before| before.name().as_bytes()));
+    let call = Call::script(&OUTCOME, keys::bucket(id), servers.keys().for_record(id), arguments);
+    let reply = servers.run(call).await?;
+    if let Some((now, expires)) = reply.number_pair()? {
+        return Ok(WriteResult::Written { expires: Timestamp::from_micros(expires), now: Timestamp::from_micros(now) });
+    }
+    let Some(existing) = records::parse_reply(reply, &[])? else { return Ok(WriteResult::Fenced(None)) };
+    let found = existing.decode(id)?;
+    let status = response.map(|response| response.status.as_u16());
+    match change::on_outcome(&found.record, token, event, status, found.now) {
+        OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now: found.now }),
+        OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(found)))),
+        OutcomeChange::Put(_) => Err(Error::Contended),
+    }
+}

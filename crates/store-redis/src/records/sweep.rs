@@ -1,0 +1,154 @@
+//! Marks expired claims as unknown and deletes expired records.
+//!
+//! Candidates are first read from the indexes of all buckets. A separate script call then rechecks
+//! and updates each record, so scripts stay short and touch only one slot.
+
+use oncekey_core::{OwnerId, RecordId, Timestamp};
+use oncekey_store::SweepStats;
+
+use crate::admin::audit_log;
+use crate::connection::value::Value;
+use crate::connection::{Call, Servers};
+use crate::error::Error;
+use crate::records::notifications;
+use crate::schema::keys::{self, BUCKETS};
+use crate::schema::record::encode_time;
+use crate::scripts::{DELETE_EXPIRED, DELETE_LEASE, EXPIRE_CLAIM, Script};
+
+/// Running claims fetched per call while searching for those of dead owners.
+const SCAN_SIZE: usize = 500;
+
+/// The due time, bucket and index member.
+pub(crate) type DueMember = (Timestamp, u8, Vec<u8>);
+
+/// See [`oncekey_store::Store::sweep`].
+pub(crate) async fn sweep(servers: &Servers, now: Timestamp, limit: u32) -> Result<SweepStats, Error> {
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    // Expire claims first, so that a very old claim is also deleted in the same sweep.
+    let (overdue, more_overdue) = find_due(servers, &["running"], now, limit).await?;
+    let mut marked_unknown = run_script(servers, &EXPIRE_CLAIM, now, &overdue, "lapsed").await?;
+    let mut visited = overdue.len();
+    let mut more = more_overdue || visited == limit;
+    if visited < limit {
+        let (abandoned, owners, is_complete) = find_abandoned(servers, now, limit - visited).await?;
+        marked_unknown += run_script(servers, &EXPIRE_CLAIM, now, &abandoned, "lapsed").await?;
+        visited += abandoned.len();
+        more |= visited == limit;
+        if is_complete {
+            delete_leases(servers, now, &owners).await?;
+        }
+    }
+    let (expired, more_expired) = find_due(servers, &["completed", "failed", "unknown"], now, limit).await?;
+    let deleted = run_script(servers, &DELETE_EXPIRED, now, &expired, "deleted").await?;
+    let trimmed = audit_log::trim(servers, now, limit).await?;
+    more |= more_expired || expired.len() == limit || trimmed == limit;
+    Ok(SweepStats { deleted, marked_unknown, has_more: more })
+}
+
+/// Returns up to `limit` due members, oldest first, and whether there may be more.
+pub(crate) async fn find_due(
+    servers: &Servers,
+    indexes: &[&str],
+    now: Timestamp,
+    limit: usize,
+) -> Result<(Vec<DueMember>, bool), Error> {
+    // Records are evenly distributed, so a fraction of the limit per bucket is enough.
+    let share = limit.min(16.max(limit / 8));
+    let targets = || indexes.iter().flat_map(|index| (0..BUCKETS).map(move |bucket| (*index, bucket)));
+    let calls = targets().map(|(index, bucket)| {
+        let mut command = redis::cmd("ZRANGEBYSCORE");
+        command.arg(servers.keys().index(bucket, index)).arg("-inf").arg(now.as_micros());
+        command.arg("WITHSCORES").arg("LIMIT").arg(0).arg(share);
+        Call::plain(bucket, command)
+    });
+    let (mut due, mut more) = (Vec::new(), false);
+    for ((_, bucket), reply) in targets().zip(servers.run_all(calls).await) {
+        let members = reply?.pairs()?;
+        more |= members.len() == share;
+        for (member, score) in members {
+            due.push((score.score()?, bucket, member));
+        }
+    }
+    due.sort();
+    more |= due.len() > limit;
+    due.truncate(limit);
+    Ok((due, more))
+}
+
+/// Runs `script` on each record and counts the replies that equal `success`.
+async fn run_script(
+    servers: &Servers,
+    script: &'static Script,
+    now: Timestamp,
+    due: &[DueMember],
+    success: &str,
+) -> Result<u64, Error> {
+    let call = |(_, bucket, member): &DueMember| -> Option<Call> {
+        let id: RecordId = keys::member_id(member)?;
+        let mut arguments = vec![encode_time(now).into_bytes(), member.clone()];
+        arguments.extend(notifications::script_arguments(servers.keys(), id));
+        Some(Call::script(script, *bucket, servers.keys().for_record(id), arguments))
+    };
+    let mut count = 0;
+    for reply in servers.run_all(due.iter().filter_map(call)).await {
+        count += u64::from(reply?.is(success.as_bytes()));
+    }
+    Ok(count)
+}
+
+/// Returns up to `limit` claims whose lease has expired, the dead owners, and whether the search
+/// was complete. In the usual case all leases are valid and no claims are read.
+async fn find_abandoned(
+    servers: &Servers,
+    now: Timestamp,
+    limit: usize,
+) -> Result<(Vec<DueMember>, Vec<(u8, OwnerId)>, bool), Error> {
+    let leases = servers.run_per_bucket(|bucket| {
+        Call::plain(bucket, redis::cmd("HGETALL").arg(servers.keys().index(bucket, "owners")).to_owned())
+    });
+    let (mut found, mut dead_owners) = (Vec::new(), Vec::new());
+    for (bucket, leases) in (0..BUCKETS).zip(leases.await?) {
+        let before = dead_owners.len();
+        for (owner, valid_until) in leases.pairs()? {
+            if valid_until.time()? <= now
+                && let Ok(owner) = owner.try_into()
+            {
+                dead_owners.push((bucket, OwnerId::from_bytes(owner)));
+            }
+        }
+        let (bucket_owners, mut offset) = (dead_owners[before..].to_vec(), 0);
+        while !bucket_owners.is_empty() {
+            let running = scan_running(servers, bucket, offset).await?;
+            for (member, deadline) in &running {
+                if keys::member_owner(member).is_some_and(|owner| bucket_owners.contains(&(bucket, owner))) {
+                    if found.len() == limit {
+                        return Ok((found, dead_owners, false));
+                    }
+                    found.push((deadline.score()?, bucket, member.clone()));
+                }
+            }
+            // Queued operations have no owner and sort last. There may be many, so stop here.
+            let is_queued = |(member, _): &(Vec<u8>, Value)| keys::member_owner(member) == Some(OwnerId::UNASSIGNED);
+            if running.len() < SCAN_SIZE || running.last().is_some_and(is_queued) {
+                break;
+            }
+            offset += SCAN_SIZE;
+        }
+    }
+    Ok((found, dead_owners, true))
+}
+
+async fn scan_running(servers: &Servers, bucket: u8, offset: usize) -> Result<Vec<(Vec<u8>, Value)>, Error> {
+    let mut command = redis::cmd("ZRANGE");
+    command.arg(servers.keys().index(bucket, "running")).arg(offset).arg(offset + SCAN_SIZE - 1).arg("WITHSCORES");
+    servers.run(Call::plain(bucket, command)).await?.pairs()
+}
+
+/// Deletes expired leases. This is safe because a missing lease also counts as expired.
+async fn delete_leases(servers: &Servers, now: Timestamp, dead_owners: &[(u8, OwnerId)]) -> Result<(), Error> {
+    let calls = dead_owners.iter().map(|(bucket, owner)| {
+        let arguments = [encode_time(now).into_bytes(), owner.as_bytes().to_vec()];
+        Call::script(&DELETE_LEASE, *bucket, servers.keys().for_bucket(*bucket), arguments)
+    });
+    servers.run_all(calls).await.into_iter().try_for_each(|result| result.map(drop))
+}

@@ -1,0 +1,179 @@
+//! Appends to, lists and trims the audit log.
+
+use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_store::{
+    AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, Cursor, MAX_AUDIT_ENTRIES,
+    Operator, SweepStats,
+};
+use rusqlite::{Connection, Row, params};
+
+use crate::admin::listing::parse_cursor;
+use crate::connection::writer::{Operation, Transaction};
+use crate::error::Error;
+
+/// See [`oncekey_store::StoreAdmin::log_sweep`].
+pub(crate) struct LogSweep {
+    pub(crate) stats: SweepStats,
+    pub(crate) operator: Operator,
+}
+
+impl Operation for LogSweep {
+    type Output = ();
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
+        let change = AuditChange::Sweep { deleted: self.stats.deleted, marked_unknown: self.stats.marked_unknown };
+        let entry = AuditEntry { at: transaction.now(), operator: self.operator.clone(), change };
+        transaction.write(None, |connection| append(connection, &entry))
+    }
+}
+
+/// Appends an entry. Call this in the transaction of the change that it describes.
+pub(crate) fn append(connection: &Connection, entry: &AuditEntry) -> Result<(), Error> {
+    let AuditEntry { at, operator, change } = entry;
+    let (actor, via, origin) = (&operator.name, &operator.via, &operator.address);
+    match change {
+        AuditChange::Record { subject, before, after, response_status } => connection
+            .prepare_cached(
+                "INSERT INTO audit (at, action, id, namespace, scope_source, scope, key, route, before, after, \
+                 response_status, who, via, origin, reason, call) \
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)",
+            )?
+            .execute(params![
+                at.as_micros(),
+                if after.is_some() { "resolve" } else { "purge" },
+                subject.id.as_bytes(),
+                subject.namespace,
+                subject.scope_source,
+                subject.scope,
+                subject.key,
+                subject.route,
+                before.name(),
+                after.map(State::name),
+                response_status,
+                actor,
+                via,
+                origin,
+                operator.reason,
+                operator.call_id,
+            ])?,
+        AuditChange::Sweep { deleted, marked_unknown: lapsed } => connection
+            .prepare_cached(
+                "INSERT INTO audit (at, action, deleted, lapsed, who, via, origin, reason, call) \
+                 VALUES (?1, 'sweep', ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+            )?
+            .execute(params![
+                at.as_micros(),
+                i64::try_from(*deleted).unwrap_or(i64::MAX),
+                i64::try_from(*lapsed).unwrap_or(i64::MAX),
+                actor,
+                via,
+                origin,
+                operator.reason,
+                operator.call_id,
+            ])?,
+    };
+    Ok(())
+}
+
+/// Lists matching entries after `cursor`, newest first.
+pub(crate) fn list(
+    connection: &Connection,
+    filter: &AuditFilter,
+    cursor: Option<Cursor>,
+    limit: u32,
+) -> Result<AuditPage, Error> {
+    let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
+    let mut statement = connection.prepare_cached(if filter.id.is_some() { LIST_FOR_RECORD } else { LIST_ALL })?;
+    let id = filter.id.as_ref().map(RecordId::as_bytes);
+    let fetch_limit = i64::from(limit).saturating_add(1);
+    let mut rows = statement.query(params![before, id, filter.namespace, filter.scope, filter.key, fetch_limit])?;
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let (mut page, mut last) = (AuditPage { entries: Vec::new(), next: None }, None);
+    while let Some(row) = rows.next()? {
+        if page.entries.len() == limit {
+            page.next = last.map(|number: i64| Cursor(number.to_string()));
+            break;
+        }
+        last = Some(row.get(0)?);
+        page.entries.push(decode(row)?);
+    }
+    Ok(page)
+}
+
+macro_rules! list {
+    ($id:literal) => {
+        concat!(
+            "SELECT no, at, id, namespace, scope_source, scope, key, route, before, after, response_status, \
+             deleted, lapsed, who, via, origin, reason, call FROM audit WHERE no < ?1 AND ",
+            $id,
+            " AND (?3 IS NULL OR namespace = ?3) AND (?4 IS NULL OR scope = ?4) AND (?5 IS NULL OR key = ?5) \
+             ORDER BY no DESC LIMIT ?6"
+        )
+    };
+}
+
+const LIST_ALL: &str = list!("?2 IS NULL");
+const LIST_FOR_RECORD: &str = list!("id = ?2 AND id IS NOT NULL");
+
+fn decode(row: &Row<'_>) -> Result<AuditEntry, Error> {
+    let state = |column| -> Result<Option<State>, Error> {
+        let name: Option<String> = row.get(column)?;
+        name.map(|name| name.parse().map_err(|()| Error::Rejected("invalid state in audit entry"))).transpose()
+    };
+    let count = |column| -> Result<u64, Error> {
+        Ok(u64::try_from(row.get::<_, Option<i64>>(column)?.unwrap_or(0)).unwrap_or(0))
+    };
+    let change = match row.get::<_, Option<[u8; 16]>>(2)? {
+        Some(id) => AuditChange::Record {
+            subject: AuditSubject {
+                id: RecordId::from_bytes(id),
+                namespace: row.get(3)?,
+                scope_source: row.get(4)?,
+                scope: row.get(5)?,
+                key: row.get(6)?,
+                route: row.get(7)?,
+            },
+            before: state(8)?.unwrap_or(State::Unknown),
+            after: state(9)?,
+            response_status: row.get(10)?,
+        },
+        None => AuditChange::Sweep { deleted: count(11)?, marked_unknown: count(12)? },
+    };
+    let operator = Operator {
+        name: row.get(13)?,
+        via: row.get(14)?,
+        address: row.get(15)?,
+        reason: row.get(16)?,
+        call_id: row.get(17)?,
+    };
+    Ok(AuditEntry { at: Timestamp::from_micros(row.get(1)?), operator, change })
+}
+
+/// Finds up to `limit` of the oldest entries that exceed the age or size limit. Returns the number
+/// of the last one and their count.
+pub(crate) fn find_excess(connection: &Connection, now: Timestamp, limit: u32) -> Result<Option<(i64, u32)>, Error> {
+    let newest: Option<i64> =
+        connection.prepare_cached("SELECT max(no) FROM audit")?.query_row([], |row| row.get(0))?;
+    let Some(newest) = newest else { return Ok(None) };
+    let cutoff = newest.saturating_sub(i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX));
+    let mut oldest = connection.prepare_cached("SELECT no, at FROM audit ORDER BY no LIMIT ?1")?;
+    let mut rows = oldest.query([limit])?;
+    let (mut last, mut count) = (None, 0);
+    while let Some(row) = rows.next()? {
+        let (number, at): (i64, i64) = (row.get(0)?, row.get(1)?);
+        if number > cutoff && Timestamp::from_micros(at).after(AUDIT_RETENTION) > now {
+            break;
+        }
+        (last, count) = (Some(number), count + 1);
+    }
+    Ok(last.map(|last| (last, count)))
+}
+
+pub(crate) fn delete_through(connection: &Connection, last: i64) -> Result<(), Error> {
+    connection.prepare_cached("DELETE FROM audit WHERE no <= ?1")?.execute([last])?;
+    Ok(())
+}

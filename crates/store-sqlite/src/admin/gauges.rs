@@ -1,0 +1,188 @@
+//! Store gauges, at a cost that does not grow with the database.
+//!
+//! Running records are few and are counted by index. Finished and queued records are counted up to
+//! a limit and estimated from samples beyond it. Exact stored counters would add a page to every
+//! commit.
+
+use std::time::Duration;
+
+use oncekey_core::{State, Timestamp};
+use oncekey_store::{Gauges, Stats};
+use rusqlite::{Connection, params};
+
+use crate::admin::listing;
+use crate::error::Error;
+
+/// The maximum number of index entries read per count.
+const SCAN_LIMIT: i64 = 50_000;
+
+/// The number of samples. Each covers [`SAMPLE_SIZE`] consecutive sequence numbers.
+const SAMPLES: i64 = 200;
+const SAMPLE_SIZE: i64 = 50;
+
+/// See [`oncekey_store::StoreAdmin::gauges`]. The size includes the write-ahead log.
+pub(crate) fn gauges(connection: &Connection, database: &std::path::Path, now: Timestamp) -> Result<Gauges, Error> {
+    gauges_with_limit(connection, database, now, SCAN_LIMIT)
+}
+
+fn gauges_with_limit(
+    connection: &Connection,
+    database: &std::path::Path,
+    now: Timestamp,
+    limit: i64,
+) -> Result<Gauges, Error> {
+    let (live, expired, oldest) = count_running(connection, now, limit)?;
+    let ([completed, failed, unknown], [queued, backlog]) = count_inactive(connection, limit)?;
+    let records = [
+        (State::Processing, live + queued),
+        (State::Completed, completed),
+        (State::Failed, failed),
+        (State::Unknown, unknown + expired),
+    ];
+    let records = records.map(|(state, count)| (state.name(), u64::try_from(count).unwrap_or(0))).into();
+    let time = |select| {
+        let time = connection.prepare_cached(select)?.query_row([], |row| row.get::<_, Option<i64>>(0))?;
+        Ok::<_, Error>(time.map(Timestamp::from_micros))
+    };
+    let first_expiry = time("SELECT min(expires) FROM records INDEXED BY records_expiry WHERE expires IS NOT NULL")?;
+    let queued_since = time(
+        "SELECT (SELECT since FROM accepted INDEXED BY accepted_turn WHERE turn IS NOT NULL ORDER BY turn LIMIT 1)",
+    )?;
+    Ok(Gauges {
+        stats: Stats { records, bytes: listing::size(connection, database)? },
+        oldest_processing: oldest,
+        oldest_expired: first_expiry.filter(|expires| *expires <= now).map(|expires| now.since(expires)),
+        backlog: u64::try_from(backlog).unwrap_or(0),
+        oldest_queued: queued_since.map(|since| now.since(since)),
+    })
+}
+
+/// Returns the number of live claims and of expired claims, and the age of the oldest live claim.
+fn count_running(connection: &Connection, now: Timestamp, limit: i64) -> Result<(i64, i64, Option<Duration>), Error> {
+    let mut select = connection.prepare_cached(
+        "SELECT count(*) FILTER (WHERE live), count(*) FILTER (WHERE NOT live), min(started) FILTER (WHERE live) FROM ( \
+             SELECT started, deadline > ?1 AND ifnull(alive_until > ?1, FALSE) AS live \
+             FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner) \
+             WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 0 LIMIT ?2)",
+    )?;
+    Ok(select.query_row(params![now.as_micros(), limit], |row| {
+        let started: Option<i64> = row.get(2)?;
+        Ok((row.get(0)?, row.get(1)?, started.map(|started| now.since(Timestamp::from_micros(started)))))
+    })?)
+}
+
+/// Returns `([completed, failed, unknown], [queued, backlog])`. The backlog also includes dequeued
+/// operations that have not finished.
+fn count_inactive(connection: &Connection, limit: i64) -> Result<([i64; 3], [i64; 2]), Error> {
+    let (mut ended, [mut queued, mut backlog]) = (count_ended(connection, limit)?, count_queued(connection, limit)?);
+    let many_ended = ended.iter().sum::<i64>() >= limit;
+    if many_ended || queued >= limit {
+        let [completed, failed, sampled] = estimate_counts(connection)?;
+        if many_ended {
+            ended = [completed, failed, count_unknown(connection, limit)?];
+        }
+        if queued >= limit {
+            // Running operations are negligible in a backlog this large.
+            queued = queued.max(sampled);
+            backlog = backlog.max(queued);
+        }
+    }
+    Ok((ended, [queued, backlog]))
+}
+
+/// Returns `[queued, backlog]`, each capped at `limit`.
+fn count_queued(connection: &Connection, limit: i64) -> Result<[i64; 2], Error> {
+    let mut count = connection.prepare_cached(
+        "SELECT (SELECT count(*) FROM (SELECT 1 FROM records INDEXED BY records_open \
+             WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 1 LIMIT ?1)), \
+         (SELECT count(*) FROM (SELECT 1 FROM accepted LIMIT ?1))",
+    )?;
+    Ok(count.query_row([limit], |row| Ok([row.get(0)?, row.get(1)?]))?)
+}
+
+/// Returns `[completed, failed, unknown]`, capped at `limit` in total.
+fn count_ended(connection: &Connection, limit: i64) -> Result<[i64; 3], Error> {
+    let mut count = connection.prepare_cached(
+        "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), \
+             count(*) FILTER (WHERE state = 'unknown') \
+         FROM (SELECT state FROM records INDEXED BY records_expiry WHERE expires IS NOT NULL LIMIT ?1)",
+    )?;
+    Ok(count.query_row([limit], |row| Ok([row.get(0)?, row.get(1)?, row.get(2)?]))?)
+}
+
+fn count_unknown(connection: &Connection, limit: i64) -> Result<i64, Error> {
+    let mut count = connection.prepare_cached(
+        "SELECT count(*) FROM (SELECT 1 FROM records INDEXED BY records_open \
+         WHERE state IN ('processing', 'unknown') AND state = 'unknown' LIMIT ?1)",
+    )?;
+    Ok(count.query_row([limit], |row| row.get(0))?)
+}
+
+/// Estimates `[completed, failed, queued]` by stratified sampling. Offsets within the strata follow
+/// the golden ratio to avoid aliasing with periodic data.
+fn estimate_counts(connection: &Connection) -> Result<[i64; 3], Error> {
+    let bounds = "SELECT (SELECT min(seq) FROM records), (SELECT max(seq) FROM records)";
+    let bounds: (Option<i64>, Option<i64>) =
+        connection.prepare_cached(bounds)?.query_row([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+    let (Some(first), Some(last)) = bounds else { return Ok([0; 3]) };
+    let span = last - first + 1;
+    let stratum = (span / SAMPLES).max(SAMPLE_SIZE);
+    let mut count = connection.prepare_cached(
+        "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), \
+             count(*) FILTER (WHERE waits) FROM records WHERE seq >= ?1 AND seq < ?2",
+    )?;
+    let (mut total, mut scanned) = ([0; 3], 0);
+    for sample in 0..span.div_euclid(stratum).min(SAMPLES) {
+        let offset = (sample * 618 % 1000) * (stratum - SAMPLE_SIZE) / 1000;
+        let from = first + sample * stratum + offset;
+        let more: [i64; 3] =
+            count.query_row([from, from + SAMPLE_SIZE], |row| Ok([row.get(0)?, row.get(1)?, row.get(2)?]))?;
+        total = std::array::from_fn(|column| total[column] + more[column]);
+        scanned += SAMPLE_SIZE;
+    }
+    let scaled = |total: i64| i64::try_from(i128::from(total) * i128::from(span) / i128::from(scanned.max(1)));
+    Ok(total.map(|total| scaled(total).unwrap_or(i64::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SqliteOptions;
+
+    /// Uses 200,000 records, a tenth of them failed, with a gap as left by a sweep.
+    #[test]
+    fn estimates_are_close_and_unknown_count_is_exact() {
+        let directory = tempfile::tempdir().expect("create directory");
+        let path = directory.path().join("records.db");
+        crate::migrate(&SqliteOptions::new(&path)).expect("open database");
+        let connection = Connection::open(&path).expect("open store");
+        let fill = "INSERT INTO records SELECT value, randomblob(16), 'n', 's', 's', value, \
+            CASE WHEN value % 40000 = 7 THEN 'unknown' WHEN value % 10 = 0 THEN 'failed' ELSE 'completed' END, \
+            zeroblob(16), zeroblob(16), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, 1, 1, 1000 + value, NULL, 1, 0 \
+            FROM generate_series(1, 240000) WHERE value NOT BETWEEN 60001 AND 100000";
+        let series = "WITH RECURSIVE generate_series(value) AS (SELECT 1 UNION ALL SELECT value + 1 FROM generate_series \
+            WHERE value < 240000) ";
+        connection
+            .execute_batch(&format!("{series}{}", fill.replace("generate_series(1, 240000)", "generate_series")))
+            .expect("filled");
+        let gauges = gauges_with_limit(&connection, &path, Timestamp::from_micros(0), 10_000).expect("gauges");
+        let count = |state: State| gauges.stats.records[state.name()];
+        assert!(count(State::Completed).abs_diff(179_995) < 180_000 / 20, "{gauges:?}");
+        assert!(count(State::Failed).abs_diff(20_000) < 20_000 / 10, "{gauges:?}");
+        assert_eq!((count(State::Unknown), count(State::Processing)), (5, 0));
+        let exact = gauges_with_limit(&connection, &path, Timestamp::from_micros(0), 1_000_000).expect("gauges");
+        assert_eq!((exact.stats.records["completed"], exact.stats.records["failed"]), (179_995, 20_000));
+
+        // Turn every sixth record into a queued operation.
+        connection
+            .execute_batch(
+                "UPDATE records SET state = 'processing', ended = NULL, expires = NULL, \
+                     owner = CAST('accepted, queued' AS BLOB) WHERE seq % 6 = 1;
+                 INSERT INTO accepted SELECT seq, id, token, 1, 'n', 's', 's', seq, NULL FROM records WHERE waits",
+            )
+            .expect("enqueue");
+        let gauges = gauges_with_limit(&connection, &path, Timestamp::from_micros(0), 10_000).expect("gauges");
+        assert!(gauges.stats.records["processing"].abs_diff(33_333) < 33_333 / 10, "{gauges:?}");
+        assert_eq!((gauges.backlog, gauges.oldest_processing), (gauges.stats.records["processing"], None));
+    }
+}

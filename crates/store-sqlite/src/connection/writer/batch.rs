@@ -1,0 +1,206 @@
+//! Runs a batch in one transaction, and gives each caller an accurate result on failure.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use oncekey_store::{Clock, StoreError};
+use rusqlite::Connection;
+
+use super::operation::{Job, JobStatus, Transaction};
+use crate::SqliteOptions;
+use crate::connection::sandbox::Sandbox;
+use crate::connection::{self, AccessMode, DatabaseFile};
+use crate::error::Error;
+
+pub(super) struct BatchRunner {
+    database: DatabaseFile,
+    options: SqliteOptions,
+    clock: Arc<dyn Clock>,
+    sandbox: Sandbox,
+    commits: Arc<AtomicU64>,
+    /// The number of upcoming handler callbacks to run in separate batches, after a batch failed.
+    isolate_callbacks: usize,
+    /// `None` after a failure left the connection in an unknown state. The next batch reopens it.
+    connection: Option<Connection>,
+}
+
+enum BatchResult {
+    /// Committed, or there was nothing to commit.
+    Committed,
+    /// SQLite rolled back the transaction, or an operation panicked.
+    RolledBack,
+    /// A handler callback caused the rollback. It will not run again.
+    AbortedByCallback,
+    CommitFailed(Error),
+}
+
+impl BatchRunner {
+    pub(super) fn new(
+        database: DatabaseFile,
+        options: SqliteOptions,
+        clock: Arc<dyn Clock>,
+        commits: Arc<AtomicU64>,
+    ) -> Result<Self, Error> {
+        let sandbox = Sandbox::new(clock.clone());
+        let mut runner = Self { database, options, clock, sandbox, commits, isolate_callbacks: 0, connection: None };
+        runner.connect()?;
+        Ok(runner)
+    }
+
+    fn connect(&mut self) -> Result<(), Error> {
+        let mut connection = connection::open(&self.database, &self.options, AccessMode::Write)?;
+        self.sandbox.install(&mut connection)?;
+        self.connection = Some(connection);
+        Ok(())
+    }
+
+    /// Drops the connection. The next batch opens a new one.
+    pub(super) fn reconnect(&mut self) {
+        self.connection = None;
+    }
+
+    #[cfg(test)]
+    pub(super) fn remove_page_limit(&mut self) {
+        self.options.max_pages = None;
+        self.reconnect();
+    }
+
+    /// Runs a batch and replies to its callers. Returns the jobs deferred to the next batch.
+    pub(super) fn run(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+        // Callbacks cannot be rerun, so they go last, after all other operations have succeeded.
+        jobs.sort_by_key(|job| job.has_callback());
+        let remaining = self.run_batch(jobs);
+        self.checkpoint();
+        remaining
+    }
+
+    fn run_batch(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+        if let Err(error) = self.begin() {
+            fail_all(jobs, error.not_applied());
+            return Vec::new();
+        }
+        let callbacks = jobs.iter().filter(|job| job.has_callback()).count();
+        let (result, executed) = self.transact(&mut jobs);
+        let remaining = jobs.split_off(executed);
+        self.reset();
+        if !matches!(result, BatchResult::Committed) {
+            // The handlers will resubmit their callbacks. Isolate them, since any could be the cause.
+            self.isolate_callbacks = self.isolate_callbacks.max(2 * callbacks);
+        }
+        match result {
+            BatchResult::Committed => jobs.into_iter().for_each(Job::complete),
+            // The recursion ends because each abort consumes one callback.
+            BatchResult::AbortedByCallback => return self.run_batch(jobs),
+            BatchResult::RolledBack if jobs.len() == 1 => {
+                for job in jobs {
+                    job.fail(Error::Panicked.not_applied());
+                }
+            }
+            BatchResult::CommitFailed(error) => match error.into_commit_error() {
+                // The operations may succeed individually, for example on a nearly full disk.
+                StoreError::NotApplied(_) if jobs.len() > 1 => self.run_separately(jobs),
+                error => fail_all(jobs, error),
+            },
+            BatchResult::RolledBack => self.run_separately(jobs),
+        }
+        remaining
+    }
+
+    /// Runs each job in its own transaction, so that one failure does not affect the others.
+    fn run_separately(&mut self, jobs: Vec<Box<dyn Job>>) {
+        for job in jobs {
+            self.run_batch(vec![job]);
+        }
+    }
+
+    fn begin(&mut self) -> Result<(), Error> {
+        self.database.verify()?;
+        if self.connection.is_none() {
+            self.connect()?;
+        }
+        let Some(connection) = &self.connection else { return Err(Error::Closed) };
+        // BEGIN and COMMIT must not be cached. A handler could fetch them from the statement cache
+        // and bypass the authorizer.
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        Ok(())
+    }
+
+    /// Runs and commits a prefix of `jobs`. Returns the result and the length of that prefix.
+    fn transact(&mut self, jobs: &mut [Box<dyn Job>]) -> (BatchResult, usize) {
+        let Some(connection) = &self.connection else { return (BatchResult::RolledBack, jobs.len()) };
+        let mut transaction = Transaction::new(connection, &*self.clock, &self.sandbox);
+        let deadline = self.clock.elapsed().saturating_add(self.options.work_timeout);
+        let (mut executed, mut ran_callback) = (0, false);
+        for job in &mut *jobs {
+            let has_callback = job.has_callback();
+            if has_callback
+                && executed > 0
+                && (self.clock.elapsed() >= deadline || (ran_callback && self.isolate_callbacks > 0))
+            {
+                break;
+            }
+            if has_callback {
+                (ran_callback, self.isolate_callbacks) = (true, self.isolate_callbacks.saturating_sub(1));
+            }
+            executed += 1;
+            match catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))) {
+                Ok(JobStatus::Replied | JobStatus::AwaitingCommit) => {}
+                Ok(JobStatus::RolledBack) | Err(_) => return (BatchResult::RolledBack, jobs.len()),
+                Ok(JobStatus::AbortedByCallback) => return (BatchResult::AbortedByCallback, jobs.len()),
+            }
+        }
+        if !transaction.changed() {
+            // A read-only batch needs no commit and no fsync.
+            return (BatchResult::Committed, executed);
+        }
+        let result = match connection.execute_batch("COMMIT") {
+            Ok(()) => {
+                self.commits.fetch_add(1, Ordering::Relaxed);
+                BatchResult::Committed
+            }
+            Err(error) => BatchResult::CommitFailed(error.into()),
+        };
+        (result, executed)
+    }
+
+    /// Rolls back any open transaction, or drops the connection if that fails.
+    fn reset(&mut self) {
+        let is_idle = self.connection.as_ref().is_some_and(|connection| {
+            connection.is_autocommit() || (connection.execute_batch("ROLLBACK").is_ok() && connection.is_autocommit())
+        });
+        if !is_idle {
+            self.reconnect();
+        }
+    }
+
+    /// Checkpoints the write-ahead log if it is large enough. This runs on the writer thread
+    /// because the log can only be copied completely, and so restarted, between batches.
+    fn checkpoint(&self) {
+        let Some(connection) = &self.connection else { return };
+        let pages = |mode| {
+            let read = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? - row.get::<_, i64>(2)?);
+            connection.prepare_cached(mode).and_then(|mut pragma| pragma.query_row([], read))
+        };
+        let is_due = pages("PRAGMA wal_checkpoint(NOOP)")
+            .is_ok_and(|remaining| remaining >= i64::from(self.options.checkpoint_pages));
+        if is_due && let Err(error) = pages("PRAGMA wal_checkpoint(PASSIVE)") {
+            tracing::warn!(%error, "checkpoint failed; the write-ahead log grows until one succeeds");
+        }
+    }
+}
+
+/// Fails all jobs. Errors cannot be cloned, so the first caller gets the original and the others
+/// get its message.
+fn fail_all(jobs: Vec<Box<dyn Job>>, error: StoreError) {
+    let kind = match &error {
+        StoreError::MayHaveBeenApplied(_) => StoreError::MayHaveBeenApplied,
+        StoreError::Corrupt(_) => StoreError::Corrupt,
+        StoreError::NotApplied(_) | StoreError::Misconfigured(_) => StoreError::NotApplied,
+    };
+    let message = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
+    let mut error = Some(error);
+    for job in jobs {
+        job.fail(error.take().unwrap_or_else(|| kind(message.clone().into())));
+    }
+}

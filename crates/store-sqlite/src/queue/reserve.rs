@@ -1,0 +1,226 @@
+//! Reserves queued operations for workers.
+//!
+//! The writer only updates the small queue rows. Requests can be large, so a reader thread loads
+//! them afterwards.
+
+use std::time::Duration;
+
+use oncekey_core::{RecordId, State, Timestamp, Token};
+use oncekey_store::{QueuedRequest, RecordSnapshot, ReservedOperation};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::connection::writer::{Operation, Transaction};
+use crate::error::Error;
+use crate::queue::{defer, discard};
+
+/// Reserved or rescheduled operations that are due again. They take priority over [`READY`].
+const DELAYED: &str =
+    "SELECT id, token FROM accepted INDEXED BY accepted_again WHERE not_before <= ?1 ORDER BY not_before LIMIT ?2";
+const READY: &str =
+    "SELECT id, token FROM accepted INDEXED BY accepted_turn WHERE turn IS NOT NULL ORDER BY turn LIMIT ?2";
+
+/// The first step of [`oncekey_store::OperationQueue::reserve_due`]: hides operations from other workers for
+/// `reserve_for`.
+pub(crate) struct ReserveDue {
+    pub(crate) limit: u32,
+    pub(crate) reserve_for: Duration,
+}
+
+/// A reserved operation whose request has not been loaded yet.
+pub(crate) struct Reserved {
+    snapshot: RecordSnapshot,
+    queue_token: Token,
+}
+
+impl Operation for ReserveDue {
+    type Output = Vec<Reserved>;
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Vec<Reserved>, Error> {
+        let now = transaction.now();
+        let until = now.after(self.reserve_for.max(Duration::from_micros(1)));
+        let mut reserved = Vec::new();
+        for queue in [DELAYED, READY] {
+            loop {
+                // Every candidate is deferred or discarded, so the next query returns different rows.
+                let candidates =
+                    select_candidates(transaction.connection(), queue, now, self.limit as usize - reserved.len())?;
+                if candidates.is_empty() {
+                    break;
+                }
+                for (id, queue_token) in candidates {
+                    reserved.extend(reserve_one(transaction, id, queue_token, (now, until))?);
+                }
+            }
+        }
+        Ok(reserved)
+    }
+}
+
+fn select_candidates(
+    connection: &Connection,
+    queue: &str,
+    now: Timestamp,
+    limit: usize,
+) -> Result<Vec<(RecordId, Token)>, Error> {
+    let mut select = connection.prepare_cached(queue)?;
+    let rows = select.query_map(params![now.as_micros(), i64::try_from(limit).unwrap_or(i64::MAX)], |row| {
+        Ok((RecordId::from_bytes(row.get(0)?), Token::from_bytes(row.get(1)?)))
+    })?;
+    Ok(rows.collect::<Result<_, _>>()?)
+}
+
+/// Reserves an operation, or discards its request if the record is finished or missing.
+fn reserve_one(
+    transaction: &mut Transaction<'_>,
+    id: RecordId,
+    queue_token: Token,
+    (now, until): (Timestamp, Timestamp),
+) -> Result<Option<Reserved>, Error> {
+    let stored = match transaction.find(id) {
+        Err(error @ Error::Corrupt { .. }) => {
+            tracing::error!(%error, "skipping a queued operation that cannot be decoded");
+            transaction.write(None, |connection| defer(connection, id, until))?;
+            return Ok(None);
+        }
+        stored => stored?,
+    };
+    let unfinished = stored.filter(|stored| matches!(stored.record.state, State::Processing | State::Unknown));
+    transaction.write(None, |connection| match unfinished {
+        Some(_) => defer(connection, id, until).map(drop),
+        None => discard(connection, id, queue_token),
+    })?;
+    Ok(unfinished.map(|stored| Reserved { snapshot: stored.into_snapshot(now), queue_token }))
+}
+
+/// The second step: loads the requests, skipping operations that have finished in between.
+///
+/// It selects by ID and token because the row ID may have been reused.
+pub(crate) fn load_requests(connection: &Connection, reserved: Vec<Reserved>) -> Result<Vec<ReservedOperation>, Error> {
+    let mut select = connection.prepare_cached(
+        "SELECT request FROM accepted JOIN accepted_requests USING (no) WHERE accepted.id = ?1 AND accepted.token = ?2",
+    )?;
+    let mut due = Vec::with_capacity(reserved.len());
+    for Reserved { snapshot, queue_token } in reserved {
+        let id = snapshot.record.identity.id();
+        let request =
+            select.query_row([id.as_bytes(), queue_token.as_bytes()], |row| row.get::<_, Vec<u8>>(0)).optional()?;
+        due.extend(request.map(|request| ReservedOperation {
+            snapshot,
+            request: QueuedRequest(request.into()),
+            queue_token,
+        }));
+    }
+    Ok(due)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use oncekey_core::OwnerId;
+    use oncekey_store::queue::FOREVER;
+    use oncekey_store::{Clock, ManualClock};
+    use oncekey_store_test::{START, samples};
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::connection::sandbox::Sandbox;
+    use crate::records::claims::InsertClaim;
+    use crate::records::sweep::Sweep;
+    use crate::{SqliteOptions, migrate};
+
+    const RESERVE_TEN: ReserveDue = ReserveDue { limit: 10, reserve_for: Duration::from_secs(10) };
+
+    fn enqueue(key: &str) -> InsertClaim {
+        let claim = samples::claim(&samples::identity(key, key), OwnerId::UNASSIGNED);
+        InsertClaim::new(claim, Some(QueuedRequest(key.to_owned().into())))
+    }
+
+    struct TestDatabase(TempDir);
+
+    impl TestDatabase {
+        fn new() -> Self {
+            let database = Self(tempfile::tempdir().expect("create directory"));
+            migrate(&SqliteOptions::new(database.0.path().join("records.db"))).expect("open database");
+            database
+        }
+
+        fn open(&self) -> Connection {
+            let connection = Connection::open(self.0.path().join("records.db")).expect("open store");
+            connection.execute_batch("PRAGMA foreign_keys = ON").expect("enable foreign keys");
+            connection
+        }
+
+        /// Runs `work` in a transaction and returns the number of SQLite VM steps.
+        fn steps(&self, work: impl FnOnce(&mut Transaction<'_>)) -> u64 {
+            let (mut connection, steps) = (self.open(), Arc::new(AtomicU64::new(0)));
+            let counter = steps.clone();
+            let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
+            connection.progress_handler(1, Some(count)).expect("a handler");
+            let clock: Arc<dyn Clock> = Arc::new(ManualClock::at(START));
+            connection.execute_batch("BEGIN").expect("begin");
+            work(&mut Transaction::new(&connection, &*clock, &Sandbox::new(clock.clone())));
+            connection.execute_batch("COMMIT").expect("commit");
+            steps.load(Ordering::Relaxed)
+        }
+    }
+
+    /// Returns the VM steps needed to reserve ten operations, to enqueue one, and to sweep.
+    fn steps_with_backlog(backlog: u32) -> [u64; 3] {
+        let database = TestDatabase::new();
+        database.steps(|transaction| {
+            for n in 0..20 {
+                enqueue(&format!("key-{n}")).run(transaction).expect("enqueue");
+            }
+        });
+        let fill = format!(
+            "WITH RECURSIVE n(n) AS (SELECT 1000 UNION ALL SELECT n + 1 FROM n LIMIT {backlog})
+             INSERT INTO records SELECT n, randomblob(16), 'n', 's', 's', n, 'processing', zeroblob(16), \
+                 CAST('accepted, queued' AS BLOB), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
+                 NULL, NULL, 0, 0 FROM n;
+             INSERT INTO accepted SELECT seq, id, token, 1, 'n', 's', seq % 100, \
+                 iif(seq % 2, seq, NULL), iif(seq % 2, NULL, {far} + seq) FROM records WHERE seq >= 1000;",
+            far = START.after(FOREVER).as_micros(),
+        );
+        database.open().execute_batch(&fill).expect("filled");
+        [
+            database.steps(|transaction| {
+                let reserved = RESERVE_TEN.run(transaction).expect("reserve");
+                assert_eq!(load_requests(transaction.connection(), reserved).expect("read").len(), 10);
+            }),
+            database.steps(|transaction| _ = enqueue("another").run(transaction).expect("enqueue")),
+            database.steps(|transaction| {
+                let stats = Sweep { now: START, limit: 100 }.run(transaction).expect("sweep");
+                assert_eq!((stats.marked_unknown, stats.deleted), (0, 0));
+            }),
+        ]
+    }
+
+    #[test]
+    fn cost_is_independent_of_backlog() {
+        let few = steps_with_backlog(100);
+        assert!(few.iter().all(|steps| (50..2000).contains(steps)), "{few:?}");
+        assert_eq!(few, steps_with_backlog(100_000));
+    }
+
+    /// An operation can finish between reserving it and loading its request.
+    #[test]
+    fn reused_row_id_does_not_load_wrong_request() {
+        TestDatabase::new().steps(|transaction| {
+            let (first, second) = (enqueue("first"), enqueue("second"));
+            first.run(transaction).expect("enqueue");
+            let reserved = RESERVE_TEN.run(transaction).expect("reserve");
+            assert_eq!(reserved.len(), 1);
+            discard(transaction.connection(), first.id(), first.token()).expect("discard");
+            second.run(transaction).expect("enqueue");
+            let row_id = transaction.connection().query_row("SELECT no FROM accepted", [], |row| row.get(0));
+            assert_eq!(row_id, Ok(1), "the row ID should be reused");
+            assert!(load_requests(transaction.connection(), reserved).expect("read").is_empty());
+        });
+    }
+}

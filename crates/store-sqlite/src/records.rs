@@ -1,0 +1,156 @@
+//! The operations behind [`Store`](oncekey_store::Store).
+//!
+//! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
+
+pub(crate) mod claims;
+pub(crate) mod outcomes;
+pub(crate) mod sweep;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_store::RecordSnapshot;
+use rusqlite::{Connection, params};
+
+use crate::connection::writer::{Operation, Transaction};
+use crate::error::Error;
+use crate::schema::row::{self, columns};
+
+/// Reads a record and its response. `now` must be taken before the query, so that a lease renewed
+/// concurrently does not appear expired.
+pub(crate) fn get(connection: &Connection, id: RecordId, now: Timestamp) -> Result<Option<RecordSnapshot>, Error> {
+    const GET: &str = concat!(
+        "SELECT ",
+        columns!(),
+        ", head, body FROM records LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) WHERE id = ?1"
+    );
+    let mut statement = connection.prepare_cached(GET)?;
+    let mut rows = statement.query([id.as_bytes()])?;
+    let Some(row) = rows.next()? else { return Ok(None) };
+    let stored = row::decode(row)?;
+    let response = row::decode_response(row, row::COLUMN_COUNT, &stored.record)?;
+    Ok(Some(RecordSnapshot { response: response.map(Arc::new), ..stored.into_snapshot(now) }))
+}
+
+/// Reads records without their responses, skipping missing ones.
+pub(crate) fn get_metadata(
+    connection: &Connection,
+    ids: &[RecordId],
+    now: Timestamp,
+) -> Result<Vec<RecordSnapshot>, Error> {
+    const GET_METADATA: &str =
+        concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1");
+    let mut statement = connection.prepare_cached(GET_METADATA)?;
+    let mut snapshots = Vec::with_capacity(ids.len());
+    for id in ids {
+        let mut rows = statement.query([id.as_bytes()])?;
+        if let Some(row) = rows.next()? {
+            snapshots.push(row::decode(row)?.into_snapshot(now));
+        }
+    }
+    Ok(snapshots)
+}
+
+/// See [`oncekey_store::Store::heartbeat`].
+pub(crate) struct Heartbeat {
+    pub(crate) owner: OwnerId,
+    pub(crate) lease: Duration,
+}
+
+impl Operation for Heartbeat {
+    type Output = Timestamp;
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Timestamp, Error> {
+        let now = transaction.now();
+        let until = now.after(self.lease).as_micros();
+        transaction.write(None, |connection| {
+            let mut upsert = connection.prepare_cached(
+                "INSERT INTO nodes (owner, alive_until) VALUES (?1, ?2) \
+                 ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until",
+            )?;
+            Ok(upsert.execute(params![self.owner.as_bytes(), until])?)
+        })?;
+        Ok(now)
+    }
+}
+
+/// See [`oncekey_store::Store::release_lease`].
+pub(crate) struct ReleaseLease(pub(crate) OwnerId);
+
+impl Operation for ReleaseLease {
+    type Output = ();
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
+        transaction.write(None, |connection| {
+            connection.prepare_cached("DELETE FROM nodes WHERE owner = ?1")?.execute([self.0.as_bytes()])?;
+            Ok(())
+        })
+    }
+}
+
+/// Creates the index for [`count_scope`], which requires a full table scan.
+///
+/// The index is not in the schema because quotas are rare and it costs about a quarter of the
+/// throughput (see the `sqlite_throughput` example). It is never removed automatically, but
+/// `DROP INDEX records_scope` is safe.
+pub(crate) struct CreateScopeIndex;
+
+impl Operation for CreateScopeIndex {
+    type Output = ();
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
+        let index = "CREATE INDEX IF NOT EXISTS records_scope ON records (scope, scope_source, namespace)";
+        transaction.write(None, |connection| Ok(connection.execute_batch(index)?))
+    }
+}
+
+/// See [`oncekey_store::Store::count_scope`].
+pub(crate) fn count_scope(
+    connection: &Connection,
+    namespace: &Namespace,
+    scope: &Scope,
+    limit: u64,
+) -> Result<u64, Error> {
+    let mut select = connection.prepare_cached(
+        "SELECT count(*) FROM (SELECT 1 FROM records INDEXED BY records_scope \
+         WHERE scope = ?1 AND scope_source = ?2 AND namespace = ?3 LIMIT ?4)",
+    )?;
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let parameters = params![scope.value(), scope.source(), namespace.as_str(), limit];
+    let count: i64 = select.query_row(parameters, |row| row.get(0))?;
+    Ok(u64::try_from(count).unwrap_or(0))
+}
+
+/// See [`oncekey_store::Store::add_replays`].
+pub(crate) struct AddReplays(pub(crate) Vec<(RecordId, u32)>);
+
+impl Operation for AddReplays {
+    type Output = ();
+
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
+        transaction.write(None, |connection| {
+            let mut update = connection.prepare_cached("UPDATE records SET replays = replays + ?2 WHERE id = ?1")?;
+            for (id, count) in &self.0 {
+                update.execute(params![id.as_bytes(), count])?;
+            }
+            Ok(())
+        })
+    }
+}

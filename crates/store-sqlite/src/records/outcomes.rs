@@ -1,0 +1,93 @@
+//! Writes outcomes, both for claim owners and for manual resolution.
+
+use oncekey_core::{Event, Record, RecordId, RecordedResponse, State, Timestamp, Token};
+use oncekey_store::change::{self, OutcomeChange};
+use oncekey_store::{Outcome, WriteResult};
+use rusqlite::{Connection, params};
+
+use crate::connection::writer::{Operation, Transaction};
+use crate::error::Error;
+use crate::queue;
+
+/// See [`oncekey_store::Store::record_outcome`].
+pub(crate) struct RecordOutcome {
+    pub(crate) id: RecordId,
+    pub(crate) token: Token,
+    pub(crate) outcome: Outcome,
+}
+
+impl Operation for RecordOutcome {
+    type Output = WriteResult;
+
+    fn record_id(&self) -> Option<RecordId> {
+        Some(self.id)
+    }
+
+    fn size(&self) -> usize {
+        self.outcome.response.as_deref().map_or(0, body_size)
+    }
+
+    fn run(&self, transaction: &mut Transaction<'_>) -> Result<WriteResult, Error> {
+        check_event(self.outcome.event)?;
+        let now = transaction.now();
+        let Some(stored) = transaction.find(self.id)? else { return Ok(WriteResult::Fenced(None)) };
+        let status = self.outcome.response.as_ref().map(|response| response.status.as_u16());
+        match change::on_outcome(&stored.record, self.token, self.outcome.event, status, now) {
+            OutcomeChange::Put(record) => {
+                let response = self.outcome.response.as_deref();
+                transaction
+                    .write(Some(self.id), |connection| write_outcome(connection, stored.seq, &record, response))?;
+                Ok(WriteResult::Written { expires: record.times.expires.unwrap_or(now), now })
+            }
+            OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now }),
+            OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(stored.into_snapshot(now))))),
+        }
+    }
+}
+
+/// Fails unless the event ends a claim.
+pub(crate) fn check_event(event: Event) -> Result<(), Error> {
+    match event {
+        Event::Complete | Event::Fail | Event::MarkUnknown => Ok(()),
+        _ => Err(Error::Rejected("the event is not a valid outcome")),
+    }
+}
+
+pub(crate) fn body_size(response: &RecordedResponse) -> usize {
+    body(response).map_or(0, <[u8]>::len)
+}
+
+pub(crate) fn body(response: &RecordedResponse) -> Option<&[u8]> {
+    response.body.stored_bytes().map(|bytes| &bytes[..])
+}
+
+/// Updates a finished record and replaces its response. Also discards its queued request, unless
+/// the outcome is unknown.
+pub(crate) fn write_outcome(
+    connection: &Connection,
+    seq: i64,
+    record: &Record,
+    response: Option<&RecordedResponse>,
+) -> Result<(), Error> {
+    let mut update = connection.prepare_cached(
+        "UPDATE records SET state = ?2, token = ?3, ended = ?4, expires = ?5, response_status = ?6 WHERE seq = ?1",
+    )?;
+    update.execute(params![
+        seq,
+        record.state.name(),
+        record.token.as_bytes(),
+        record.times.ended.map(Timestamp::as_micros),
+        record.times.expires.map(Timestamp::as_micros),
+        record.response_status,
+    ])?;
+    match response {
+        Some(response) => connection
+            .prepare_cached("INSERT OR REPLACE INTO responses (seq, head, body) VALUES (?1, ?2, ?3)")?
+            .execute(params![seq, response.encode_head(), body(response)])?,
+        None => connection.prepare_cached("DELETE FROM responses WHERE seq = ?1")?.execute([seq])?,
+    };
+    if record.state != State::Unknown {
+        queue::discard_for_row(connection, seq)?;
+    }
+    Ok(())
+}
