@@ -141,22 +141,23 @@ fn memory_store_error() -> GatewayError {
 
 /// Builds the PostgreSQL connection options.
 pub(crate) fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, StoreError> {
-    let mut options = url.options().map_err(misconfigured)?;
-    options.connections = config.connections;
+    let mut options = url.options().map_err(misconfigured)?.with_connections(config.connections);
     for (setting, value) in config.declared.iter().filter(|(setting, _)| !is_redis_setting(setting)) {
-        options.declared.set(setting, value).map_err(misconfigured)?;
+        options = options.with_declared(setting, value).map_err(misconfigured)?;
     }
     Ok(options)
 }
 
 /// Builds the Redis connection options.
 pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, StoreError> {
-    let mut options = url.options().map_err(misconfigured)?;
-    options.connections = config.connections;
-    options.timeout = config.timeout;
-    options.wait_replicas = config.wait_replicas;
+    let mut options = url
+        .options()
+        .map_err(misconfigured)?
+        .with_connections(config.connections)
+        .with_timeout(config.timeout)
+        .with_wait_replicas(config.wait_replicas);
     for (setting, value) in config.declared.iter().filter(|(setting, _)| is_redis_setting(setting)) {
-        options.declared.declare(setting, value).map_err(misconfigured)?;
+        options = options.with_declared(setting, value).map_err(misconfigured)?;
     }
     Ok(options)
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncekey_store::StoreError;
-pub use oncekey_store_redis::{DeclaredSettings, RedisOptions, RedisStore};
+pub use oncekey_store_redis::{DeclarationError, RedisOptions, RedisStore};
 
 /// Opens the store at `url`. Requires a Tokio runtime to drive the connections.
 ///

@@ -31,7 +31,7 @@ const STANDBYS: &str = "SELECT \
 
 /// Server settings declared by the operator, for use when they cannot be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
+pub(crate) struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
 
 /// A declared setting has an unsupported name or value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,13 +42,8 @@ pub struct DeclarationError {
 }
 
 impl DeclaredSettings {
-    /// Declares a setting, replacing any earlier value. Only these are accepted:
-    ///
-    /// - `fsync` and `full_page_writes`: `on` or `off`.
-    /// - `synchronous_commit`: `remote_apply`, `on`, `remote_write`, `local` or `off`.
-    /// - `standbys`, the possible failover targets: `none`, `synchronous` (each commit reaches one
-    ///   before it is acknowledged) or `asynchronous`.
-    pub fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
+    /// Declares a setting, replacing any earlier value.
+    pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
         let known = DECLARABLE.iter().find(|(known, _)| *known == name);
         let declaration =
             known.and_then(|(known, values)| Some((*known, *values.iter().find(|known| **known == value)?)));

@@ -48,7 +48,7 @@ mod store;
 mod transactions;
 
 pub use error::SchemaError;
-pub use guarantee::{DeclarationError, DeclaredSettings};
+pub use guarantee::DeclarationError;
 pub use options::{PostgresOptions, UrlError};
 pub use schema::preflight::{PreflightReport, preflight};
 pub use schema::{MigrationReport, migrate, migration_sql};

@@ -8,7 +8,7 @@ use oncekey_store::Clock;
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
 
-use crate::guarantee::DeclaredSettings;
+use crate::guarantee::{DeclarationError, DeclaredSettings};
 
 /// How the server's certificate is verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,26 +31,27 @@ pub(crate) enum Roots {
 }
 
 /// Connection settings and limits for a [`PostgresStore`](crate::PostgresStore).
+///
+/// ```
+/// use std::time::Duration;
+/// use oncekey_store_postgres::PostgresOptions;
+///
+/// let options = PostgresOptions::from_url("postgres://oncekey:secret@db/orders")?
+///     .with_connections(8)
+///     .with_timeout(Duration::from_secs(5));
+/// assert_eq!(options.redacted_url(), "postgres://db:5432/orders");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone)]
 pub struct PostgresOptions {
     pub(crate) config: Config,
     pub(crate) verify: TlsVerification,
     pub(crate) clock: Option<Arc<dyn Clock>>,
-    /// Number of connections, at least four: one for claims and outcomes, one for outcomes that
-    /// would otherwise be delayed, one for scans, and the rest for lookups. Each connection serves
-    /// many calls concurrently. Default 4.
-    pub connections: u32,
-    /// Maximum number of pending claims and, separately, of pending outcomes. Further calls fail
-    /// immediately with `NotApplied`. Default 8192.
-    pub queue: usize,
-    /// Time limit for one batch or lookup. When it passes, the connection is dropped so that a hung
-    /// server cannot block callers forever. The statement is not cancelled on the server. Default
-    /// 10s.
-    pub timeout: Duration,
-    /// How long a claim or outcome waits for a row lock. Default 1s.
-    pub lock_timeout: Duration,
-    /// Server settings to assume when they cannot be read. Empty by default.
-    pub declared: DeclaredSettings,
+    pub(crate) connections: u32,
+    pub(crate) queue_capacity: usize,
+    pub(crate) timeout: Duration,
+    pub(crate) lock_timeout: Duration,
+    pub(crate) declared: DeclaredSettings,
 }
 
 /// An invalid PostgreSQL URL. The message omits the URL, which may contain a password.
@@ -114,7 +115,7 @@ impl PostgresOptions {
             verify,
             clock: None,
             connections: 4,
-            queue: 8192,
+            queue_capacity: 8192,
             timeout: Duration::from_secs(10),
             lock_timeout: Duration::from_secs(1),
             declared: DeclaredSettings::default(),
@@ -137,6 +138,51 @@ impl PostgresOptions {
             config.keepalives_interval(Duration::from_secs(5));
             config.keepalives_retries(3);
         }
+    }
+
+    /// Sets the number of connections, at least four: one for claims and outcomes, one for outcomes
+    /// that would otherwise be delayed, one for scans, and the rest for lookups. Each connection
+    /// serves many calls concurrently. Defaults to 4.
+    #[must_use]
+    pub fn with_connections(mut self, connections: u32) -> Self {
+        self.connections = connections;
+        self
+    }
+
+    /// Sets the maximum number of pending claims and, separately, of pending outcomes. Further calls
+    /// fail immediately with `NotApplied`. Defaults to 8192.
+    #[must_use]
+    pub fn with_queue_capacity(mut self, capacity: usize) -> Self {
+        self.queue_capacity = capacity;
+        self
+    }
+
+    /// Sets the time limit for one batch or lookup. When it passes, the connection is dropped so that
+    /// a hung server cannot block callers forever. The statement is not cancelled on the server.
+    /// Defaults to 10s.
+    #[must_use]
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sets how long a claim or outcome waits for a row lock. Defaults to 1s.
+    #[must_use]
+    pub fn with_lock_timeout(mut self, timeout: Duration) -> Self {
+        self.lock_timeout = timeout;
+        self
+    }
+
+    /// Declares the value to assume for a server setting that cannot be read. It affects only the
+    /// reported guarantee level. Fails unless the setting and value are among these:
+    ///
+    /// - `fsync` and `full_page_writes`: `on` or `off`.
+    /// - `synchronous_commit`: `remote_apply`, `on`, `remote_write`, `local` or `off`.
+    /// - `standbys`, the possible failover targets: `none`, `synchronous` (each commit reaches one
+    ///   before it is acknowledged) or `asynchronous`.
+    pub fn with_declared(mut self, name: &str, value: &str) -> Result<Self, DeclarationError> {
+        self.declared.set(name, value)?;
+        Ok(self)
     }
 
     /// Uses `clock` instead of the server's clock. For tests only: nodes with separate clocks

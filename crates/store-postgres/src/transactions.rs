@@ -49,18 +49,50 @@ pub enum Isolation {
 }
 
 /// Options for handler transactions.
+///
+/// ```
+/// use oncekey_store_postgres::{Isolation, TransactionOptions};
+///
+/// let options = TransactionOptions::default().with_isolation(Isolation::Serializable);
+/// ```
 #[derive(Clone, Debug)]
 pub struct TransactionOptions {
-    /// The isolation level. Defaults to that of the database.
-    pub isolation: Isolation,
-    /// How long a handler's statement waits for a lock before failing with `55P03`. Default 5s.
-    pub lock_timeout: Duration,
-    /// How long a request waits for a pooled connection before failing with `NotApplied`. Default 5s.
-    pub wait: Duration,
+    isolation: Isolation,
+    lock_timeout: Duration,
+    acquire_timeout: Duration,
+}
+
+impl TransactionOptions {
+    /// Sets the isolation level. Defaults to that of the database.
+    #[must_use]
+    pub fn with_isolation(mut self, isolation: Isolation) -> Self {
+        self.isolation = isolation;
+        self
+    }
+
+    /// Sets how long a handler's statement waits for a lock before failing with `55P03`. Defaults to
+    /// 5s.
+    #[must_use]
+    pub fn with_lock_timeout(mut self, timeout: Duration) -> Self {
+        self.lock_timeout = timeout;
+        self
+    }
+
+    /// Sets how long a request waits for a pooled connection before failing with `NotApplied`.
+    /// Defaults to 5s.
+    #[must_use]
+    pub fn with_acquire_timeout(mut self, timeout: Duration) -> Self {
+        self.acquire_timeout = timeout;
+        self
+    }
 }
 
 impl Default for TransactionOptions {
     fn default() -> Self {
-        Self { isolation: Isolation::Default, lock_timeout: Duration::from_secs(5), wait: Duration::from_secs(5) }
+        Self {
+            isolation: Isolation::Default,
+            lock_timeout: Duration::from_secs(5),
+            acquire_timeout: Duration::from_secs(5),
+        }
     }
 }

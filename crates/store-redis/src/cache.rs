@@ -8,13 +8,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use oncekey_core::{RecordId, Timestamp, Token};
 use oncekey_store::StoreError;
 
 use crate::connection::{Call, Servers};
 use crate::error::Error;
 use crate::options::RedisOptions;
-use crate::records::notifications;
+use crate::records::notifications::{self, CompletionListener};
 use crate::schema::keys;
 use crate::scripts::{CACHE_END, CACHE_GET, CACHE_INVALIDATE, CACHE_PUT, Script};
 
@@ -69,17 +70,24 @@ pub struct CacheLookup {
 /// A Redis cache of another store's records.
 pub struct RecordCache {
     servers: Arc<Servers>,
+    listener: CompletionListener,
 }
 
 impl RecordCache {
-    /// Creates a cache without connecting. Calls are retried until [`RedisOptions::timeout`].
+    /// Creates a cache without connecting. Calls are retried until the [timeout](RedisOptions::with_timeout).
     pub fn new(options: RedisOptions) -> Result<Self, StoreError> {
-        Ok(Self { servers: Arc::new(Servers::new(options)?) })
+        Ok(Self { servers: Arc::new(Servers::new(options)?), listener: CompletionListener::default() })
     }
 
-    /// Returns the underlying servers.
-    pub fn servers(&self) -> &Arc<Servers> {
-        &self.servers
+    /// Returns the connection options.
+    pub fn options(&self) -> &RedisOptions {
+        self.servers.options()
+    }
+
+    /// Resolves when any node calls [`mark_ended`](Self::mark_ended) for one of `ids`. Notifications
+    /// may be lost, late or spurious.
+    pub fn watch_completion(&self, ids: &[RecordId]) -> BoxFuture<'static, ()> {
+        self.listener.watch(&self.servers, ids)
     }
 
     /// Looks up a record.

@@ -28,7 +28,7 @@ const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from
 const COMMAND_CAPACITY: (usize, usize) = (32, 1024);
 
 /// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
-pub struct Servers {
+pub(crate) struct Servers {
     options: RedisOptions,
     connect_options: ConnectOptions,
     sentinels: Vec<Arc<Node>>,
@@ -43,7 +43,7 @@ const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A command and the bucket to route it to.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub(crate) struct Call {
     pub(crate) bucket: u8,
     pub(crate) command: Command,
     pub(crate) wait_for_replicas: bool,
@@ -53,7 +53,7 @@ pub struct Call {
 
 impl Call {
     /// Creates a script call. All `keys` must be in the bucket's slot.
-    pub fn script<const KEYS: usize>(
+    pub(crate) fn script<const KEYS: usize>(
         script: &'static Script,
         bucket: u8,
         keys: [impl AsRef<[u8]>; KEYS],
@@ -71,14 +71,14 @@ impl Call {
     }
 
     /// Creates a call for a read-only or idempotent command on the bucket's keys.
-    pub fn plain(bucket: u8, command: Cmd) -> Self {
+    pub(crate) fn plain(bucket: u8, command: Cmd) -> Self {
         Self { bucket, command: Command::Plain(command), wait_for_replicas: false, at_most_once: false }
     }
 }
 
 impl Servers {
     /// Creates a client without connecting.
-    pub fn new(options: RedisOptions) -> Result<Self, Error> {
+    pub(crate) fn new(options: RedisOptions) -> Result<Self, Error> {
         let connect_options = ConnectOptions::for_masters(&options)?;
         let sentinels = match &options.topology {
             Topology::Sentinel(addresses, _) => {
@@ -99,24 +99,24 @@ impl Servers {
     }
 
     /// Returns the client's options.
-    pub fn options(&self) -> &RedisOptions {
+    pub(crate) fn options(&self) -> &RedisOptions {
         &self.options
     }
 
     /// Returns the store's key names.
-    pub fn keys(&self) -> &Keys {
+    pub(crate) fn keys(&self) -> &Keys {
         &self.options.keys
     }
 
     /// Returns the test clock's time as a script argument. An empty value selects the server's clock.
-    pub fn time_override(&self) -> Vec<u8> {
+    pub(crate) fn time_override(&self) -> Vec<u8> {
         let time = self.options.clock.as_ref().map(|clock| crate::schema::record::encode_time(clock.now()));
         time.unwrap_or_default().into_bytes()
     }
 
     /// Runs a call, retrying transient errors until [`RedisOptions::timeout`]. Writes are also
     /// retried after a lost reply, since the scripts recognize their own earlier attempt.
-    pub async fn run(&self, call: Call) -> Result<Value, Error> {
+    pub(crate) async fn run(&self, call: Call) -> Result<Value, Error> {
         let deadline = Instant::now() + self.options.timeout;
         let mut backoff = BACKOFF.0;
         // After one ambiguous attempt, a later error does not prove that the write was not applied.
@@ -184,12 +184,12 @@ impl Servers {
     }
 
     /// Runs calls concurrently and returns their results in order.
-    pub async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Error>> {
+    pub(crate) async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Error>> {
         join_all(calls.into_iter().map(|call| self.run(call))).await
     }
 
     /// Runs one call per bucket. Fails if any call fails.
-    pub async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
+    pub(crate) async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
         self.run_all((0..BUCKETS).map(call)).await.into_iter().collect()
     }
 

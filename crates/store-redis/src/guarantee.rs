@@ -21,9 +21,9 @@ const DECLARABLE: [(&str, &[&str]); 3] = [
 
 /// Server settings declared by the operator, for servers that do not report them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
+pub(crate) struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
 
-/// An unknown setting or value was passed to [`DeclaredSettings::declare`].
+/// A declared setting has an unsupported name or value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{name} = {value}` is not a valid declaration for Redis")]
 pub struct DeclarationError {
@@ -32,9 +32,8 @@ pub struct DeclarationError {
 }
 
 impl DeclaredSettings {
-    /// Declares `maxmemory_policy` (`noeviction`, `evicting`), `appendonly` (`yes`, `no`) or
-    /// `appendfsync` (`always`, `everysec`, `no`), replacing any earlier value.
-    pub fn declare(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
+    /// Declares a setting, replacing any earlier value.
+    pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
         let known = DECLARABLE.iter().find(|(known, _)| *known == name);
         let setting = known.and_then(|(known, values)| Some((*known, *values.iter().find(|known| **known == value)?)));
         let (name, value) =
@@ -234,7 +233,7 @@ mod tests {
     fn declarations_fill_gaps_but_never_override_weaker_settings() {
         let mut declared = DeclaredSettings::default();
         for (name, value) in SAFE {
-            declared.declare(name, value).expect("valid declaration");
+            declared.set(name, value).expect("valid declaration");
         }
         let assumed = evaluate(&[Settings::default()], &declared, 0);
         assert_eq!(assumed.level, GuaranteeLevel::AtMostOnceUntilFailover);
@@ -242,6 +241,6 @@ mod tests {
         assert_eq!(evaluate(&[Settings::default()], &DeclaredSettings::default(), 0).level, GuaranteeLevel::BestEffort);
         let read = evaluate(&[settings(&[("appendonly", "no")], 0)], &declared, 0);
         assert_eq!(read.level, GuaranteeLevel::BestEffort, "{read:?}");
-        assert!(DeclaredSettings::default().declare("fsync", "on").is_err());
+        assert!(DeclaredSettings::default().set("fsync", "on").is_err());
     }
 }

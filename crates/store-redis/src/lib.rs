@@ -19,9 +19,7 @@
 //! # }
 //! ```
 //!
-//! Lower-level types are public for stores built on this one: [`Servers`] routes scripts to the
-//! server that owns a bucket, [`RawRecord`] decodes a hash into a record, and
-//! [`CompletionListener`] receives completion notifications.
+//! [`RecordCache`] caches another store's records. `oncekey-store-tiered` is built on it.
 //!
 //! # Limitations
 //!
@@ -47,14 +45,9 @@ mod shadow;
 mod store;
 
 pub use cache::{CacheEntry, CacheEntryKind, CacheLookup, RecordCache};
-pub use connection::value::{Fields, Value};
-pub use connection::{Call, Servers};
 pub use error::Error;
-pub use guarantee::{DeclarationError, DeclaredSettings};
-pub use options::{Address, Encryption, RedisOptions, Topology, UrlError};
-pub use records::notifications::CompletionListener;
+pub use guarantee::DeclarationError;
+pub use options::{RedisOptions, UrlError};
 pub use schema::preflight::{PreflightReport, preflight};
-pub use schema::record::RawRecord;
 pub use schema::{MigrationReport, keys, migrate};
-pub use scripts::Script;
 pub use store::RedisStore;

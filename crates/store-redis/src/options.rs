@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use oncekey_store::Clock;
 
-use crate::guarantee::DeclaredSettings;
+use crate::guarantee::{DeclarationError, DeclaredSettings};
 use crate::schema::keys::Keys;
 
 /// A server's host and port.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Address {
+pub(crate) struct Address {
     /// Name or IP address, without brackets.
-    pub host: String,
+    pub(crate) host: String,
     /// TCP port.
-    pub port: u16,
+    pub(crate) port: u16,
 }
 
 impl fmt::Display for Address {
@@ -31,7 +31,7 @@ impl fmt::Display for Address {
 
 /// The layout of a Redis deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Topology {
+pub(crate) enum Topology {
     /// A standalone server.
     Single(Address),
     /// Sentinel addresses and the name of the master.
@@ -42,7 +42,7 @@ pub enum Topology {
 
 /// Transport encryption for connections.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Encryption {
+pub(crate) enum Encryption {
     /// Plain TCP.
     None,
     /// TLS. The certificate must match the host and chain to a root in the given PEM file, or to a
@@ -57,6 +57,16 @@ pub(crate) struct Credentials {
 }
 
 /// Connection options for a Redis store.
+///
+/// ```
+/// use oncekey_store_redis::RedisOptions;
+///
+/// let options = RedisOptions::from_url("rediss://oncekey:secret@cache")?
+///     .with_wait_replicas(1)
+///     .with_declared("maxmemory_policy", "noeviction")?;
+/// assert_eq!(options.location(), "rediss://cache:6379/0");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone)]
 pub struct RedisOptions {
     pub(crate) topology: Topology,
@@ -66,14 +76,10 @@ pub struct RedisOptions {
     pub(crate) database: i64,
     pub(crate) keys: Keys,
     pub(crate) clock: Option<Arc<dyn Clock>>,
-    /// The number of multiplexed connections to each server. Defaults to 2.
-    pub connections: u32,
-    /// How long a call is retried during a failover, slot migration or restart. Defaults to 5s.
-    pub timeout: Duration,
-    /// Replicas that must have acknowledged a claim before it is granted. Default 0.
-    pub wait_replicas: u32,
-    /// Server settings to assume when they cannot be read. Empty by default.
-    pub declared: DeclaredSettings,
+    pub(crate) connections: u32,
+    pub(crate) timeout: Duration,
+    pub(crate) wait_replicas: u32,
+    pub(crate) declared: DeclaredSettings,
 }
 
 /// An invalid Redis URL. The message never includes the URL, which may contain a password.
@@ -174,6 +180,38 @@ impl RedisOptions {
             _ => return invalid("unknown parameter; use tls, tls_ca, prefix, sentinel_user or sentinel_password"),
         }
         Ok(())
+    }
+
+    /// Sets the number of multiplexed connections to each server. Defaults to 2.
+    #[must_use]
+    pub fn with_connections(mut self, connections: u32) -> Self {
+        self.connections = connections;
+        self
+    }
+
+    /// Sets how long a call is retried during a failover, slot migration or restart. Defaults to 5s.
+    #[must_use]
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sets how many replicas must acknowledge a claim before it is granted. Defaults to 0.
+    #[must_use]
+    pub fn with_wait_replicas(mut self, replicas: u32) -> Self {
+        self.wait_replicas = replicas;
+        self
+    }
+
+    /// Declares the value to assume for a server setting that cannot be read. It affects only the
+    /// reported guarantee level. Fails unless the setting and value are among these:
+    ///
+    /// - `maxmemory_policy`: `noeviction` or `evicting`.
+    /// - `appendonly`: `yes` or `no`.
+    /// - `appendfsync`: `always`, `everysec` or `no`.
+    pub fn with_declared(mut self, name: &str, value: &str) -> Result<Self, DeclarationError> {
+        self.declared.set(name, value)?;
+        Ok(self)
     }
 
     /// Uses `clock` instead of the server's clock. For tests only, since all nodes must share one clock.

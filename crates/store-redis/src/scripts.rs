@@ -6,13 +6,13 @@ use redis::Script as Source;
 
 /// A Lua script and its digest.
 #[derive(Debug)]
-pub struct Script {
+pub(crate) struct Script {
     /// The source, sent when the server has not cached the script.
-    pub text: &'static str,
+    pub(crate) text: &'static str,
     /// The SHA-1 of the source, for EVALSHA.
-    pub digest: LazyLock<String>,
+    pub(crate) digest: LazyLock<String>,
     /// Whether the script writes, in which case a lost reply makes its effect unknown.
-    pub writes: bool,
+    pub(crate) writes: bool,
 }
 
 macro_rules! script {

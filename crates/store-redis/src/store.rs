@@ -49,11 +49,6 @@ impl RedisStore {
     pub async fn withdraw(&self, id: RecordId, token: Token) -> Result<(), StoreError> {
         Ok(claims::withdraw(&self.servers, id, token).await?)
     }
-
-    /// Returns the underlying servers.
-    pub fn servers(&self) -> &Arc<Servers> {
-        &self.servers
-    }
 }
 
 impl std::fmt::Debug for RedisStore {

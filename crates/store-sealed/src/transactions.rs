@@ -14,6 +14,16 @@ use crate::store::{PlaintextPolicy, RecordCipher, not_applied};
 
 /// Encrypts records written in transactions. Use it with an
 /// [`EncryptedStore`](crate::EncryptedStore) that has the same keys.
+///
+/// ```
+/// # use std::sync::Arc;
+/// use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
+///
+/// # fn wrap(sqlite: Arc<oncekey_store_sqlite::SqliteStore>, keys: Arc<Keys>) {
+/// let store = EncryptedStore::new(sqlite.clone(), keys.clone(), PlaintextPolicy::Reject);
+/// let transactions = EncryptedTransactions::new(sqlite, keys, PlaintextPolicy::Reject);
+/// # }
+/// ```
 pub struct EncryptedTransactions {
     inner: Arc<dyn TransactionalStore>,
     cipher: RecordCipher,

@@ -20,7 +20,7 @@ async fn main() {
     let directory = tempfile::tempdir_in(directory).expect("create temporary directory");
     let mut options = SqliteOptions::new(directory.path().join("throughput.db"));
     if let Some(pages) = argument(2) {
-        options.checkpoint_pages = pages.parse().expect("a number of pages");
+        options = options.with_checkpoint_pages(pages.parse().expect("a number of pages"));
     }
     migrate(&options).expect("create database");
     let store = Arc::new(SqliteStore::open(options, Arc::new(SystemClock)).expect("open database"));

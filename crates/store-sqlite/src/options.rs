@@ -4,31 +4,27 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The location and limits of an SQLite store.
+///
+/// ```
+/// use std::time::Duration;
+/// use oncekey_store_sqlite::SqliteOptions;
+///
+/// let options = SqliteOptions::new("oncekey.db").with_busy_timeout(Duration::from_secs(10));
+/// ```
 #[derive(Clone, Debug)]
 pub struct SqliteOptions {
-    /// The database file. Its directory must be writable for the `-wal` and `-shm` files.
-    pub path: PathBuf,
-    /// How long a batch waits for another process's write lock before it fails with `NotApplied`.
-    /// Defaults to 5s.
-    pub busy_timeout: Duration,
-    /// The maximum number of operations waiting for the writer. Further calls fail immediately with
-    /// `NotApplied`. Defaults to 8192.
-    pub queue_capacity: usize,
-    /// The write-ahead log size, in pages, that triggers a checkpoint. Defaults to 8000 (32 MiB).
-    ///
-    /// A lower value keeps the log small. A higher value copies frequently changed pages, such as
-    /// those of the ID index, less often.
-    pub checkpoint_pages: u32,
-    /// How long an [`SqliteTransaction`](crate::SqliteTransaction) closure may occupy the shared
-    /// writer. After this time its statement is interrupted and the batch accepts no more closures.
-    /// Defaults to 1s.
-    pub work_timeout: Duration,
+    pub(crate) path: PathBuf,
+    pub(crate) busy_timeout: Duration,
+    pub(crate) queue_capacity: usize,
+    pub(crate) checkpoint_pages: u32,
+    pub(crate) work_timeout: Duration,
     /// Limits the database size, so that tests can fill it.
     pub(crate) max_pages: Option<u32>,
 }
 
 impl SqliteOptions {
-    /// Returns the default options for the database at `path`.
+    /// Returns the default options for the database at `path`. Its directory must be writable for
+    /// the `-wal` and `-shm` files.
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self {
             path: path.into(),
@@ -38,5 +34,41 @@ impl SqliteOptions {
             work_timeout: Duration::from_secs(1),
             max_pages: None,
         }
+    }
+
+    /// Sets how long a batch waits for another process's write lock before it fails with
+    /// `NotApplied`. Defaults to 5s.
+    #[must_use]
+    pub fn with_busy_timeout(mut self, timeout: Duration) -> Self {
+        self.busy_timeout = timeout;
+        self
+    }
+
+    /// Sets the maximum number of operations waiting for the writer. Further calls fail immediately
+    /// with `NotApplied`. Defaults to 8192.
+    #[must_use]
+    pub fn with_queue_capacity(mut self, capacity: usize) -> Self {
+        self.queue_capacity = capacity;
+        self
+    }
+
+    /// Sets the write-ahead log size, in pages, that triggers a checkpoint. Defaults to 8000 (32
+    /// MiB).
+    ///
+    /// A lower value keeps the log small. A higher value copies frequently changed pages, such as
+    /// those of the ID index, less often.
+    #[must_use]
+    pub fn with_checkpoint_pages(mut self, pages: u32) -> Self {
+        self.checkpoint_pages = pages;
+        self
+    }
+
+    /// Sets how long an [`SqliteTransaction`](crate::SqliteTransaction) closure may occupy the shared
+    /// writer. After this time its statement is interrupted and the batch accepts no more closures.
+    /// Defaults to 1s.
+    #[must_use]
+    pub fn with_work_timeout(mut self, timeout: Duration) -> Self {
+        self.work_timeout = timeout;
+        self
     }
 }

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use oncekey_core::{RecordId, Timestamp, Token};
 use oncekey_store::{RecordSnapshot, StoreError};
 use oncekey_store_redis::keys::{BUCKETS, bucket};
-use oncekey_store_redis::{CacheLookup, CompletionListener, Error, RecordCache, RedisOptions};
+use oncekey_store_redis::{CacheLookup, Error, RecordCache, RedisOptions};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -15,12 +15,33 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::entry;
 
 /// Timeouts for the cache tier.
+///
+/// ```
+/// use std::time::Duration;
+/// use oncekey_store_tiered::Timeouts;
+///
+/// let timeouts = Timeouts::default().with_request(Duration::from_millis(20));
+/// ```
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
-    /// How long a request waits for Redis before continuing without it. Default 50ms.
-    pub request: Duration,
-    /// The timeout for background calls and admin actions. Default 1s.
-    pub background: Duration,
+    request: Duration,
+    background: Duration,
+}
+
+impl Timeouts {
+    /// Sets how long a request waits for Redis before continuing without it. Defaults to 50ms.
+    #[must_use]
+    pub fn with_request(mut self, timeout: Duration) -> Self {
+        self.request = timeout;
+        self
+    }
+
+    /// Sets the timeout for background calls and admin actions. Defaults to 1s.
+    #[must_use]
+    pub fn with_background(mut self, timeout: Duration) -> Self {
+        self.background = timeout;
+        self
+    }
 }
 
 impl Default for Timeouts {
@@ -44,12 +65,11 @@ pub(crate) struct CacheTier {
     /// One per bucket in a cluster, where servers fail independently. Otherwise just one.
     breakers: Arc<[CircuitBreaker]>,
     tasks: Mutex<JoinSet<()>>,
-    completions: CompletionListener,
 }
 
 impl CacheTier {
-    pub(crate) fn new(mut options: RedisOptions, timeouts: Timeouts) -> Result<Self, StoreError> {
-        options.timeout = timeouts.background;
+    pub(crate) fn new(options: RedisOptions, timeouts: Timeouts) -> Result<Self, StoreError> {
+        let options = options.with_timeout(timeouts.background);
         let count = if options.is_cluster() { BUCKETS } else { 1 };
         let breakers = (0..count).map(|_| CircuitBreaker::default()).collect();
         Ok(Self {
@@ -57,12 +77,11 @@ impl CacheTier {
             timeout: timeouts.request,
             breakers,
             tasks: Mutex::default(),
-            completions: CompletionListener::default(),
         })
     }
 
     pub(crate) fn redacted_url(&self) -> String {
-        self.cache.servers().options().location()
+        self.cache.options().location()
     }
 
     /// Looks up a record. Returns `None` if Redis is unavailable.
@@ -91,7 +110,7 @@ impl CacheTier {
 
     /// Resolves when a completion notification arrives for one of `ids`.
     pub(crate) fn watch_completion(&self, ids: &[RecordId]) -> BoxFuture<'static, ()> {
-        self.completions.watch(self.cache.servers(), ids)
+        self.cache.watch_completion(ids)
     }
 
     /// Deletes entries and briefly blocks new ones. Returns the IDs that Redis acknowledged.

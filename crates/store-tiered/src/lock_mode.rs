@@ -35,6 +35,17 @@ const MAX_RETRIES: u32 = 240;
 ///
 /// If the two disagree, the recorded outcome wins. Losing Redis data can cause duplicate
 /// executions, so do not use this store for payments. It has no operation queue.
+///
+/// ```
+/// # use std::sync::Arc;
+/// use oncekey_store::StoreHandle;
+/// use oncekey_store_tiered::LockModeStore;
+///
+/// # fn open(postgres: oncekey_store_postgres::PostgresStore, redis: oncekey_store_redis::RedisStore) {
+/// let store = StoreHandle::from(LockModeStore::new(Arc::new(postgres), Arc::new(redis)));
+/// assert!(store.queue().is_err());
+/// # }
+/// ```
 pub struct LockModeStore {
     durable: Arc<dyn StoreAdmin>,
     shadow_stats: Arc<dyn ShadowStats>,

@@ -126,8 +126,10 @@ fn declared_values_reach_the_matching_store() {
             let config = load_isolated(&format!("declare.{name} = '{word}'"), Environment::default()).config;
             let value = config.store.declared[name];
             assert_eq!(value, word);
-            let postgres = oncekey_store_postgres::DeclaredSettings::default().set(name, value);
-            let redis = oncekey_store_redis::DeclaredSettings::default().declare(name, value);
+            let postgres = oncekey_store_postgres::PostgresOptions::from_url("postgres://host")
+                .unwrap()
+                .with_declared(name, value);
+            let redis = oncekey_store_redis::RedisOptions::from_url("redis://host").unwrap().with_declared(name, value);
             assert_eq!(postgres.is_ok(), !is_redis_setting(name), "{name} = {value}");
             assert_eq!(redis.is_ok(), is_redis_setting(name), "{name} = {value}");
         }

@@ -86,7 +86,7 @@ pub(crate) struct Writer<W: BatchWrite> {
 impl<W: BatchWrite> Writer<W> {
     /// Starts a writer. Must be called within a Tokio runtime.
     pub(crate) fn start(server: &Arc<Server>) -> Self {
-        let capacity = server.options().queue.max(1);
+        let capacity = server.options().queue_capacity.max(1);
         let ((normal, normal_rx), (urgent, urgent_rx), (overflow, overflow_rx)) =
             (mpsc::channel(capacity), mpsc::channel(capacity), mpsc::channel(capacity));
         let unconfirmed = Arc::default();

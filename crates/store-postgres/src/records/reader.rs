@@ -25,7 +25,7 @@ pub(crate) struct Reader(mpsc::Sender<Job>);
 impl Reader {
     /// Starts a reader on a possibly shared session. Must be called within a Tokio runtime.
     pub(crate) fn start(session: Arc<Session>) -> Self {
-        let (sender, queue) = mpsc::channel(session.server().options().queue.max(1));
+        let (sender, queue) = mpsc::channel(session.server().options().queue_capacity.max(1));
         let tasks = session.server().tasks().clone();
         tasks.spawn(run(session, queue));
         Self(sender)

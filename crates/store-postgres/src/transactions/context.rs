@@ -65,7 +65,7 @@ impl TransactionContext {
             .and_then(|row| row.try_get(0).ok())
             .ok_or(PgError::Other("marker insert returned no rows"))
             .map_err(PgError::not_applied)?;
-        let result = timeout(self.options.wait + self.timeout(), pool.query_text(format!(
+        let result = timeout(self.options.acquire_timeout + self.timeout(), pool.query_text(format!(
             "SELECT EXISTS (SELECT FROM idempotency_nodes WHERE owner = decode('{marker}', 'hex'))::text, \
                  (has_table_privilege('idempotency_keys', 'SELECT') AND has_table_privilege('idempotency_keys', 'INSERT') \
                      AND has_table_privilege('idempotency_keys', 'UPDATE') \
@@ -111,16 +111,17 @@ impl TransactionContext {
         let mut last_error = TransactionError::NoConnection("the pooled connections are broken".to_owned());
         for _ in 0..MAX_ATTEMPTS {
             let script = Script::new(&claim, &self.options, self.now());
-            let (connection, rows) = match timeout(self.options.wait + self.timeout(), pool.begin(&script)).await {
-                Ok(Ok(started)) => started,
-                // An idle connection may have broken long ago. Nothing was committed, so retry.
-                Ok(Err(error @ TransactionError::ConnectionLost(_))) => {
-                    last_error = error;
-                    continue;
-                }
-                Ok(Err(error)) => return Err(error.not_applied()),
-                Err(_) => return Err(TransactionError::Timeout.not_applied()),
-            };
+            let (connection, rows) =
+                match timeout(self.options.acquire_timeout + self.timeout(), pool.begin(&script)).await {
+                    Ok(Ok(started)) => started,
+                    // An idle connection may have broken long ago. Nothing was committed, so retry.
+                    Ok(Err(error @ TransactionError::ConnectionLost(_))) => {
+                        last_error = error;
+                        continue;
+                    }
+                    Ok(Err(error)) => return Err(error.not_applied()),
+                    Err(_) => return Err(TransactionError::Timeout.not_applied()),
+                };
             let lock = LockResult::parse(&rows).map_err(TransactionError::not_applied)?;
             if !lock.locked {
                 self.roll_back(connection).await;

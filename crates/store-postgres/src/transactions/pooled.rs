@@ -30,6 +30,16 @@ const RESET: &str = "\
     DISCARD TEMP; DISCARD SEQUENCES";
 
 /// Transactions on tokio-postgres. Handlers get a [`PgTransaction`](crate::PgTransaction).
+///
+/// ```
+/// use oncekey_store_postgres::{PgTransactions, TransactionOptions};
+///
+/// # async fn run(store: oncekey_store_postgres::PostgresStore)
+/// # -> Result<(), Box<dyn std::error::Error>> {
+/// let transactions = PgTransactions::open(&store, 16, TransactionOptions::default()).await?;
+/// # Ok(())
+/// # }
+/// ```
 pub struct PgTransactions {
     context: Arc<TransactionContext>,
     pool: ClientPool,
@@ -138,7 +148,7 @@ impl ClientPool {
     }
 
     async fn get(&self) -> Result<PooledClient, TransactionError> {
-        match timeout(self.options.wait, self.pool.get()).await {
+        match timeout(self.options.acquire_timeout, self.pool.get()).await {
             Ok(Ok(object)) => {
                 Ok(PooledClient { object: Some(object), insert: None, use_prepared: Arc::clone(&self.use_prepared) })
             }

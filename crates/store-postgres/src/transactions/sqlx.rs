@@ -17,6 +17,16 @@ use super::sqlx_handle::BorrowedTransaction;
 use crate::store::PostgresStore;
 
 /// Transactions on sqlx. Handlers get a [`SqlxTransaction`](crate::SqlxTransaction).
+///
+/// ```
+/// use oncekey_store_postgres::{SqlxTransactions, TransactionOptions};
+///
+/// # async fn run(store: oncekey_store_postgres::PostgresStore, pool: sqlx::PgPool)
+/// # -> Result<(), Box<dyn std::error::Error>> {
+/// let transactions = SqlxTransactions::with_pool(&store, pool, TransactionOptions::default()).await?;
+/// # Ok(())
+/// # }
+/// ```
 pub struct SqlxTransactions {
     context: Arc<TransactionContext>,
     pool: SqlxPool,
@@ -53,7 +63,7 @@ impl Pool for SqlxPool {
 
     async fn begin(&self, script: &Script) -> Result<(PooledTransaction, Rows), TransactionError> {
         let begin = self.pool.begin_with(AssertSqlSafe(script.begin.clone()));
-        let mut transaction = match timeout(self.options.wait, begin).await {
+        let mut transaction = match timeout(self.options.acquire_timeout, begin).await {
             Ok(Ok(transaction)) => transaction,
             Ok(Err(::sqlx::Error::PoolTimedOut)) | Err(_) => {
                 return Err(TransactionError::NoConnection("timed out waiting for the pool".to_owned()));

@@ -32,6 +32,24 @@ pub use error::PgStepsError;
 ///
 /// Intended for routes with `OnUnknown::Retry`, whose handlers run again after a crash. Put it in
 /// the axum state to use the [`PgSteps`] extractor, or call [`PgRecoveryPoints::steps_for`].
+///
+/// ```
+/// use oncekey_store_postgres::{PgRecoveryPoints, TransactionOptions};
+///
+/// # async fn run(store: oncekey_store_postgres::PostgresStore, fence: oncekey_store::Fence)
+/// # -> Result<(), Box<dyn std::error::Error>> {
+/// # async fn charge_card(_key: String) -> String { String::new() }
+/// let points = PgRecoveryPoints::open(&store, 4, TransactionOptions::default()).await?;
+///
+/// // In a handler or job:
+/// let steps = points.steps(fence);
+/// if steps.saved::<String>("charge").await?.is_none() {
+///     let charge_id = charge_card(steps.key("charge")).await;
+///     steps.save("charge", &charge_id).await?;
+/// }
+/// # Ok(())
+/// # }
+/// ```
 #[derive(Clone)]
 pub struct PgRecoveryPoints(Arc<Shared>);
 
@@ -64,7 +82,7 @@ impl PgRecoveryPoints {
         let context = TransactionContext::new(store, options.clone(), &pool).await?;
         let sql = "SELECT (has_table_privilege('idempotency_steps', 'SELECT') \
                            AND has_table_privilege('idempotency_steps', 'INSERT'))::text";
-        let result = timeout(options.wait + context.timeout(), pool.query_text(sql.to_owned())).await;
+        let result = timeout(options.acquire_timeout + context.timeout(), pool.query_text(sql.to_owned())).await;
         let rows = result.unwrap_or(Err(TransactionError::Timeout)).map_err(TransactionError::not_applied)?;
         if rows != [[Some("true".to_owned())]] {
             let error = TransactionError::Misconfigured("the pool's role needs SELECT and INSERT on idempotency_steps");
@@ -232,7 +250,8 @@ impl Shared {
     ) -> Result<Vec<tokio_postgres::Row>, TransactionError> {
         let mut last_error = TransactionError::Unexpected;
         for _ in 0..MAX_ATTEMPTS {
-            let result = timeout(self.options.wait + self.context.timeout(), self.pool.query(sql, params)).await;
+            let result =
+                timeout(self.options.acquire_timeout + self.context.timeout(), self.pool.query(sql, params)).await;
             match result.unwrap_or(Err(TransactionError::Timeout)) {
                 Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,
                 result => return result,
@@ -245,7 +264,8 @@ impl Shared {
         let sql = format!("{}; {}", protocol::begin(&self.options, statements::IDLE_TIMEOUT), *SETUP);
         let mut last_error = TransactionError::Unexpected;
         for _ in 0..MAX_ATTEMPTS {
-            let result = timeout(self.options.wait + self.context.timeout(), self.pool.acquire_with(&sql)).await;
+            let result =
+                timeout(self.options.acquire_timeout + self.context.timeout(), self.pool.acquire_with(&sql)).await;
             match result.unwrap_or(Err(TransactionError::Timeout)) {
                 Ok((connection, _)) => return Ok(connection),
                 Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,

@@ -18,9 +18,10 @@ const LOCK_WAITERS: &str = "SELECT count(*) FROM pg_locks WHERE NOT granted AND 
                      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
 
 async fn open_via_proxy(proxy: &FaultProxy, database: &str, time_limit: Duration) -> PostgresStore {
-    let mut options = options(&PostgresServer::url_at(proxy.address(), database)).with_clock(clock());
-    options.timeout = time_limit;
-    options.lock_timeout = options.lock_timeout.max(time_limit / 2);
+    let options = options(&PostgresServer::url_at(proxy.address(), database))
+        .with_clock(clock())
+        .with_timeout(time_limit)
+        .with_lock_timeout(Duration::from_secs(1).max(time_limit / 2));
     PostgresStore::open(options).await.expect("opens")
 }
 

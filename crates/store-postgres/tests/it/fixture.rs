@@ -41,9 +41,10 @@ pub(crate) async fn open(url: &str, clock: Arc<dyn Clock>) -> PostgresStore {
 }
 
 pub(crate) async fn open_with_lock_timeout(url: &str, clock: Arc<dyn Clock>, lock_timeout: Duration) -> PostgresStore {
-    let mut options = options(url).with_clock(clock);
-    options.lock_timeout = lock_timeout;
-    options.timeout += lock_timeout;
+    let options = options(url)
+        .with_clock(clock)
+        .with_lock_timeout(lock_timeout)
+        .with_timeout(lock_timeout + Duration::from_secs(10));
     PostgresStore::open(options).await.expect("the store opens")
 }
 

@@ -64,8 +64,7 @@ impl Harness {
     async fn start() -> Self {
         let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
         let database = migrated(&server).await;
-        let mut options = options(&server.url(&database)).with_clock(clock());
-        options.timeout = Duration::from_secs(2);
+        let options = options(&server.url(&database)).with_clock(clock()).with_timeout(Duration::from_secs(2));
         let store = PostgresStore::open(options).await.expect("opens");
         Self { server, database, store }
     }

@@ -1,6 +1,7 @@
 //! Transactional mode with both drivers, on the oldest and newest supported releases and through PgBouncer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use deadpool_postgres::{Manager, Pool};
 use http::Extensions;
@@ -188,7 +189,7 @@ async fn transactions(
             // Required by PgBouncer in transaction mode.
             let connect: PgConnectOptions = url.parse().expect("a URL");
             let connect = connect.statement_cache_capacity(0).extra_float_digits(None);
-            let pool = PgPoolOptions::new().max_connections(size).acquire_timeout(options.wait);
+            let pool = PgPoolOptions::new().max_connections(size).acquire_timeout(Duration::from_mins(1));
             let pool = pool.connect_lazy_with(connect);
             Arc::new(SqlxTransactions::with_pool(store, pool, options).await?)
         }

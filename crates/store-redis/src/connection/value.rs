@@ -7,7 +7,7 @@ use crate::error::Error;
 
 /// A simplified Redis reply. Accessors return [`Error::UnexpectedReply`] on a type mismatch.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Value {
+pub(crate) enum Value {
     /// Nil.
     Nil,
     /// A binary string.
@@ -33,12 +33,12 @@ impl Value {
     }
 
     /// Returns `true` if the value is a string equal to `bytes`.
-    pub fn is(&self, bytes: &[u8]) -> bool {
+    pub(crate) fn is(&self, bytes: &[u8]) -> bool {
         matches!(self, Self::Bytes(actual) if actual == bytes)
     }
 
     /// Returns the bytes of a string.
-    pub fn bytes(self) -> Result<Vec<u8>, Error> {
+    pub(crate) fn bytes(self) -> Result<Vec<u8>, Error> {
         match self {
             Self::Bytes(bytes) => Ok(bytes),
             _ => Err(Error::UnexpectedReply),
@@ -46,7 +46,7 @@ impl Value {
     }
 
     /// Returns a string as UTF-8.
-    pub fn text(&self) -> Result<&str, Error> {
+    pub(crate) fn text(&self) -> Result<&str, Error> {
         match self {
             Self::Bytes(bytes) => std::str::from_utf8(bytes).map_err(|_| Error::UnexpectedReply),
             _ => Err(Error::UnexpectedReply),
@@ -54,7 +54,7 @@ impl Value {
     }
 
     /// Returns an integer, parsing it from a string if necessary.
-    pub fn number(&self) -> Result<i64, Error> {
+    pub(crate) fn number(&self) -> Result<i64, Error> {
         match self {
             Self::Number(number) => Ok(*number),
             _ => self.text()?.parse().map_err(|_| Error::UnexpectedReply),
@@ -70,24 +70,24 @@ impl Value {
     }
 
     /// Returns an integer, clamping negative values to zero.
-    pub fn count(&self) -> Result<u64, Error> {
+    pub(crate) fn count(&self) -> Result<u64, Error> {
         Ok(u64::try_from(self.number()?).unwrap_or(0))
     }
 
     /// Parses a timestamp in microseconds.
-    pub fn time(&self) -> Result<Timestamp, Error> {
+    pub(crate) fn time(&self) -> Result<Timestamp, Error> {
         self.number().map(Timestamp::from_micros)
     }
 
     /// Parses a timestamp from a sorted set score. Scores are exact until the year 2255.
-    pub fn score(&self) -> Result<Timestamp, Error> {
+    pub(crate) fn score(&self) -> Result<Timestamp, Error> {
         let score: f64 = self.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
         #[expect(clippy::cast_possible_truncation, reason = "scores are whole microseconds and the cast saturates")]
         Ok(Timestamp::from_micros(score as i64))
     }
 
     /// Returns the elements of an array.
-    pub fn into_vec(self) -> Result<Vec<Self>, Error> {
+    pub(crate) fn into_vec(self) -> Result<Vec<Self>, Error> {
         match self {
             Self::Array(values) => Ok(values),
             _ => Err(Error::UnexpectedReply),
@@ -95,12 +95,12 @@ impl Value {
     }
 
     /// Returns the elements of an array of length `N`.
-    pub fn into_array<const N: usize>(self) -> Result<[Self; N], Error> {
+    pub(crate) fn into_array<const N: usize>(self) -> Result<[Self; N], Error> {
         self.into_vec()?.try_into().map_err(|_| Error::UnexpectedReply)
     }
 
     /// Splits an array into field-value or member-score pairs.
-    pub fn pairs(self) -> Result<Vec<(Vec<u8>, Self)>, Error> {
+    pub(crate) fn pairs(self) -> Result<Vec<(Vec<u8>, Self)>, Error> {
         let mut pairs = Vec::new();
         let mut values = self.into_vec()?.into_iter();
         while let Some(first) = values.next() {
@@ -112,20 +112,20 @@ impl Value {
 
 /// The fields of a hash. There are so few that a linear search is fastest.
 #[derive(Debug, Default)]
-pub struct Fields {
+pub(crate) struct Fields {
     values: Vec<(Vec<u8>, Vec<u8>)>,
     is_complete: bool,
 }
 
 impl Fields {
     /// Parses an HGETALL reply.
-    pub fn from_hgetall(value: Value) -> Result<Self, Error> {
+    pub(crate) fn from_hgetall(value: Value) -> Result<Self, Error> {
         let pairs = value.pairs()?.into_iter().map(|(name, value)| Ok((name, value.bytes()?)));
         Ok(Self { values: pairs.collect::<Result<_, Error>>()?, is_complete: true })
     }
 
     /// Parses an HMGET reply for the fields `names`.
-    pub fn from_hmget(names: &[&str], value: Value) -> Result<Self, Error> {
+    pub(crate) fn from_hmget(names: &[&str], value: Value) -> Result<Self, Error> {
         let pairs = names.iter().zip(value.into_vec()?).filter_map(|(name, value)| match value {
             Value::Bytes(bytes) => Some((name.as_bytes().to_vec(), bytes)),
             _ => None,
@@ -134,18 +134,18 @@ impl Fields {
     }
 
     /// Returns the value of a field.
-    pub fn get(&self, name: &str) -> Option<&[u8]> {
+    pub(crate) fn get(&self, name: &str) -> Option<&[u8]> {
         self.values.iter().find(|(actual, _)| actual == name.as_bytes()).map(|(_, value)| value.as_slice())
     }
 
     /// Removes a field and returns its value.
-    pub fn take(&mut self, name: &str) -> Option<Vec<u8>> {
+    pub(crate) fn take(&mut self, name: &str) -> Option<Vec<u8>> {
         let index = self.values.iter().position(|(actual, _)| actual == name.as_bytes())?;
         Some(self.values.swap_remove(index).1)
     }
 
     /// Returns `true` if the whole hash was read, including any response.
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.is_complete
     }
 }

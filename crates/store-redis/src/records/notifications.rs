@@ -32,7 +32,7 @@ pub(crate) fn script_arguments(keys: &Keys, id: RecordId) -> [Vec<u8>; 2] {
 }
 
 /// Receives completion notifications. It holds a connection only while there are waiters.
-pub struct CompletionListener {
+pub(crate) struct CompletionListener {
     completions: broadcast::Sender<RecordId>,
     task: Mutex<JoinSet<()>>,
 }
@@ -45,7 +45,7 @@ impl Default for CompletionListener {
 
 impl CompletionListener {
     /// Resolves when a notification arrives for one of `ids`, or when notifications were dropped.
-    pub fn watch(&self, servers: &Arc<Servers>, ids: &[RecordId]) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    pub(crate) fn watch(&self, servers: &Arc<Servers>, ids: &[RecordId]) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let (mut completions, ids) = (self.completions.subscribe(), ids.to_vec());
         {
             let mut task = self.task.lock();

@@ -106,23 +106,23 @@ pub(crate) fn encode_time(at: Timestamp) -> String {
 }
 
 /// An undecoded record returned by a script.
-pub struct RawRecord {
+pub(crate) struct RawRecord {
     /// The hash fields.
-    pub fields: Fields,
+    pub(crate) fields: Fields,
     /// Whether the owner's lease was valid.
-    pub owner_alive: bool,
+    pub(crate) owner_alive: bool,
     /// The server time of the read.
-    pub now: Timestamp,
+    pub(crate) now: Timestamp,
 }
 
 impl RawRecord {
     /// Creates a raw record from a script's `{time, alive, fields}` reply.
-    pub fn new(now: &Value, alive: &Value, fields: Fields) -> Result<Self, Error> {
+    pub(crate) fn new(now: &Value, alive: &Value, fields: Fields) -> Result<Self, Error> {
         Ok(Self { fields, owner_alive: alive.is(b"1"), now: now.time()? })
     }
 
     /// Decodes the record, including its response if the whole hash was read.
-    pub fn decode(self, id: RecordId) -> Result<RecordSnapshot, Error> {
+    pub(crate) fn decode(self, id: RecordId) -> Result<RecordSnapshot, Error> {
         let mut decoder = Decoder { id, fields: self.fields };
         let record = decoder.record()?;
         let response = decoder.response(record.response_status)?;

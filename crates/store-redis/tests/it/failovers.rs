@@ -122,9 +122,10 @@ async fn run_cluster_failover(release: RedisRelease, on_error: OnClaimError) -> 
     let cluster = spawn_blocking(move || RedisCluster::start(release, "")).await.expect("join task");
     let cluster = Arc::new(cluster.expect("start cluster"));
     let prefix = key_prefix();
-    let mut options = options(&cluster.url()).with_prefix(&prefix);
-    options.wait_replicas = 1;
-    options.timeout = Duration::from_millis(if on_error == OnClaimError::AssumeGranted { 200 } else { 3000 });
+    let options = options(&cluster.url())
+        .with_prefix(&prefix)
+        .with_wait_replicas(1)
+        .with_timeout(Duration::from_millis(if on_error == OnClaimError::AssumeGranted { 200 } else { 3000 }));
     let workload = Workload::start(&open(options).await, on_error);
     workload.wait_for_operations(200).await;
 
@@ -177,8 +178,7 @@ async fn control_assuming_claim_granted_executes_twice() {
 async fn sentinel_failover_preserves_replicated_claims() {
     let sentinels = spawn_blocking(|| RedisSentinels::start(RedisRelease::Redis7, 2, "")).await.expect("join task");
     let sentinels = Arc::new(sentinels.expect("sentinels start"));
-    let mut options = options(&sentinels.url()).with_prefix(&key_prefix());
-    options.wait_replicas = 1;
+    let options = options(&sentinels.url()).with_prefix(&key_prefix()).with_wait_replicas(1);
     let store = open(options).await;
     let workload = Workload::start(&store, OnClaimError::Retry);
     workload.wait_for_operations(200).await;

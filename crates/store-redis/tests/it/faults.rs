@@ -69,8 +69,11 @@ async fn flushed_scripts_are_reloaded() {
     let server = server("").await;
     let mut options = options(&server.url()).with_prefix(&key_prefix());
     for wait_replicas in [0, 1] {
-        options.wait_replicas = wait_replicas;
-        options.timeout = Duration::from_secs(if wait_replicas == 0 { 60 } else { 3 });
+        options = options.with_wait_replicas(wait_replicas).with_timeout(Duration::from_secs(if wait_replicas == 0 {
+            60
+        } else {
+            3
+        }));
         let store = open(options.clone()).await;
         for key in ["a", "b"] {
             server.command(&["SCRIPT", "FLUSH"]).expect("flushed");
@@ -90,8 +93,7 @@ async fn flushed_scripts_are_reloaded() {
 #[tokio::test]
 async fn demoted_server_rejects_claims_until_promoted() {
     let (server, other) = (server("").await, server("").await);
-    let mut options = options(&server.url()).with_prefix(&key_prefix());
-    options.timeout = Duration::from_secs(2);
+    let mut options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_secs(2));
     let store = open(options.clone()).await;
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     server.command(&["REPLICAOF", "127.0.0.1", &other.address().port().to_string()]).expect("demoted");
@@ -100,7 +102,7 @@ async fn demoted_server_rejects_claims_until_promoted() {
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
     let opened = RedisStore::open(options.clone()).await;
     assert!(matches!(opened, Err(StoreError::NotApplied(_))), "opening a replica should fail: {opened:?}");
-    options.timeout = Duration::from_secs(30);
+    options = options.with_timeout(Duration::from_secs(30));
     let retrying = {
         // The store reconnects until the server is a master again.
         let claim = claim.clone();
@@ -118,8 +120,7 @@ async fn claim_waits_for_loading_server() {
     let server =
         server("appendonly yes\nappendfsync no\nkey-load-delay 20000\nloading-process-events-interval-bytes 1024")
             .await;
-    let mut options = options(&server.url()).with_prefix(&key_prefix());
-    options.timeout = Duration::from_mins(1);
+    let options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_mins(1));
     let store = open(options).await;
     let persisted = samples::claim(&samples::identity("acc-1", "kept"), samples::owner());
     granted(&store.claim(persisted.clone()).await);

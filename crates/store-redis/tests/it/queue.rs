@@ -131,13 +131,12 @@ async fn full_server_rejects_enqueue_but_drains_queue() {
 #[tokio::test]
 async fn enqueue_requires_replica_acknowledgement() {
     let server = server("").await;
-    let mut options = options(&server.url()).with_prefix(&key_prefix());
-    options.wait_replicas = 1;
-    options.timeout = Duration::from_secs(2);
+    let mut options =
+        options(&server.url()).with_prefix(&key_prefix()).with_wait_replicas(1).with_timeout(Duration::from_secs(2));
     let claim = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
     let result = open(options.clone()).await.enqueue(claim.clone(), request()).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-    options.wait_replicas = 0;
+    options = options.with_wait_replicas(0);
     assert_eq!(granted(&open(options).await.enqueue(claim, request()).await), 0, "control: no replicas required");
 }
 
@@ -180,8 +179,7 @@ async fn hung_master_does_not_block_other_queues() {
     let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, NO_FAILOVER)).await.expect("join task");
     let cluster = cluster.expect("start cluster");
     let prefix = key_prefix();
-    let mut options = options(&cluster.url()).with_prefix(&prefix);
-    options.timeout = TEST_TIMEOUT * 2;
+    let options = options(&cluster.url()).with_prefix(&prefix).with_timeout(TEST_TIMEOUT * 2);
     let store = open(options).await;
     // The first master, which will hang, owns the slots below 5462.
     let is_first = |id: RecordId| keys::slot(&keys::Keys::new(&prefix), keys::bucket(id)) < 5462;

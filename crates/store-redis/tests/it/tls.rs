@@ -47,9 +47,7 @@ fn url(user: &str, host: &str, roots: &str) -> String {
 }
 
 fn options(url: &str) -> RedisOptions {
-    let mut options = fixture::options(url).with_prefix(&key_prefix());
-    options.timeout = std::time::Duration::from_secs(2);
-    options
+    fixture::options(url).with_prefix(&key_prefix()).with_timeout(std::time::Duration::from_secs(2))
 }
 
 pub(crate) fn secured() -> Fixture {

@@ -23,7 +23,7 @@ const MAX_RESPONSE_BYTES: usize = 8 * 1024 * 1024;
 /// a transaction, change the schema or a setting, attach a file or access oncekey's tables.
 ///
 /// The closure blocks all other writes, so it should take only milliseconds. SQL that exceeds
-/// [`SqliteOptions::work_timeout`](crate::SqliteOptions::work_timeout) is interrupted. Other code
+/// the [work timeout](crate::SqliteOptions::with_work_timeout) is interrupted. Other code
 /// cannot be interrupted, and its side effects repeat if the request is retried.
 ///
 /// # Outcomes

@@ -22,6 +22,13 @@ impl SqliteStore {
     ///
     /// Returns `NotApplied`, with SQLite's error as the source, if a statement fails or is
     /// rejected. Dropping the future does not cancel the statements.
+    ///
+    /// ```
+    /// # async fn run(store: oncekey_store_sqlite::SqliteStore) -> Result<(), oncekey_store::StoreError> {
+    /// store.create_tables("CREATE TABLE IF NOT EXISTS orders (sku TEXT NOT NULL)").await?;
+    /// # Ok(())
+    /// # }
+    /// ```
     pub async fn create_tables(&self, statements: impl Into<String> + Send) -> Result<(), StoreError> {
         self.writer.run(CreateTables(statements.into())).await
     }

@@ -48,8 +48,7 @@ async fn no_op_calls_do_not_commit() {
 #[tokio::test]
 async fn full_queue_rejects_immediately() {
     let database = TestDatabase::migrated();
-    let mut options = database.options();
-    options.queue_capacity = 1;
+    let options = database.options().with_queue_capacity(1);
     let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
@@ -72,8 +71,7 @@ async fn full_queue_rejects_immediately() {
 #[tokio::test]
 async fn busy_timeout_applies_nothing() {
     let database = TestDatabase::migrated();
-    let mut options = database.options();
-    options.busy_timeout = std::time::Duration::from_millis(5);
+    let options = database.options().with_busy_timeout(std::time::Duration::from_millis(5));
     let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");

@@ -63,8 +63,7 @@ async fn drop_removes_wal() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checkpoints_limit_wal_size() {
     let database = TestDatabase::migrated();
-    let mut options = database.options();
-    options.checkpoint_pages = 100;
+    let options = database.options().with_checkpoint_pages(100);
     let store = Arc::new(oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database"));
     for n in 0..60 {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());

@@ -13,7 +13,7 @@ use oncekey_store_test::{FaultyStore, LEASE, Op, START, existing_record, granted
 use oncekey_store_tiered::{LockModeStore, TieredStore};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
-use crate::fixture::{LONG_TIMEOUTS, NEW_KEY, OLD_KEY, encrypted, redis, tiered_with};
+use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, long_timeouts, redis, tiered_with};
 
 /// A tiered store whose durable tier counts its calls.
 struct Tiers {
@@ -26,7 +26,7 @@ impl Tiers {
     async fn new() -> Self {
         let (clock, prefix) = (Arc::new(ManualClock::at(START)), key_prefix());
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let store = tiered_with(LONG_TIMEOUTS, durable.clone(), redis(&REDIS_7.url(), &prefix), clock);
+        let store = tiered_with(long_timeouts(), durable.clone(), redis(&REDIS_7.url(), &prefix), clock);
         // The cache is used only after the durable tier has reported its time.
         store.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
         Self { durable, store, prefix }

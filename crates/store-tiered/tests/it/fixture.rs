@@ -26,7 +26,9 @@ fn tiered(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -
 }
 
 /// For tests that need a cache hit even on a busy machine.
-pub(crate) const LONG_TIMEOUTS: Timeouts = Timeouts { request: TEST_TIMEOUT, background: TEST_TIMEOUT };
+pub(crate) fn long_timeouts() -> Timeouts {
+    Timeouts::default().with_request(TEST_TIMEOUT).with_background(TEST_TIMEOUT)
+}
 
 pub(crate) fn tiered_with(
     timeouts: Timeouts,

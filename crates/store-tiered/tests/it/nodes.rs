@@ -10,7 +10,7 @@ use oncekey_store_tiered::{TieredStore, Timeouts};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::wait_until;
 
-use crate::fixture::{LONG_TIMEOUTS, redis, tiered_with};
+use crate::fixture::{long_timeouts, redis, tiered_with};
 
 pub(crate) struct Nodes {
     pub(crate) durable: Arc<FaultyStore>,
@@ -28,7 +28,7 @@ impl Nodes {
 
     /// Creates nodes that reach the same Redis through separate URLs.
     pub(crate) async fn with_urls(url_a: &str, url_b: &str) -> Self {
-        Self::with_prefix(&key_prefix(), [LONG_TIMEOUTS; 2], url_a, url_b).await
+        Self::with_prefix(&key_prefix(), [long_timeouts(); 2], url_a, url_b).await
     }
 
     /// Creates the nodes with a key prefix and separate Redis timeouts for `a` and `b`.

@@ -14,7 +14,7 @@ use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, wait_until};
 use tokio::task::JoinSet;
 
-use crate::fixture::LONG_TIMEOUTS;
+use crate::fixture::long_timeouts;
 use crate::nodes::{Nodes, duplicate};
 
 #[tokio::test]
@@ -149,7 +149,7 @@ async fn control_purge_bypassing_cache_leaves_entry() {
 async fn failed_invalidation_is_retried() {
     let proxy = FaultProxy::start(REDIS_7.address()).await;
     // Only `b` is meant to time out. `a` must get its reply from Redis, however long that takes.
-    let timeouts = [LONG_TIMEOUTS, Timeouts::default()];
+    let timeouts = [long_timeouts(), Timeouts::default()];
     let nodes =
         Nodes::with_prefix(&key_prefix(), timeouts, &REDIS_7.url(), &format!("redis://{}", proxy.address())).await;
     let claim = nodes.completed("k").await;
@@ -339,7 +339,8 @@ async fn hung_redis_is_bypassed_until_recovery() {
 async fn key_prefixes_are_isolated() {
     let nodes = Nodes::new().await;
     let other =
-        Nodes::with_prefix(&format!("{}:more", nodes.prefix), [LONG_TIMEOUTS; 2], &REDIS_7.url(), &REDIS_7.url()).await;
+        Nodes::with_prefix(&format!("{}:more", nodes.prefix), [long_timeouts(); 2], &REDIS_7.url(), &REDIS_7.url())
+            .await;
     let claim = nodes.completed("k").await;
     existing_record(nodes.b.claim(duplicate(&claim)).await);
     assert_eq!(granted(&other.b.claim(duplicate(&claim)).await), 1);

@@ -57,7 +57,7 @@ async fn concurrent_reclaim_prevents_commit(driver: Driver, target: Target) {
 
 /// Neighboring records must not conflict, whether SERIALIZABLE is explicit or the database default.
 async fn unrelated_requests_serialize(driver: Driver, target: Target) {
-    let options = TransactionOptions { isolation: Isolation::Serializable, ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_isolation(Isolation::Serializable);
     let mut harness = Harness::with_options(driver, target, 5, options).await;
     for by_default in [false, true] {
         // PgBouncer's existing connections do not pick up the new default.
@@ -105,7 +105,7 @@ async fn unrelated_requests_serialize(driver: Driver, target: Target) {
 
 /// Applies whether the handler ignores the failure, responds with a client error, or fails.
 async fn serialization_failure_is_retryable(driver: Driver, target: Target) {
-    let options = TransactionOptions { isolation: Isolation::Serializable, ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_isolation(Isolation::Serializable);
     let harness = Harness::with_options(driver, target, 5, options).await;
     harness.db.client.batch_execute("INSERT INTO ledger VALUES ('seat', 1)").await.expect("a seat");
     let actions = [
@@ -143,7 +143,7 @@ async fn serialization_failure_is_retryable(driver: Driver, target: Target) {
 }
 
 async fn deadlock_is_retryable(driver: Driver, target: Target) {
-    let options = TransactionOptions { lock_timeout: Duration::from_mins(1), ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_lock_timeout(Duration::from_mins(1));
     let harness = Harness::with_options(driver, target, 5, options).await;
     harness.db.client.batch_execute("INSERT INTO ledger VALUES ('a', 0), ('b', 0)").await.expect("rows");
     let ((_, mut first), (_, mut second)) = (harness.open(&claim("one")).await, harness.open(&claim("two")).await);
@@ -163,7 +163,7 @@ async fn deadlock_is_retryable(driver: Driver, target: Target) {
 }
 
 async fn lock_wait_times_out(driver: Driver, target: Target) {
-    let options = TransactionOptions { lock_timeout: Duration::from_millis(50), ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_lock_timeout(Duration::from_millis(50));
     let harness = Harness::with_options(driver, target, 5, options).await;
     harness.db.client.batch_execute("BEGIN; LOCK TABLE ledger").await.expect("a lock");
     let claim = claim("order");

@@ -109,8 +109,7 @@ async fn blackholed_commit_is_resolved(driver: Driver, target: Target) {
     let address = if target == Target::Pooled { PGBOUNCER.address() } else { target.server().address() };
     let proxy = FaultProxy::start(address).await;
     let direct = target.server().url(&database);
-    let mut store_options = options(&direct).with_clock(clock());
-    store_options.timeout = Duration::from_secs(3);
+    let store_options = options(&direct).with_clock(clock()).with_timeout(Duration::from_secs(3));
     let store = PostgresStore::open(store_options).await.expect("opens");
     let url = PostgresServer::url_at(proxy.address(), &database);
     let db = SqlClient::connect_to(&direct).await;
@@ -146,8 +145,7 @@ async fn server_restart_rolls_back() {
     let server = PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts");
     for driver in DRIVERS {
         let url = server.url(&migrated(&server).await);
-        let mut store_options = options(&url).with_clock(clock());
-        store_options.timeout = Duration::from_secs(5);
+        let store_options = options(&url).with_clock(clock()).with_timeout(Duration::from_secs(5));
         let store = PostgresStore::open(store_options).await.expect("opens");
         let transactions =
             transactions(driver, &store, &url, 2, TransactionOptions::default()).await.expect("transactions");
@@ -174,8 +172,7 @@ async fn unresolvable_commit_may_have_been_applied() {
     let server = PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts");
     for driver in DRIVERS {
         let url = server.url(&migrated(&server).await);
-        let mut store_options = options(&url).with_clock(clock());
-        store_options.timeout = Duration::from_millis(300);
+        let store_options = options(&url).with_clock(clock()).with_timeout(Duration::from_millis(300));
         let store = retry_not_applied(async || PostgresStore::open(store_options.clone()).await).await;
         let transactions =
             retry_not_applied(async || transactions(driver, &store, &url, 2, TransactionOptions::default()).await)

@@ -21,7 +21,7 @@ test_matrix! {
 }
 
 async fn pool_wait_times_out(driver: Driver, target: Target) {
-    let options = TransactionOptions { wait: Duration::from_secs(1), ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_acquire_timeout(Duration::from_secs(1));
     let mut harness = Harness::new(driver, target).await;
     harness.transactions =
         retry_not_applied(async || transactions(driver, &harness.store, &harness.url, 1, options.clone()).await).await;
@@ -39,7 +39,7 @@ async fn pool_wait_times_out(driver: Driver, target: Target) {
 
 /// With five connections, 20 other requests finish while one slow request has 500 duplicates.
 async fn duplicates_do_not_exhaust_pool(driver: Driver, target: Target) {
-    let options = TransactionOptions { wait: Duration::from_mins(1), ..TransactionOptions::default() };
+    let options = TransactionOptions::default().with_acquire_timeout(Duration::from_mins(1));
     let harness = Arc::new(Harness::with_options(driver, target, 5, options).await);
     let (_, mut slow) = harness.open(&claim("slow")).await;
     slow.pay("slow").await;

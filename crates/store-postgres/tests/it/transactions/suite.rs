@@ -45,7 +45,7 @@ fn fixture(driver: Driver, target: Target) -> TransactionFixture {
     let stores = Mutex::new(Vec::new());
     let base = Fixture::shared(database, |_, clock| -> Arc<dyn Store> {
         let store = block_on(open(&url, clock));
-        let options = TransactionOptions { wait: Duration::from_mins(1), ..TransactionOptions::default() };
+        let options = TransactionOptions::default().with_acquire_timeout(Duration::from_mins(1));
         stores.lock().push(block_on(transactions(driver, &store, &url, 5, options)).expect("transactions"));
         Arc::new(store)
     });
