@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::Clock;
+use percent_encoding::percent_decode_str;
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
 
@@ -232,20 +233,12 @@ fn verification(mode: Option<&str>, roots: Option<&str>) -> Result<TlsVerificati
     }
 }
 
+/// Decodes `text`, rejecting the malformed escapes that `percent_decode_str` would leave in place.
 fn percent_decode(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, tail)) = rest.split_first() {
-        if *first == b'%' {
-            let digits = std::str::from_utf8(tail.get(..2)?).ok()?;
-            bytes.push(u8::from_str_radix(digits, 16).ok()?);
-            rest = tail.get(2..)?;
-        } else {
-            bytes.push(*first);
-            rest = tail;
-        }
+    if text.split('%').skip(1).any(|rest| rest.bytes().take_while(u8::is_ascii_hexdigit).count() < 2) {
+        return None;
     }
-    String::from_utf8(bytes).ok()
+    percent_decode_str(text).decode_utf8().map(String::from).ok()
 }
 
 #[cfg(test)]
@@ -310,5 +303,12 @@ mod tests {
             assert!(!parse_error(url).contains("secret"), "{}", parse_error(url));
         }
         assert!(parse_error("postgres://h/d?nonsense=1").contains("nonsense"));
+    }
+
+    #[test]
+    fn malformed_escapes_are_rejected() {
+        for value in ["%", "a%4", "%zz", "%+1", "%%41", "%ff"] {
+            assert!(PostgresOptions::from_url(&format!("postgres://h/d?sslrootcert={value}")).is_err(), "{value}");
+        }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::Clock;
+use percent_encoding::percent_decode_str;
 
 use crate::guarantee::{DeclarationError, DeclaredSettings};
 use crate::schema::keys::Keys;
@@ -311,23 +312,15 @@ fn parse_credentials(text: &str) -> Result<Credentials, UrlError> {
     Ok(Credentials { user: non_empty(user)?, password: non_empty(password)? })
 }
 
+/// Decodes `text`, rejecting the malformed escapes that `percent_decode_str` would leave in place.
 fn percent_decode(text: &str) -> Result<String, UrlError> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, tail)) = rest.split_first() {
-        rest = tail;
-        if *first != b'%' {
-            bytes.push(*first);
-            continue;
-        }
-        let digits = tail.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        match digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => bytes.push(byte),
-            None => return invalid("`%` must be followed by two hexadecimal digits"),
-        }
-        rest = &tail[2..];
+    if text.split('%').skip(1).any(|rest| rest.bytes().take_while(u8::is_ascii_hexdigit).count() < 2) {
+        return invalid("`%` must be followed by two hexadecimal digits");
     }
-    String::from_utf8(bytes).or_else(|_| invalid("percent-encoded value is not valid UTF-8"))
+    percent_decode_str(text)
+        .decode_utf8()
+        .map(String::from)
+        .or_else(|_| invalid("percent-encoded value is not valid UTF-8"))
 }
 
 #[cfg(test)]
@@ -378,6 +371,13 @@ mod tests {
         ] {
             let error = RedisOptions::from_url(url).expect_err(url).to_string();
             assert!(!error.contains("s3cret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn malformed_escapes_are_rejected() {
+        for value in ["%", "a%4", "%zz", "%+1", "%%41", "%ff"] {
+            assert!(RedisOptions::from_url(&format!("redis://h?prefix={value}")).is_err(), "{value}");
         }
     }
 }
