@@ -28,6 +28,15 @@ async fn unanalyzed_database() -> (String, SqlClient) {
     (database, db)
 }
 
+/// Reads a statistics counter once it includes all earlier statements. Sessions report their
+/// statistics with a delay, so this closes every other session and flushes this one.
+async fn flushed_count(db: &SqlClient, counter: &str) -> i64 {
+    const FLUSH: &str = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
+        WHERE datname = current_database() AND pid <> pg_backend_pid(); SELECT pg_stat_force_next_flush()";
+    db.client.batch_execute(FLUSH).await.expect("statistics are flushed");
+    db.count(counter).await
+}
+
 /// Runs every per-request store call on `keys` concurrently. Updates each record twice.
 async fn run_requests(store: &Arc<dyn Store>, keys: std::ops::Range<u32>) {
     let mut calls = JoinSet::new();
@@ -53,14 +62,14 @@ async fn requests_never_scan_table() {
         let (database, db) = unanalyzed_database().await;
         db.client.batch_execute(FILL).await.expect("filled");
         // Creating the indexes scanned the empty table.
-        let before = db.count(SCANS).await;
+        let before = flushed_count(&db, SCANS).await;
         let url = if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) };
         let store: Arc<dyn Store> = Arc::new(open(&url, clock()).await);
         run_requests(&store, 0..300).await;
         store.sweep(START, 1000).await.expect("swept");
         drop(store);
-        db.wait_for_count(UPDATES, 600).await;
-        assert_eq!(db.count(SCANS).await, before, "scans of the whole table, pooled: {pooled}");
+        assert_eq!(flushed_count(&db, UPDATES).await, 600);
+        assert_eq!(flushed_count(&db, SCANS).await, before, "scans of the whole table, pooled: {pooled}");
     }
 }
 
@@ -69,6 +78,7 @@ async fn requests_never_scan_table() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prepared_plans_survive_table_growth() {
     let (database, db) = unanalyzed_database().await;
+    let before = flushed_count(&db, SCANS).await;
     let store: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     granted(&store.claim(samples::claim(&samples::identity("acc-1", "first"), samples::owner())).await);
     db.client.batch_execute("VACUUM ANALYZE idempotency_keys").await.expect("analysed");
@@ -78,21 +88,18 @@ async fn prepared_plans_survive_table_growth() {
     store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     store.get(claim.identity.id()).await.expect("read");
-    let control = SqlClient::connect(&database).await;
     let prepare = "SET plan_cache_mode = force_generic_plan; \
         PREPARE look (bytea[]) AS SELECT * FROM idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE look ('{}')";
-    control.client.batch_execute(prepare).await.expect("prepared");
+    db.client.batch_execute(prepare).await.expect("prepared");
 
     db.client.batch_execute(FILL).await.expect("filled");
-    let before = db.count(SCANS).await;
     run_requests(&store, 0..300).await;
     drop(store);
-    db.wait_for_count(UPDATES, 601).await;
-    assert_eq!(db.count(SCANS).await, before, "scans of the whole table");
+    assert_eq!(flushed_count(&db, UPDATES).await, 601);
+    assert_eq!(flushed_count(&db, SCANS).await, before, "scans of the whole table");
 
-    control.client.batch_execute("EXECUTE look ('{}')").await.expect("executed");
-    drop(control);
-    db.wait_for_count(SCANS, before + 1).await;
+    db.client.batch_execute("EXECUTE look ('{}')").await.expect("executed");
+    assert_eq!(flushed_count(&db, SCANS).await, before + 1);
 }
 
 #[tokio::test]
@@ -120,22 +127,16 @@ async fn gauges_read_bounded_number_of_rows() {
             "UPDATE idempotency_keys SET deadline = t, sweep_at = t, expires_at = t FROM (VALUES (timestamptz '{year}-01-01')) AS v (t)"
         );
         db.client.batch_execute(&times).await.expect("set");
-        drop(db);
-        // A connection reports its statistics when it closes, or a few seconds later.
-        let db = SqlClient::connect(&database).await;
-        db.wait_for_count(UPDATES, 100_000).await;
-        let (scans, fetched) = (db.count(SCANS).await, db.count(FETCHED).await);
+        let (scans, fetched) = (flushed_count(&db, SCANS).await, db.count(FETCHED).await);
         let store = open(&if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) }, clock()).await;
         let gauges = store.gauges().await.expect("gauges");
         assert!(gauges.stats.records["completed"].abs_diff(100_000) < 25_000, "{gauges:?}");
         drop(store);
-        db.wait_for_count(FETCHED, fetched + expected_fetches).await;
-        assert_eq!(db.count(SCANS).await, scans, "scans of the whole table, pooled: {pooled}");
+        assert_eq!(flushed_count(&db, FETCHED).await, fetched + expected_fetches);
+        assert_eq!(flushed_count(&db, SCANS).await, scans, "scans of the whole table, pooled: {pooled}");
 
-        let control = SqlClient::connect(&database).await;
-        control.client.batch_execute(COUNT_UNKNOWN).await.expect("query succeeds");
-        drop(control);
-        db.wait_for_count(SCANS, scans + 1).await;
+        db.client.batch_execute(COUNT_UNKNOWN).await.expect("query succeeds");
+        assert_eq!(flushed_count(&db, SCANS).await, scans + 1);
     }
 }
 
