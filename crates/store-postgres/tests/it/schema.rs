@@ -112,6 +112,11 @@ async fn role_without_ddl_can_serve() {
     granted(&store.enqueue(queued, QueuedRequest("a request".into())).await);
     assert_eq!(store.reserve_due(1, samples::LIFETIMES.run).await.expect("reserve succeeds").len(), 1);
     assert_eq!(preflight(&options).await.expect("inspected").missing, Vec::<String>::new());
+
+    let revoke = format!("REVOKE DELETE ON idempotency_steps FROM {database}_app");
+    POSTGRES_15.execute(&database, &revoke).await.expect("revoked");
+    store.sweep(now, 10).await.expect_err("a sweep deletes recovery points");
+    assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_steps"]);
 }
 
 #[tokio::test]

@@ -350,7 +350,7 @@ async fn role_without_step_privileges_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_sweeps TO {database}_app; \
+         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_accepted TO {database}_app; \
          GRANT SELECT ON oncekey_schema, idempotency_steps TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app"
     );
@@ -359,6 +359,7 @@ async fn role_without_step_privileges_is_rejected() {
     let store = PostgresStore::open(options).await.expect("opens");
     let rejected = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect_err("rejected");
     assert!(matches!(rejected, StoreError::Misconfigured(_)), "{rejected:?}");
+    assert!(rejected.to_string().contains("idempotency_steps"), "{rejected}");
 }
 
 #[tokio::test]

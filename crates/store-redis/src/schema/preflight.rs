@@ -39,7 +39,8 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
         report.now = report.now.max(now.time()?);
         for rejected in rejected.into_vec()? {
             let known = CHECKED_COMMANDS.iter().find(|name| rejected.is(name.as_bytes()));
-            if let (Some(name), true) = (known, matches!(rejected, Value::Bytes(_)))
+            if let Some(name) = known
+                && matches!(rejected, Value::Bytes(_))
                 && !report.missing.contains(name)
             {
                 report.missing.push(name);
@@ -50,12 +51,13 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
 }
 
 /// The commands that `scripts/preflight.lua` runs.
-const CHECKED_COMMANDS: [&str; 18] = [
+const CHECKED_COMMANDS: [&str; 21] = [
     "EXISTS",
     "HMGET",
     "HGET",
     "HGETALL",
     "HKEYS",
+    "HSCAN",
     "HSET",
     "HINCRBY",
     "HDEL",
@@ -66,6 +68,8 @@ const CHECKED_COMMANDS: [&str; 18] = [
     "ZINCRBY",
     "ZREM",
     "ZRANGE",
+    "ZRANGEBYSCORE",
+    "ZREVRANGEBYSCORE",
     "ZCARD",
     "ZCOUNT",
     "ZRANDMEMBER",
