@@ -208,12 +208,16 @@ impl Store for LockModeStore {
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let (running, result) = try_join(self.redis.get(id), self.durable.get(id)).await?;
+        // A finishing record moves from Redis to the durable tier. Reading in that order cannot miss it.
+        let running = self.redis.get(id).await?;
+        let result = self.durable.get(id).await?;
         Ok(effective_record(running, result))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let (running, results) = try_join(self.redis.get_metadata(ids), self.durable.get_metadata(ids)).await?;
+        // The order matters, as in `get`.
+        let running = self.redis.get_metadata(ids).await?;
+        let results = self.durable.get_metadata(ids).await?;
         let by_id = |snapshots: Vec<RecordSnapshot>| -> HashMap<_, _> {
             snapshots.into_iter().map(|found| (found.record.identity.id(), found)).collect()
         };

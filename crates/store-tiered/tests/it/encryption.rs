@@ -14,6 +14,7 @@ use oncekey_store_tiered::{LockModeStore, TieredStore};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
 use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, long_timeouts, redis, tiered_with};
+use crate::lock_mode::LockMode;
 
 /// A tiered store whose durable tier counts its calls.
 struct Tiers {
@@ -123,79 +124,4 @@ async fn shadow_records_are_cached_and_counts_are_durable() {
             std::slice::from_ref(&count)
         );
     }
-}
-
-/// Redis grants the claims (`fast_mode = "lock"`).
-struct LockMode {
-    durable: Arc<FaultyStore>,
-    claims: Arc<RedisStore>,
-    store: Arc<LockModeStore>,
-}
-
-impl LockMode {
-    async fn new() -> Self {
-        let clock = Arc::new(ManualClock::at(START));
-        let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let options = redis(&REDIS_7.url(), &key_prefix()).with_clock(clock);
-        let claims = Arc::new(RedisStore::open(options).await.expect("the store opens"));
-        let store = Arc::new(LockModeStore::new(durable.clone(), claims.clone()));
-        Self { durable, claims, store }
-    }
-
-    /// Creates a running claim with a valid lease.
-    async fn claimed(&self, key: &str, replaces: Option<ExpectedRecord>) -> Claim {
-        let owner = samples::owner();
-        self.store.heartbeat(owner, LEASE).await.expect("a heartbeat");
-        let claim = Claim { replaces, ..samples::claim(&samples::identity("acc-1", key), owner) };
-        granted(&self.store.claim(claim.clone()).await);
-        claim
-    }
-
-    /// Reencrypts the claim's record if it is in `state`, and returns whether it was.
-    async fn reencrypt(&self, claim: &Claim, state: State) -> bool {
-        let fingerprint = oncekey_core::Fingerprint::from_parts([9; 32], claim.fingerprint.recipe().clone());
-        let update = Reencryption { token: claim.token, state, fingerprint, response: None };
-        self.store.reencrypt(claim.identity.id(), update).await.expect("call succeeds")
-    }
-}
-
-/// Returns the fingerprint digest that `store` holds for the claim's record.
-async fn digest(store: &dyn Store, claim: &Claim) -> Option<[u8; 32]> {
-    let found = store.get(claim.identity.id()).await.expect("read")?;
-    Some(*found.record.fingerprint.digest())
-}
-
-#[tokio::test]
-async fn lock_mode_reencrypts_in_owning_tier() {
-    let lock_mode = LockMode::new().await;
-    let claim = lock_mode.claimed("running", None).await;
-    assert!(lock_mode.reencrypt(&claim, State::Processing).await);
-    assert_eq!(
-        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
-        (Some([9; 32]), None)
-    );
-
-    let claim = lock_mode.claimed("completed", None).await;
-    written(&lock_mode.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
-    assert!(lock_mode.reencrypt(&claim, State::Completed).await);
-    assert_eq!(
-        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
-        (None, Some([9; 32]))
-    );
-    assert!(!lock_mode.reencrypt(&claim, State::Processing).await);
-}
-
-/// A retry inherits the earlier attempt's stored fingerprint when it finishes, which would undo the
-/// reencryption.
-#[tokio::test]
-async fn lock_mode_defers_reencrypting_running_retry() {
-    let lock_mode = LockMode::new().await;
-    let first = lock_mode.claimed("k", None).await;
-    written(&lock_mode.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
-    let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    let retry = lock_mode.claimed("k", Some(replaces)).await;
-    assert!(!lock_mode.reencrypt(&retry, State::Processing).await);
-    written(&lock_mode.store.record_outcome(retry.identity.id(), retry.token, samples::completed("x")).await);
-    assert!(lock_mode.reencrypt(&retry, State::Completed).await);
-    assert_eq!(digest(&*lock_mode.store, &retry).await, Some([9; 32]));
 }

@@ -2,6 +2,7 @@
 
 mod encryption;
 mod fixture;
+mod lock_mode;
 mod nodes;
 mod queue;
 mod staleness;
@@ -34,12 +35,4 @@ mod postgres_15_without_redis {
 mod encrypted_memory_redis_7 {
     use crate::fixture::encrypted_memory_redis_7;
     oncekey_store_test::suite!(encrypted_memory_redis_7);
-}
-
-/// Lock mode has no queue. The `single_database` cases do not apply either: a running retry counts
-/// twice in its scope, outcomes are listed by recording time, and audit entries in the same
-/// microsecond are unordered.
-mod lock_mode {
-    use crate::fixture::lock_mode;
-    oncekey_store_test::suite!(lock_mode, [store, admin, shadow_stats]);
 }

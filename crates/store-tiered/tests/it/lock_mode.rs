@@ -1,0 +1,114 @@
+//! Lock mode: Redis grants claims and only outcomes are durable.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use oncekey_core::State;
+use oncekey_store::{
+    CapabilityError, Claim, ExpectedRecord, ManualClock, MemoryStore, Reencryption, Store, StoreAdmin, StoreHandle,
+};
+use oncekey_store_redis::RedisStore;
+use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, samples, suite, written};
+use oncekey_store_tiered::LockModeStore;
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
+
+use crate::fixture::{OLD_KEY, encrypted, lock_mode, redis};
+
+// The `single_database` cases do not apply: a running retry counts twice in its scope, outcomes are
+// listed by recording time, and audit entries in the same microsecond are unordered.
+suite!(lock_mode, [store, admin, shadow_stats]);
+
+/// Redis grants the claims (`fast_mode = "lock"`).
+pub(crate) struct LockMode {
+    pub(crate) durable: Arc<FaultyStore>,
+    claims: Arc<RedisStore>,
+    pub(crate) store: Arc<LockModeStore>,
+}
+
+impl LockMode {
+    pub(crate) async fn new() -> Self {
+        let clock = Arc::new(ManualClock::at(START));
+        let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
+        let options = redis(&REDIS_7.url(), &key_prefix()).with_clock(clock);
+        let claims = Arc::new(RedisStore::open(options).await.expect("the store opens"));
+        let store = Arc::new(LockModeStore::new(durable.clone(), claims.clone()));
+        Self { durable, claims, store }
+    }
+
+    /// Creates a running claim with a valid lease.
+    async fn claimed(&self, key: &str, replaces: Option<ExpectedRecord>) -> Claim {
+        let owner = samples::owner();
+        self.store.heartbeat(owner, LEASE).await.expect("a heartbeat");
+        let claim = Claim { replaces, ..samples::claim(&samples::identity("acc-1", key), owner) };
+        granted(&self.store.claim(claim.clone()).await);
+        claim
+    }
+
+    /// Reencrypts the claim's record if it is in `state`, and returns whether it was.
+    async fn reencrypt(&self, claim: &Claim, state: State) -> bool {
+        let fingerprint = oncekey_core::Fingerprint::from_parts([9; 32], claim.fingerprint.recipe().clone());
+        let update = Reencryption { token: claim.token, state, fingerprint, response: None };
+        self.store.reencrypt(claim.identity.id(), update).await.expect("call succeeds")
+    }
+}
+
+/// Returns the fingerprint digest that `store` holds for the claim's record.
+async fn digest(store: &dyn Store, claim: &Claim) -> Option<[u8; 32]> {
+    let found = store.get(claim.identity.id()).await.expect("read")?;
+    Some(*found.record.fingerprint.digest())
+}
+
+#[tokio::test]
+async fn reencrypts_in_owning_tier() {
+    let lock_mode = LockMode::new().await;
+    let claim = lock_mode.claimed("running", None).await;
+    assert!(lock_mode.reencrypt(&claim, State::Processing).await);
+    assert_eq!(
+        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
+        (Some([9; 32]), None)
+    );
+
+    let claim = lock_mode.claimed("completed", None).await;
+    written(&lock_mode.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    assert!(lock_mode.reencrypt(&claim, State::Completed).await);
+    assert_eq!(
+        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
+        (None, Some([9; 32]))
+    );
+    assert!(!lock_mode.reencrypt(&claim, State::Processing).await);
+}
+
+/// A retry inherits the earlier attempt's stored fingerprint when it finishes, which would undo the
+/// reencryption.
+#[tokio::test]
+async fn defers_reencrypting_running_retry() {
+    let lock_mode = LockMode::new().await;
+    let first = lock_mode.claimed("k", None).await;
+    written(&lock_mode.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let retry = lock_mode.claimed("k", Some(replaces)).await;
+    assert!(!lock_mode.reencrypt(&retry, State::Processing).await);
+    written(&lock_mode.store.record_outcome(retry.identity.id(), retry.token, samples::completed("x")).await);
+    assert!(lock_mode.reencrypt(&retry, State::Completed).await);
+    assert_eq!(digest(&*lock_mode.store, &retry).await, Some([9; 32]));
+}
+
+/// Otherwise a record that finishes between the two reads would be missing from both.
+#[tokio::test]
+async fn reads_durable_tier_after_redis() {
+    let lock_mode = LockMode::new().await;
+    let id = samples::identity("acc-1", "k").id();
+    // On this single-threaded runtime, the first poll always stops to wait for Redis.
+    assert!(lock_mode.store.get(id).now_or_never().is_none());
+    assert!(lock_mode.store.get_metadata(&[id]).now_or_never().is_none());
+    assert_eq!([Op::Get, Op::GetMetadata].map(|op| lock_mode.durable.calls(op)), [0, 0]);
+}
+
+#[tokio::test]
+async fn has_no_queue_even_when_wrapped() {
+    let store = StoreHandle::from(LockMode::new().await.store);
+    for store in [store.clone(), encrypted(store, &[OLD_KEY]).into()] {
+        assert_eq!(store.queue().err(), Some(CapabilityError::Queue));
+        assert!(store.admin().is_ok() && store.shadow_stats().is_ok());
+    }
+}
