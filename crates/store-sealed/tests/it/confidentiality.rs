@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
+use oncekey_core::{Event, Fingerprint, OwnerId, Recipe, RecordedResponse};
+use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, ResolveResult, Store, StoreHandle};
 use oncekey_store_test::{granted, samples, written};
 
 use crate::fixture::{OLD, TestDatabase, clock, encrypted};
 
+const REQUEST: &[u8] = b"CANARY in a queued request";
 const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
 
 fn canary_response() -> Arc<RecordedResponse> {
@@ -19,12 +20,13 @@ fn canary_response() -> Arc<RecordedResponse> {
     Arc::new(response)
 }
 
-/// Stores a response in every possible way: by completing, failing and resolving.
-async fn fill(store: &dyn StoreAdmin) {
+/// Stores a response in every possible way: by completing, failing and resolving. Also queues a request.
+async fn fill(store: &StoreHandle) {
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
         ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
         ("unknown", samples::unknown()),
+        ("probed", samples::unknown()),
     ] {
         let mut claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
         let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
@@ -33,13 +35,21 @@ async fn fill(store: &dyn StoreAdmin) {
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     }
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
+    let probed = store.resolve(samples::identity("acc-1", "probed").id(), resolution.clone()).await;
+    assert_eq!(probed.expect("resolved"), ResolveResult::Done);
     let (ids, command) =
         ([samples::identity("acc-1", "unknown").id()], samples::command(AdminAction::Resolve(resolution)));
-    assert_eq!(store.apply(&ids, &command).await.expect("resolved"), [ActionResult::Done]);
-    for key in ["completed", "failed", "unknown"] {
+    assert_eq!(
+        store.admin().expect("admin capability").apply(&ids, &command).await.expect("resolved"),
+        [ActionResult::Done]
+    );
+    for key in ["completed", "failed", "unknown", "probed"] {
         let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
         assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
     }
+    let queued = samples::claim(&samples::identity("acc-1", "queued"), OwnerId::UNASSIGNED);
+    let request = QueuedRequest(Bytes::from_static(REQUEST));
+    granted(&store.queue().expect("queue capability").enqueue(queued, request).await);
 }
 
 fn canaries(database: &TestDatabase) -> usize {
@@ -49,7 +59,7 @@ fn canaries(database: &TestDatabase) -> usize {
 #[tokio::test]
 async fn files_contain_no_plaintext() {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD]);
+    let store = encrypted(database.open(clock()), &[OLD]).into();
     fill(&store).await;
     assert_eq!(canaries(&database), 0);
     drop(store);
@@ -59,6 +69,7 @@ async fn files_contain_no_plaintext() {
 #[tokio::test]
 async fn control_unencrypted_files_contain_plaintext() {
     let database = TestDatabase::new();
-    fill(&*database.open(clock())).await;
-    assert!(canaries(&database) >= 3 * 5, "{}", canaries(&database));
+    fill(&database.open(clock()).into()).await;
+    assert!(database.dump().windows(REQUEST.len()).any(|window| window == REQUEST));
+    assert!(canaries(&database) >= 4 * 5, "{}", canaries(&database));
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
 use oncekey_store::{
-    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, StoreAdmin, WriteResult,
+    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, StoreAdmin, StoreHandle,
+    WriteResult,
 };
 use oncekey_store_redis::CacheEntryKind;
 use oncekey_store_test::{Fault, LEASE, Op, existing_record, granted, samples};
@@ -119,6 +120,17 @@ async fn entry_cached_during_purge_is_removed() {
     gate.open();
     assert_eq!(purging.join_next().await.expect("a purge").expect("no panic"), PurgeResult::Done);
     assert_eq!(nodes.kind(id).await, None);
+    assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
+}
+
+#[tokio::test]
+async fn purge_through_handle_invalidates_cache() {
+    let nodes = Nodes::new().await;
+    let claim = nodes.completed("k").await;
+    let id = claim.identity.id();
+    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    assert_eq!(nodes.kind(id).await, Some(CacheEntryKind::Completed));
+    StoreHandle::from(nodes.a.clone()).admin().expect("admin capability").purge(id).await.expect("purged");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
 
