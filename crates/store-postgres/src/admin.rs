@@ -217,7 +217,8 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
                 Resolution::Completed { response, token } => (State::Completed, Some(token), Some(&**response)),
                 Resolution::Failed => (State::Failed, None, None),
             };
-            let (state, token) = (state.name(), token.map(|token| &token.as_bytes()[..]));
+            let state = state.name();
+            let token = token.map(|token| &token.as_bytes()[..]);
             let head = response.map(RecordedResponse::encode_head);
             let (status, body) = response.map(columns).map_or((None, None), |(status, body)| (Some(status), body));
             params.extend([
@@ -266,8 +267,11 @@ pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryp
              response_headers = coalesce($6, response_headers), \
              response_body = CASE WHEN $6 IS NULL THEN response_body ELSE $7 END \
          WHERE id = $1 AND token = $2 AND status = $3 RETURNING 1";
-    let (id, token, state) = (&id.as_bytes()[..], &update.token.as_bytes()[..], update.state.name());
-    let (digest, recipe) = (&update.fingerprint.digest()[..], update.fingerprint.recipe().to_string());
+    let id = &id.as_bytes()[..];
+    let token = &update.token.as_bytes()[..];
+    let state = update.state.name();
+    let digest = &update.fingerprint.digest()[..];
+    let recipe = update.fingerprint.recipe().to_string();
     let head = update.response.as_ref().map(|response| response.encode_head());
     let body = update.response.as_ref().and_then(|response| columns(response).1);
     let rows = session

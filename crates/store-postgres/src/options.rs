@@ -77,7 +77,9 @@ impl PostgresOptions {
             return Err(invalid("the URL must begin with postgres:// or postgresql://"));
         }
         let (base, parameters) = url.split_once('?').unwrap_or((url, ""));
-        let (mut rest, mut mode, mut roots) = (Vec::new(), None, None);
+        let mut rest = Vec::new();
+        let mut mode = None;
+        let mut roots = None;
         for pair in parameters.split('&').filter(|pair| !pair.is_empty()) {
             match pair.split_once('=').ok_or_else(|| invalid("parameters must have the form NAME=VALUE"))? {
                 ("sslmode", value) => mode = Some(value),

@@ -135,7 +135,8 @@ impl Queue {
         limit: u32,
         reserve_for: Duration,
     ) -> Result<Vec<ReservedOperation>, PgError> {
-        let (limit, mut reserved) = (limit.min(MAX_RESERVED) as usize, Vec::new());
+        let limit = limit.min(MAX_RESERVED) as usize;
+        let mut reserved = Vec::new();
         while reserved.len() < limit {
             let rows = self.reserve_batch(limit - reserved.len(), reserve_for).await?;
             let mut orphans = Vec::new();
@@ -160,7 +161,8 @@ impl Queue {
 
     async fn reserve_batch(&self, limit: usize, reserve_for: Duration) -> Result<Vec<Row>, PgError> {
         let from = self.cursor.lock().start_scan();
-        let (now, reserve_for) = (self.session.server().clock_override(), micros(reserve_for).max(1));
+        let now = self.session.server().clock_override();
+        let reserve_for = micros(reserve_for).max(1);
         let (due_at, (turn, since)) = (PgTimestamp(from.due_at), (from.turn.0, PgTimestamp(from.turn.1)));
         let params: [Param<'_>; 6] = [
             (&now, Type::TIMESTAMPTZ),
@@ -191,8 +193,11 @@ impl Queue {
         token: Token,
         schedule: RetrySchedule,
     ) -> Result<bool, PgError> {
-        let (now, id, token) = (self.session.server().clock_override(), &id.as_bytes()[..], &token.as_bytes()[..]);
-        let (attempts, delay) = (i32::try_from(schedule.attempts).unwrap_or(i32::MAX), micros(schedule.delay));
+        let now = self.session.server().clock_override();
+        let id = &id.as_bytes()[..];
+        let token = &token.as_bytes()[..];
+        let attempts = i32::try_from(schedule.attempts).unwrap_or(i32::MAX);
+        let delay = micros(schedule.delay);
         let params: [Param<'_>; 5] = [
             (&now, Type::TIMESTAMPTZ),
             (&id, Type::BYTEA),
@@ -205,7 +210,8 @@ impl Queue {
 
     /// See [`oncekey_store::OperationQueue::discard`].
     pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
-        let (id, token) = (&id.as_bytes()[..], &queue_token.as_bytes()[..]);
+        let id = &id.as_bytes()[..];
+        let token = &queue_token.as_bytes()[..];
         self.session.query_cached(DISCARD, &[(&id, Type::BYTEA), (&token, Type::BYTEA)]).await.map(drop)
     }
 }
@@ -243,7 +249,9 @@ fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
 fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
     let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
     let (now, next) = (first.try_get::<_, PgTimestamp>(COLUMNS - 1)?.0, first.try_get(COLUMNS)?);
-    let (mut reserved, mut due_times, mut turns) = (0, Vec::new(), Vec::new());
+    let mut reserved = 0;
+    let mut due_times = Vec::new();
+    let mut turns = Vec::new();
     for row in rows {
         reserved += usize::from(row.try_get::<_, Option<&[u8]>>(COLUMNS + 1)?.is_some());
         due_times.extend(row.try_get::<_, Option<PgTimestamp>>(COLUMNS + 4)?.map(|at| at.0));

@@ -74,7 +74,9 @@ pub(crate) async fn heartbeat(session: &Session, owner: OwnerId, lease: Duration
         SELECT $2, now + $3 * interval '1 microsecond' FROM clock \
         ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until \
         RETURNING (SELECT now FROM clock)";
-    let (now, owner, lease) = (session.server().clock_override(), &owner.as_bytes()[..], micros(lease));
+    let now = session.server().clock_override();
+    let owner = &owner.as_bytes()[..];
+    let lease = micros(lease);
     let params: &[_] = &[(&now as _, Type::TIMESTAMPTZ), (&owner as _, Type::BYTEA), (&lease as _, Type::INT8)];
     let rows = session.query(HEARTBEAT, params).await?;
     let row = rows.first().ok_or(PgError::Other("heartbeat returned no rows"))?;

@@ -53,7 +53,8 @@ pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[Sha
         " ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(c.count, excluded.count)"
     );
     let Some(first) = first_retained_day(counts) else { return Ok(()) };
-    let (first, owner) = (day(first), &owner.as_bytes()[..]);
+    let first = day(first);
+    let owner = &owner.as_bytes()[..];
     let days: Vec<i32> = counts.iter().map(|count| day(count.day)).collect();
     let namespaces: Vec<&str> = counts.iter().map(|count| count.namespace.as_str()).collect();
     let routes: Vec<&str> = counts.iter().map(|count| &count.route[..]).collect();

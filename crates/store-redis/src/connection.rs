@@ -114,7 +114,7 @@ impl Servers {
         time.unwrap_or_default().into_bytes()
     }
 
-    /// Runs a call, retrying transient errors until [`RedisOptions::timeout`]. Writes are also
+    /// Runs a call, retrying transient errors until the configured timeout. Writes are also
     /// retried after a lost reply, since the scripts recognize their own earlier attempt.
     pub(crate) async fn run(&self, call: Call) -> Result<Value, Error> {
         let deadline = Instant::now() + self.options.timeout;

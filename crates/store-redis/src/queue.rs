@@ -53,7 +53,8 @@ impl Scheduler {
         limit: u32,
         reserve_for: Duration,
     ) -> Result<Vec<ReservedOperation>, Error> {
-        let (limit, mut reserved) = (u64::from(limit), Vec::new());
+        let limit = u64::from(limit);
+        let mut reserved = Vec::new();
         let is_fresh = self.0.lock().refreshed_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL);
         if is_fresh {
             self.fetch(servers, limit, reserve_for, &mut reserved).await?;
@@ -75,7 +76,8 @@ impl Scheduler {
 
     /// Reads the queue lengths. A bucket that does not reply counts as empty.
     async fn refresh(&self, servers: &Servers) -> Result<(), Error> {
-        let (keys, time) = (servers.keys(), servers.time_override());
+        let keys = servers.keys();
+        let time = servers.time_override();
         // The queues are usually empty, so try a cheap EXISTS before running a script.
         let exists_call = |bucket| {
             let mut command = redis::cmd("EXISTS");

@@ -84,7 +84,8 @@ pub(crate) async fn load_shadow_counts(
 
 /// Reads one day's counters into a map, because HSCAN can return a field twice.
 async fn scan_day(servers: &Servers, name: &str) -> Result<HashMap<Vec<u8>, u64>, Error> {
-    let (mut all, mut cursor) = (HashMap::new(), "0".to_owned());
+    let mut all = HashMap::new();
+    let mut cursor = "0".to_owned();
     loop {
         let mut command = redis::cmd("HSCAN");
         command.arg(day_key(servers, name)).arg(&cursor).arg("COUNT").arg(SCAN_COUNT);

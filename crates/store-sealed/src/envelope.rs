@@ -74,7 +74,8 @@ impl Keys {
         let id = key_id(encrypted).ok_or(DecryptError::Malformed)?;
         let (header, rest) = encrypted.split_at_checked(HEADER_LEN).ok_or(DecryptError::Malformed)?;
         let key = self.find(id).ok_or(DecryptError::UnknownKey(id))?;
-        let (salt, aad) = (&header[1 + KeyId::LEN..], aad.encode(id));
+        let salt = &header[1 + KeyId::LEN..];
+        let aad = aad.encode(id);
         let mut plaintext = rest.to_vec();
         let result = cipher(key, salt, &aad).open_in_place(nonce(), Aad::from(&aad), &mut plaintext);
         let length = result.map_err(|_| DecryptError::AuthenticationFailed)?.len();

@@ -39,7 +39,8 @@ impl EncryptedTransactions {
 #[async_trait]
 impl TransactionalStore for EncryptedTransactions {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
-        let (id, token) = (claim.identity.id(), claim.token);
+        let id = claim.identity.id();
+        let token = claim.token;
         Ok(match self.inner.begin(self.cipher.encrypt_claim(claim).map_err(not_applied)?).await? {
             BeginResult::Open { attempt, transaction } => {
                 let cipher = self.cipher.clone();

@@ -128,7 +128,8 @@ impl Store for SqliteStore {
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let (clock, ids) = (self.clock.clone(), ids.to_vec());
+        let clock = self.clock.clone();
+        let ids = ids.to_vec();
         self.lookups.run(move |connection| records::get_metadata(connection, &ids, clock.now())).await
     }
 
@@ -146,7 +147,8 @@ impl Store for SqliteStore {
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         self.scopes_indexed.get_or_try_init(|| self.writer.run(CreateScopeIndex)).await?;
-        let (namespace, scope) = (namespace.clone(), scope.clone());
+        let namespace = namespace.clone();
+        let scope = scope.clone();
         self.scans.run(move |connection| records::count_scope(connection, &namespace, &scope, limit)).await
     }
 
@@ -177,7 +179,8 @@ impl Store for SqliteStore {
 #[async_trait]
 impl StoreAdmin for SqliteStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let (clock, filter) = (self.clock.clone(), filter.clone());
+        let clock = self.clock.clone();
+        let filter = filter.clone();
         self.scans.run(move |connection| listing::list(connection, &filter, cursor, limit, clock.now())).await
     }
 
@@ -204,12 +207,14 @@ impl StoreAdmin for SqliteStore {
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        let (clock, path) = (self.clock.clone(), self.database.path.clone());
+        let clock = self.clock.clone();
+        let path = self.database.path.clone();
         self.scans.run(move |connection| listing::stats(connection, &path, clock.now())).await
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let (clock, path) = (self.clock.clone(), self.database.path.clone());
+        let clock = self.clock.clone();
+        let path = self.database.path.clone();
         self.scans.run(move |connection| gauges::gauges(connection, &path, clock.now())).await
     }
 }

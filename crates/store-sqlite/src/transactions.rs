@@ -42,7 +42,8 @@ const CALLBACK_SIZE_ESTIMATE: usize = 128 * 1024;
 #[async_trait]
 impl TransactionalStore for SqliteStore {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
-        let (id, clock) = (claim.identity.id(), self.clock.clone());
+        let id = claim.identity.id();
+        let clock = self.clock.clone();
         let Some(lock) = RecordLock::try_acquire(&self.locked_ids, id) else { return Ok(BeginResult::Busy) };
         let found = self.lookups.run(move |connection| records::get(connection, id, clock.now())).await?;
         let current = found.as_ref().map(|found| (&found.record, found.owner_alive));
@@ -110,7 +111,8 @@ impl oncekey_store::Transaction for LazyTransaction {
             // Nothing has been written yet.
             return Ok(TransactionResult::RolledBack);
         }
-        let (id, verify) = (claim.identity.id(), VerifyCommit::new(&claim));
+        let id = claim.identity.id();
+        let verify = VerifyCommit::new(&claim);
         let result = match writer.run(FinishTransaction::new(claim, action, work_timeout)).await {
             Err(StoreError::MayHaveBeenApplied(cause)) => match writer.run(verify).await {
                 Ok(Some(result)) => result,

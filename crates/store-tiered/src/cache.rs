@@ -93,7 +93,9 @@ impl CacheTier {
     /// Caches a record that was read after `looked_up_at`.
     pub(crate) async fn put(&self, looked_up_at: Timestamp, found: &RecordSnapshot) {
         let Some(entry) = entry::from_snapshot(found) else { return };
-        let (cache, id, ttl) = (Arc::clone(&self.cache), found.record.identity.id(), entry::ttl(entry.kind));
+        let cache = Arc::clone(&self.cache);
+        let id = found.record.identity.id();
+        let ttl = entry::ttl(entry.kind);
         self.call_with_timeout(id, Box::pin(async move { cache.put(id, looked_up_at, entry, ttl).await })).await;
     }
 

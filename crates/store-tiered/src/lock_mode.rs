@@ -166,7 +166,8 @@ impl std::fmt::Debug for LockModeStore {
 impl Store for LockModeStore {
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         let claim = self.inherit_fingerprint(claim).await?;
-        let (id, token) = (claim.identity.id(), claim.token);
+        let id = claim.identity.id();
+        let token = claim.token;
         let (attempt, now) = match self.redis.claim(claim.clone()).await? {
             ClaimResult::Granted { attempt, now } => (attempt, now),
             // A live claim in Redis is conclusive. Otherwise there may be a durable outcome.

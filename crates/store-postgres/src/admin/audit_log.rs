@@ -112,7 +112,8 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
                 OR oldest.no <= (SELECT max(no) FROM idempotency_audit) - $4 \
             FOR UPDATE OF a SKIP LOCKED) \
         DELETE FROM idempotency_audit AS a USING surplus WHERE a.no = surplus.no RETURNING 1";
-    let (at, age) = (PgTimestamp(now), micros(AUDIT_RETENTION));
+    let at = PgTimestamp(now);
+    let age = micros(AUDIT_RETENTION);
     let max_entries = i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX);
     let params = [
         (&at as _, Type::TIMESTAMPTZ),

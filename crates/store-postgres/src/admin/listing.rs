@@ -65,7 +65,8 @@ pub(crate) async fn list(
     let is_open = matches!(filter.state, Some(State::Processing | State::Unknown));
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let chunk = i64::try_from(limit).unwrap_or(CHUNK).saturating_add(1).min(CHUNK);
-    let (mut page, mut last) = (Page { records: Vec::new(), next: None }, None);
+    let mut page = Page { records: Vec::new(), next: None };
+    let mut last = None;
     loop {
         let now: Option<PgTimestamp> = session.server().clock_override();
         let rows = session

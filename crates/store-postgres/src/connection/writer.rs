@@ -197,7 +197,8 @@ impl<W: BatchWrite> WriterTask<W> {
     }
 
     async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job<W>>) {
-        let (mut received, mut pending) = (Vec::new(), VecDeque::new());
+        let mut received = Vec::new();
+        let mut pending = VecDeque::new();
         while !pending.is_empty() || queue.recv_many(&mut received, BATCH_OPERATIONS).await > 0 {
             pending.extend(received.drain(..));
             self.write_all(next_batch(&mut pending)).await;
@@ -276,7 +277,9 @@ impl<W: BatchWrite> WriterTask<W> {
 /// Takes the next batch, sorted by urgency and then by ID so that nodes lock rows in the same
 /// order. A second job for the same record is deferred to a later batch.
 fn next_batch<W: BatchWrite>(pending: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
-    let (mut batch, mut ids, mut bytes) = (Vec::new(), HashSet::new(), 0);
+    let mut batch = Vec::new();
+    let mut ids = HashSet::new();
+    let mut bytes = 0;
     let mut deferred = VecDeque::new();
     while batch.len() < BATCH_OPERATIONS
         && bytes < BATCH_BYTES

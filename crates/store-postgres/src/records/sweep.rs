@@ -61,7 +61,8 @@ pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Resu
     let Ok(state) = transition(Some(State::Processing), Event::ExpireClaim, true) else {
         return Ok(SweepStats::default());
     };
-    let (at, limit) = (PgTimestamp(now), i64::from(limit));
+    let at = PgTimestamp(now);
+    let limit = i64::from(limit);
     let run = async |sql: &str, limit: i64, state: Option<&str>| -> Result<i64, PgError> {
         let mut params: Vec<crate::connection::Param<'_>> = vec![(&at, Type::TIMESTAMPTZ), (&limit, Type::INT8)];
         params.extend(state.as_ref().map(|state| (state as _, Type::TEXT)));

@@ -130,7 +130,8 @@ impl TransactionContext {
             // Read after taking the lock, when no other handler transaction can write the record.
             return match self.check_claim(&claim).await? {
                 Ok(attempt) => {
-                    let (borrowed, context) = (connection.lend(), Arc::clone(self));
+                    let borrowed = connection.lend();
+                    let context = Arc::clone(self);
                     let (pid, started) = (lock.pid, lock.now);
                     let open =
                         OpenTransaction { context, claim, script, pid, started, attempt, borrowed: Some(borrowed) };

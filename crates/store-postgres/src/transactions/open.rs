@@ -54,7 +54,9 @@ impl<L: BorrowedConnection> Drop for OpenTransaction<L> {
     /// Rolls back by terminating the session, since a statement may still be running.
     fn drop(&mut self) {
         let (Some(borrowed), Ok(runtime)) = (self.borrowed.take(), Handle::try_current()) else { return };
-        let (context, pid, lock) = (Arc::clone(&self.context), self.pid, self.script.lock);
+        let context = Arc::clone(&self.context);
+        let pid = self.pid;
+        let lock = self.script.lock;
         self.context.server.tasks().spawn_on(
             async move {
                 if let Err(failure) = context.terminate(pid, lock).await {
@@ -103,7 +105,8 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
         let terminated = self.context.terminate(self.pid, self.script.lock).await;
         // The running statement now fails. Take the connection back so that a leaked handle does
         // not occupy a pool slot.
-        let (borrowed, time_limit) = (Arc::clone(borrowed), self.context.timeout());
+        let borrowed = Arc::clone(borrowed);
+        let time_limit = self.context.timeout();
         self.context.server.tasks().spawn(async move { drop(timeout(time_limit, borrowed.take_back()).await) });
         match terminated {
             Ok(false) => self.mark_unknown().await,

@@ -201,7 +201,8 @@ pub(super) struct Commit<'a> {
 impl Commit<'_> {
     /// Returns the SQL that precedes `write`. Set `is_prepared` if the connection has run [`PREPARE`].
     pub(super) fn preamble(&self, is_prepared: bool) -> String {
-        let (savepoint_sql, lock_timeout) = (&self.savepoint_sql, format!("'{}'", self.lock_timeout));
+        let savepoint_sql = &self.savepoint_sql;
+        let lock_timeout = format!("'{}'", self.lock_timeout);
         match (is_prepared, self.is_insert()) {
             (true, true) => format!("{savepoint_sql}; EXECUTE oncekey_surroundings({lock_timeout})"),
             (false, true) => format!("{savepoint_sql}; {}", restore_settings(&lock_timeout)),

@@ -45,7 +45,8 @@ impl BorrowedConnection for BorrowedTransaction {
 
     async fn take_back(&self) -> Option<PooledTransaction> {
         let mut connection = self.connection.lock().await;
-        let (mut transaction, is_rolled_back) = (connection.transaction.take()?, connection.is_rolled_back);
+        let mut transaction = connection.transaction.take()?;
+        let is_rolled_back = connection.is_rolled_back;
         // Roll back leaked savepoints, or sqlx would apply the final commit to a savepoint instead.
         while PgTransactionManager::get_transaction_depth(&transaction) > 1 {
             PgTransactionManager::start_rollback(&mut transaction);

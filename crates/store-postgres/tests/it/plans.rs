@@ -127,7 +127,8 @@ async fn gauges_read_bounded_number_of_rows() {
             "UPDATE idempotency_keys SET deadline = t, sweep_at = t, expires_at = t FROM (VALUES (timestamptz '{year}-01-01')) AS v (t)"
         );
         db.client.batch_execute(&times).await.expect("set");
-        let (scans, fetched) = (flushed_count(&db, SCANS).await, db.count(FETCHED).await);
+        let scans = flushed_count(&db, SCANS).await;
+        let fetched = db.count(FETCHED).await;
         let store = open(&if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) }, clock()).await;
         let gauges = store.gauges().await.expect("gauges");
         assert!(gauges.stats.records["completed"].abs_diff(100_000) < 25_000, "{gauges:?}");

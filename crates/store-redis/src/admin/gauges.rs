@@ -74,7 +74,8 @@ impl Totals {
             backlog,
             queued_since,
         ] = reply.into_array()?;
-        let (now, running) = (now.time()?, running.count()?);
+        let now = now.time()?;
+        let running = running.count()?;
         let abandoned = self.scan_claims(claims.into_vec()?, owners, now)?;
         let expired = running.min(overdue.count()? + abandoned);
         for (state, count) in [

@@ -97,7 +97,8 @@ impl<'a> IndexScan<'a> {
                 (0..BUCKETS).filter(|bucket| needs_fetch(&self.scans[usize::from(*bucket)])).collect();
             let calls = pending.iter().map(|bucket| self.call(*bucket, skip));
             for (bucket, reply) in pending.iter().zip(self.servers.run_all(calls).await) {
-                let (scan, tiebreak_len) = (&mut self.scans[usize::from(*bucket)], self.tiebreak_len);
+                let scan = &mut self.scans[usize::from(*bucket)];
+                let tiebreak_len = self.tiebreak_len;
                 let members = reply?.pairs()?;
                 scan.is_exhausted = members.len() < CHUNK_SIZE;
                 for (member, score) in members {

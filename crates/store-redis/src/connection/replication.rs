@@ -52,7 +52,8 @@ impl ReplicatedWriter {
 }
 
 async fn send_all(node: Weak<Node>, mut jobs: mpsc::Receiver<Job>) {
-    let (mut batch, mut connection) = (Vec::new(), None);
+    let mut batch = Vec::new();
+    let mut connection = None;
     while jobs.recv_many(&mut batch, MAX_BATCH).await > 0 {
         let Some(node) = node.upgrade() else { return };
         let replies = send(&node, &mut connection, &mut batch).await;

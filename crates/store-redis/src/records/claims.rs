@@ -34,7 +34,8 @@ pub(crate) async fn withdraw(servers: &Servers, id: RecordId, token: Token) -> R
 
 /// Builds the call to `scripts/claim.lua`.
 fn claim_call(servers: &Servers, claim: &Claim, request: Option<&QueuedRequest>) -> Call {
-    let (id, lifetimes) = (claim.identity.id(), &claim.lifetimes);
+    let id = claim.identity.id();
+    let lifetimes = &claim.lifetimes;
     let replace_mode = match claim.replaces {
         None => "",
         Some(expected) if expected.expired => "afresh",

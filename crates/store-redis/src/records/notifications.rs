@@ -46,7 +46,8 @@ impl Default for CompletionListener {
 impl CompletionListener {
     /// Resolves when a notification arrives for one of `ids`, or when notifications were dropped.
     pub(crate) fn watch(&self, servers: &Arc<Servers>, ids: &[RecordId]) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let (mut completions, ids) = (self.completions.subscribe(), ids.to_vec());
+        let mut completions = self.completions.subscribe();
+        let ids = ids.to_vec();
         {
             let mut task = self.task.lock();
             while task.try_join_next().is_some() {}

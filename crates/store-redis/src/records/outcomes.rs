@@ -18,7 +18,8 @@ pub(crate) async fn record_outcome(
     token: Token,
     outcome: &Outcome,
 ) -> Result<WriteResult, Error> {
-    let (event, response) = (outcome.event, outcome.response.as_deref());
+    let event = outcome.event;
+    let response = outcome.response.as_deref();
     if !matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown) {
         return Err(Error::InvalidArgument("the event is not a valid outcome"));
     }

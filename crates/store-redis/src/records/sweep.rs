@@ -61,7 +61,8 @@ pub(crate) async fn find_due(
         command.arg("WITHSCORES").arg("LIMIT").arg(0).arg(share);
         Call::plain(bucket, command)
     });
-    let (mut due, mut more) = (Vec::new(), false);
+    let mut due = Vec::new();
+    let mut more = false;
     for ((_, bucket), reply) in targets().zip(servers.run_all(calls).await) {
         let members = reply?.pairs()?;
         more |= members.len() == share;
@@ -116,7 +117,8 @@ async fn find_abandoned(
                 dead_owners.push((bucket, OwnerId::from_bytes(owner)));
             }
         }
-        let (bucket_owners, mut offset) = (dead_owners[before..].to_vec(), 0);
+        let bucket_owners = dead_owners[before..].to_vec();
+        let mut offset = 0;
         while !bucket_owners.is_empty() {
             let running = scan_running(servers, bucket, offset).await?;
             for (member, deadline) in &running {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, Fingerprint, OwnerId, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, ResolveResult, Store, StoreHandle};
+use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, ResolveResult, StoreHandle};
 use oncekey_store_test::{granted, samples, written};
 
 use crate::fixture::{OLD, TestDatabase, clock, encrypted};
@@ -37,8 +37,8 @@ async fn fill(store: &StoreHandle) {
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
     let probed = store.resolve(samples::identity("acc-1", "probed").id(), resolution.clone()).await;
     assert_eq!(probed.expect("resolved"), ResolveResult::Done);
-    let (ids, command) =
-        ([samples::identity("acc-1", "unknown").id()], samples::command(AdminAction::Resolve(resolution)));
+    let ids = [samples::identity("acc-1", "unknown").id()];
+    let command = samples::command(AdminAction::Resolve(resolution));
     assert_eq!(
         store.admin().expect("admin capability").apply(&ids, &command).await.expect("resolved"),
         [ActionResult::Done]

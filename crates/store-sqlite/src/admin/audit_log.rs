@@ -92,7 +92,8 @@ pub(crate) fn list(
     let fetch_limit = i64::from(limit).saturating_add(1);
     let mut rows = statement.query(params![before, id, filter.namespace, filter.scope, filter.key, fetch_limit])?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let (mut page, mut last) = (AuditPage { entries: Vec::new(), next: None }, None);
+    let mut page = AuditPage { entries: Vec::new(), next: None };
+    let mut last = None;
     while let Some(row) = rows.next()? {
         if page.entries.len() == limit {
             page.next = last.map(|number: i64| Cursor(number.to_string()));

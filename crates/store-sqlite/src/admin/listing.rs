@@ -57,7 +57,8 @@ pub(crate) fn list(
         filter.state.map(State::name),
     ])?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let (mut page, mut last) = (Page { records: Vec::new(), next: None }, None);
+    let mut page = Page { records: Vec::new(), next: None };
+    let mut last = None;
     while let Some(row) = rows.next()? {
         let stored = row::decode(row)?;
         let owner_alive = stored.owner_alive(now);

@@ -158,7 +158,8 @@ mod tests {
 
         /// Runs `work` in a transaction and returns the number of SQLite VM steps.
         fn steps(&self, work: impl FnOnce(&mut Transaction<'_>)) -> u64 {
-            let (mut connection, steps) = (self.open(), Arc::new(AtomicU64::new(0)));
+            let mut connection = self.open();
+            let steps = Arc::new(AtomicU64::new(0));
             let counter = steps.clone();
             let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
             connection.progress_handler(1, Some(count)).expect("a handler");

@@ -49,7 +49,8 @@ impl Operation for Sweep {
         if let Some((last, _)) = excess {
             transaction.write(None, |connection| audit_log::delete_through(connection, last))?;
         }
-        let (deleted, expired_claims) = (expired.len() as u64, expired_claims.len() as u64);
+        let deleted = expired.len() as u64;
+        let expired_claims = expired_claims.len() as u64;
         let hit_audit_limit = excess.is_some_and(|(_, count)| count == self.limit);
         Ok(SweepStats {
             deleted,
@@ -98,7 +99,8 @@ fn find_expired_records(connection: &Connection, sweep: &Sweep) -> Result<(Vec<i
          LEFT JOIN responses USING (seq) WHERE expires <= ?1 ORDER BY expires LIMIT ?2",
     )?;
     let mut rows = select.query(params![sweep.now.as_micros(), sweep.limit])?;
-    let (mut expired, mut bytes) = (Vec::new(), 0_u64);
+    let mut expired = Vec::new();
+    let mut bytes = 0_u64;
     while let Some(row) = rows.next()? {
         if bytes >= MAX_SWEEP_BYTES {
             return Ok((expired, true));

@@ -33,7 +33,7 @@ async fn version_2_is_upgraded_in_place() {
     {
         let connection = database.raw();
         for migration in
-            [include_str!("../../src/schema/migrations/0001.sql"), include_str!("../../src/migrations/0002.sql")]
+            [include_str!("../../src/schema/migrations/0001.sql"), include_str!("../../src/schema/migrations/0002.sql")]
         {
             connection.execute_batch(migration).expect("apply migration");
         }

@@ -70,26 +70,25 @@ pub async fn filters_apply(f: Fixture) {
     claim_with(&f, "young", |claim| claim.identity = samples::with_key(&claim.identity, "young")).await;
 
     let some = |text: &str| Some(text.to_owned());
-    let of = |filter: Filter| filter;
     let cases = [
-        (of(Filter { namespace: some("staging"), ..Filter::default() }), vec!["namespace"]),
-        (of(Filter { scope: some("acc-2"), ..Filter::default() }), vec!["scope"]),
-        (of(Filter { scope: some("%"), ..Filter::default() }), vec!["100%"]),
-        (of(Filter { scope: some("acc"), ..Filter::default() }), vec![]),
-        (of(Filter { key: some("plain"), ..Filter::default() }), vec!["plain"]),
-        (of(Filter { key: some("PLAIN"), ..Filter::default() }), vec![]),
-        (of(Filter { route: some("/refunds/{id}"), ..Filter::default() }), vec!["route"]),
+        (Filter { namespace: some("staging"), ..Filter::default() }, vec!["namespace"]),
+        (Filter { scope: some("acc-2"), ..Filter::default() }, vec!["scope"]),
+        (Filter { scope: some("%"), ..Filter::default() }, vec!["100%"]),
+        (Filter { scope: some("acc"), ..Filter::default() }, vec![]),
+        (Filter { key: some("plain"), ..Filter::default() }, vec!["plain"]),
+        (Filter { key: some("PLAIN"), ..Filter::default() }, vec![]),
+        (Filter { route: some("/refunds/{id}"), ..Filter::default() }, vec!["route"]),
         (
-            of(Filter { older_than: Some(Duration::from_mins(1)), ..Filter::default() }),
+            Filter { older_than: Some(Duration::from_mins(1)), ..Filter::default() },
             vec!["100%", "route", "scope", "namespace", "plain"],
         ),
-        (of(Filter { older_than: Some(Duration::from_micros(60_000_001)), ..Filter::default() }), vec![]),
-        (of(Filter { older_than: Some(Duration::MAX), ..Filter::default() }), vec![]),
+        (Filter { older_than: Some(Duration::from_micros(60_000_001)), ..Filter::default() }, vec![]),
+        (Filter { older_than: Some(Duration::MAX), ..Filter::default() }, vec![]),
         (
-            of(Filter { scope: some("acc-1"), route: some("/orders"), ..Filter::default() }),
+            Filter { scope: some("acc-1"), route: some("/orders"), ..Filter::default() },
             vec!["young", "namespace", "plain"],
         ),
-        (of(Filter { scope: some("acc-2"), key: some("plain"), ..Filter::default() }), vec![]),
+        (Filter { scope: some("acc-2"), key: some("plain"), ..Filter::default() }, vec![]),
     ];
     for (filter, expected) in cases {
         assert_eq!(keys(&f, &filter, 2).await, expected, "{filter:?}");

@@ -2,15 +2,11 @@
 
 use std::sync::Arc;
 
-use oncekey_core::{Identity, State};
-use oncekey_store::{
-    Claim, ExpectedRecord, ManualClock, MemoryStore, RecordSnapshot, Reencryption, ShadowCount, ShadowStats, Store,
-    StoreAdmin,
-};
-use oncekey_store_redis::RedisStore;
+use oncekey_core::Identity;
+use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, ShadowCount, ShadowStats, Store};
 use oncekey_store_sealed::{EncryptedStore, RekeyStats};
 use oncekey_store_test::{FaultyStore, LEASE, Op, START, existing_record, granted, samples, written};
-use oncekey_store_tiered::{LockModeStore, TieredStore};
+use oncekey_store_tiered::TieredStore;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
 use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, long_timeouts, redis, tiered_with};

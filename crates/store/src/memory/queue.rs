@@ -82,8 +82,8 @@ impl Queue {
     /// Prevents an operation from being reserved before `until`.
     pub(super) fn delay_until(&mut self, id: RecordId, until: Timestamp) {
         let Some(entry) = self.requests.get_mut(&id) else { return };
-        let (position, scope) =
-            (std::mem::replace(&mut entry.position, QueuePosition::Delayed(until)), entry.scope.clone());
+        let position = std::mem::replace(&mut entry.position, QueuePosition::Delayed(until));
+        let scope = entry.scope.clone();
         self.unlink(id, position, &scope);
         self.delayed.insert((until, id));
     }
