@@ -386,7 +386,7 @@ mod tests {
         assert_eq!(config.upstream.url.to_string(), "http://h:2");
         assert_eq!(config.store.url.to_string(), "memory:");
         assert_eq!(config.admin.listen.to_string(), "127.0.0.1:3");
-        assert_eq!(config.response_options.style.profile, oncekey_core::problem::Profile::Stripe);
+        assert_eq!(config.response_options.format().profile, oncekey_core::problem::Profile::Stripe);
     }
 
     #[test]

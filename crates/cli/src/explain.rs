@@ -15,7 +15,7 @@ use oncekey_config::Config;
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
 use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
-use oncekey_tower::{Inspection, RequestRules, Route, Routes};
+use oncekey_tower::{Inspection, Route, Routes};
 
 use crate::console::Console;
 use crate::exit::CliError;
@@ -107,7 +107,7 @@ impl<'a> Explanation<'a> {
             }
             Inspection::Keyed(route, identity) => {
                 explanation.route = Some(route);
-                explanation.problem = explanation.body_problem(route.rules.max_request);
+                explanation.problem = explanation.body_problem(route.get_max_request());
                 explanation.identity = Some(identity);
             }
         }
@@ -137,20 +137,20 @@ impl<'a> Explanation<'a> {
     fn needs_verified_scope(&self) -> bool {
         let verified = |source: &str| source.starts_with("jwt:") || source == "client-cert";
         self.problem.as_ref().is_some_and(|problem| problem.code == Code::ScopeMissing)
-            && self.route.is_some_and(|route| route.rules.scope.iter().any(|extractor| verified(extractor.source())))
+            && self.route.is_some_and(|route| route.get_scope().sources().any(verified))
     }
 
     fn recipe(&self) -> Recipe {
-        self.route.map(|route| route.rules.recipe.clone()).unwrap_or_default()
+        self.route.map(|route| route.get_fingerprint().clone()).unwrap_or_default()
     }
 
     fn style(&self) -> ProblemFormat {
-        self.route.map(|route| route.response_options.style.clone()).unwrap_or_default()
+        self.route.map(|route| route.get_response_options().format().clone()).unwrap_or_default()
     }
 
     /// Returns the decoded body, or `None` if it is incomplete or too large.
     fn body(&self) -> Option<Body<'_>> {
-        let max = self.route.map_or(RequestRules::default().max_request, |route| route.rules.max_request);
+        let max = self.route.unwrap_or(&Route::all()).get_max_request();
         Body::decode(&self.head.headers, self.body.as_ref()?, max).ok()
     }
 

@@ -1,16 +1,15 @@
 //! Converts deserialized settings into a [`Config`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use http::HeaderMap;
 use oncekey_core::Recipe;
 use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, Timing};
 use oncekey_core::problem::ProblemFormat;
-use oncekey_tower::{RequestRules, ResponseOptions, Route, Routes};
+use oncekey_tower::{ResponseOptions, Route, Routes};
 
 use crate::layers::MergedConfig;
-use crate::settings::{FastMode, KeyPolicy, RouteSettings, Settings, UnknownPolicy};
+use crate::settings::{FastMode, KeyPolicy, Mode, RouteSettings, Settings, UnknownPolicy};
 use crate::{
     AdminConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, FastConfig, JwtConfig, Limits, ProbeConfig,
     RouteConfig, ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig,
@@ -122,25 +121,25 @@ fn check_conflicts(routes: &[RouteConfig], merged: &MergedConfig) -> Result<(), 
 
 fn route(top: &Settings, settings: RouteSettings) -> RouteConfig {
     let recipe = Recipe::new(&settings.fingerprint.headers).expect("the headers were validated");
-    let route = Route {
-        policy: Arc::new(policy(&settings)),
-        response_options: response_options(top, &settings),
-        methods: settings.methods,
-        path: settings.path,
-        rules: RequestRules {
-            key_required: settings.key.0 == KeyPolicy::Required,
-            key_header: settings.key_header,
-            key_format: settings.key_format.0,
-            scope: Vec::new(),
-            recipe: recipe.with_ignored(settings.fingerprint.ignore),
-            max_request: settings.max_request.0,
-            forward_key_as: settings.forward_key_as,
-        },
-        probe: None,
-        transactions: None,
-        mode: settings.mode.0,
-        async_mode: settings.async_mode.0,
-    };
+    let mut route = settings
+        .path
+        .as_deref()
+        .map_or_else(Route::all, Route::at)
+        .policy(|target| *target = policy(&settings))
+        .response_options(response_options(top, &settings))
+        .methods(settings.methods)
+        .key_header(settings.key_header)
+        .key_format(settings.key_format.0)
+        .fingerprint(recipe.with_ignored(settings.fingerprint.ignore))
+        .max_request(settings.max_request.0)
+        .forward_key_as(settings.forward_key_as)
+        .async_mode(settings.async_mode.0);
+    if settings.key.0 == KeyPolicy::Required {
+        route = route.require_key();
+    }
+    if settings.mode.0 == Mode::Shadow {
+        route = route.shadow();
+    }
     let probe_url = settings.probe_url.filter(|_| settings.on_unknown.0 == UnknownPolicy::Probe);
     let probe =
         probe_url.map(|url| ProbeConfig { url, headers: settings.probe_headers, resolved_headers: HeaderMap::new() });
@@ -183,8 +182,8 @@ pub(crate) fn policy(route: &RouteSettings) -> Policy {
 }
 
 fn response_options(top: &Settings, route: &RouteSettings) -> ResponseOptions {
-    let mut style = ProblemFormat::new(top.profile.0);
-    style.in_progress = route.in_progress_status.unwrap_or(style.in_progress);
-    style.type_base.clone_from(route.problem_type_base.as_ref().unwrap_or(&top.problem_type_base));
-    ResponseOptions { style, headers: route.answer_headers.clone() }
+    let mut format = ProblemFormat::new(top.profile.0);
+    format.in_progress = route.in_progress_status.unwrap_or(format.in_progress);
+    format.type_base.clone_from(route.problem_type_base.as_ref().unwrap_or(&top.problem_type_base));
+    ResponseOptions::new(format, route.answer_headers.clone())
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use http::{HeaderMap, HeaderName};
 use oncekey_core::{GuaranteeLevel, Namespace};
 use oncekey_store_sealed::{Keys, PlaintextPolicy};
-use oncekey_tower::{Mode, RequestRules, ResponseOptions, Route};
+use oncekey_tower::{ResponseOptions, Route};
 
 use crate::jwt::JwtConfig;
 use crate::scope::ScopeConfig;
@@ -246,7 +246,7 @@ impl RouteConfig {
 
     /// Returns whether the route is in shadow mode.
     pub fn is_shadow(&self) -> bool {
-        self.route.mode == Mode::Shadow
+        self.route.is_shadow()
     }
 
     /// Returns whether the route can queue requests for later execution.
@@ -256,8 +256,7 @@ impl RouteConfig {
 
     /// Returns the request headers that identify the operation to the gateway or the upstream.
     pub fn identity_headers(&self) -> Vec<HeaderName> {
-        let RequestRules { key_header, forward_key_as, .. } = &self.route.rules;
-        let keys = [key_header].into_iter().chain(forward_key_as).cloned();
+        let keys = [self.route.get_key_header()].into_iter().chain(self.route.get_forward_key_as()).cloned();
         self.scope.iter().filter_map(ScopeConfig::header).chain(keys).collect()
     }
 }

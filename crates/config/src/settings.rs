@@ -12,7 +12,7 @@ use oncekey_core::policy::{OnStoreError, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, Namespace};
 use oncekey_store_sealed::PlaintextPolicy;
-use oncekey_tower::{AsyncMode, Mode};
+use oncekey_tower::AsyncMode;
 use serde::Deserialize;
 
 use crate::values::quantities::{CountIn, DAY, DurationIn, HOUR, MINUTE, SECOND, SizeIn};
@@ -270,6 +270,12 @@ impl Keyword for UpstreamHttp {
 
 impl Keyword for PlaintextPolicy {
     const VALUES: &[(&str, Self)] = &[("read", Self::Allow), ("refuse", Self::Reject)];
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Enforce,
+    Shadow,
 }
 
 impl Keyword for Mode {

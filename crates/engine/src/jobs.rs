@@ -258,8 +258,8 @@ impl Job {
     /// Commits the record atomically with the writes made through [`Attempt::transaction`]. Any
     /// handler error or panic then results in [`JobError::NotExecuted`].
     #[must_use]
-    pub fn transactional(self, transactions: Arc<dyn TransactionalStore>) -> Self {
-        Self { transactions: Some(transactions), ..self }
+    pub fn transactional(self, transactions: impl TransactionalStore) -> Self {
+        Self { transactions: Some(Arc::new(transactions)), ..self }
     }
 
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {

@@ -91,7 +91,7 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Gat
 }
 
 fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
-    let mismatches = observers.mismatches.clone();
+    let for_mismatches = observers.clone();
     let (for_cache, for_clock, for_store_time) = (engine.clone(), engine.clone(), engine.clone());
     let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
         scope: entry.scope.value().to_owned(),
@@ -102,8 +102,8 @@ fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
         invalidate: Box::new(move |id| for_cache.invalidate(id)),
         trusts_clock: Box::new(move || for_clock.trusts_clock()),
         is_store_time_trusted: Box::new(move |now| for_store_time.is_store_time_trusted(now)),
-        mismatches: Box::new(move |limit| mismatches.top(limit).into_iter().map(to_view).collect()),
-        tap: tap_source(observers.taps.clone(), engine.owner()),
+        mismatches: Box::new(move |limit| for_mismatches.top_mismatches(limit).into_iter().map(to_view).collect()),
+        tap: tap_source(observers.taps().clone(), engine.owner()),
     }
 }
 
@@ -143,7 +143,7 @@ fn to_line(message: TapMessage, node: OwnerId) -> TapLine {
         TapMessage::Skipped(skipped) => return TapLine::Skipped { skipped },
         TapMessage::Event(event) => *event,
     };
-    let RequestEvent { at, route, outcome, method, path, identity, response, execution: attempt, timings } = event;
+    let RequestEvent { at, route, outcome, method, path, identity, response, execution: attempt, timings, .. } = event;
     TapLine::Event(Box::new(TapEvent {
         time: at.to_string(),
         node: node.to_string(),

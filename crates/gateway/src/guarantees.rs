@@ -36,7 +36,7 @@ struct Routes {
 impl Routes {
     fn new(routes: &[RouteConfig]) -> Self {
         let (shadow, enforcing): (Vec<_>, Vec<_>) = routes.iter().partition(|route_config| route_config.is_shadow());
-        let names = shadow.into_iter().map(|route_config| route_config.route.policy.route.to_string());
+        let names = shadow.into_iter().map(|route_config| route_config.route.name().to_owned());
         Self { enforcing: enforcing.into_iter().map(RouteLimits::new).collect(), shadow: names.collect() }
     }
 }
@@ -49,7 +49,7 @@ struct RouteLimits {
 
 impl RouteLimits {
     fn new(route_config: &RouteConfig) -> Self {
-        let policy = &route_config.route.policy;
+        let policy = route_config.route.get_policy();
         Self { route: policy.route.to_string(), limits: policy.guarantee_limits() }
     }
 

@@ -8,9 +8,9 @@ use http::Response;
 use oncekey_admin::{Readiness, publish_reload};
 use oncekey_config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
 use oncekey_engine::{Engine, fault};
-use oncekey_proxy::Drain;
-use oncekey_proxy::server::{self, SharedHandler};
-use oncekey_proxy::tls::{self, Tls};
+use oncekey_proxy::server::SharedHandler;
+use oncekey_proxy::tls::Tls;
+use oncekey_proxy::{Drain, server, tls};
 use oncekey_store::{Clock, Store, SystemClock};
 use oncekey_tower::tap::Taps;
 use oncekey_tower::{Observers, ResponseBody};
@@ -147,8 +147,8 @@ impl Gateway {
         if config.routes.iter().any(RouteConfig::is_shadow) {
             engine.prepare_shadow().await?;
         }
-        let taps = Taps::new(Arc::clone(&clock));
-        let observers = Observers { taps: taps.clone(), ..Observers::default() };
+        let observers = Observers::new(Arc::clone(&clock));
+        let taps = observers.taps().clone();
         admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock))?;
         background.spawn(Arc::clone(&guarantees).run());
 

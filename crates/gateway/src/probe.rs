@@ -33,12 +33,12 @@ const MAX_CONCURRENT_PROBES: usize = 16;
 /// Builds the route's probe, if it has one. Fails if the HTTP client cannot be created.
 pub(crate) fn for_route(route_config: &RouteConfig) -> Result<Option<Probe>, String> {
     let Some(ProbeConfig { url, resolved_headers: headers, .. }) = &route_config.probe else { return Ok(None) };
-    let policy = Arc::clone(&route_config.route.policy);
+    let policy = Arc::clone(route_config.route.get_policy());
     let prober = ProbeClient {
         client: client(url, policy.timing.connect_timeout)?,
         url: url.clone(),
         headers: headers.clone(),
-        key_header: route_config.route.rules.key_header.clone(),
+        key_header: route_config.route.get_key_header().clone(),
         policy,
         permits: Semaphore::new(MAX_CONCURRENT_PROBES),
     };

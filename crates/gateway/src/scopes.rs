@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::request;
 use oncekey_config::{RouteConfig, ScopeConfig};
 use oncekey_proxy::server::TlsInfo;
-use oncekey_tower::{InvalidScope, RequestRules, Route, ScopeExtractor};
+use oncekey_tower::{InvalidScope, Route, ScopeExtractor};
 
 use crate::jwt::JwtVerifier;
 
@@ -32,7 +32,7 @@ pub fn offline_route(config: &RouteConfig) -> Route {
 
 fn with_extractors(config: &RouteConfig, extractor: impl Fn(&ScopeConfig) -> ScopeExtractor) -> Route {
     let scope = config.scope.iter().map(extractor).collect();
-    Route { rules: RequestRules { scope, ..config.route.rules.clone() }, ..config.route.clone() }
+    config.route.clone().scope(scope)
 }
 
 /// Reads only the extension set by the listener, so headers cannot spoof a certificate.

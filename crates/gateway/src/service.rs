@@ -6,18 +6,18 @@ use std::sync::{Arc, Once};
 use http::Response;
 use oncekey_config::{Config, RouteConfig, UpstreamHttp};
 use oncekey_engine::{Engine, NotExecuted};
-use oncekey_proxy::Drain;
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
-use oncekey_proxy::upstream::{self, HttpVersion, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
+use oncekey_proxy::upstream::{HttpVersion, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
+use oncekey_proxy::{Drain, upstream};
 use oncekey_store::{Clock, SystemClock};
-use oncekey_tower::{Idempotency, IdempotencyLayer, MemoryBudget, Observers, ResponseBody, Route, Routes};
+use oncekey_tower::{Idempotency, IdempotencyLayer, Observers, ResponseBody, Routes};
 use tower::Layer;
 
 use crate::error::GatewayError;
 use crate::jwt::JwtVerifier;
-use crate::traces::Traced;
-use crate::{probe, scopes, traces};
+use crate::traces::{self, Traced};
+use crate::{probe, scopes};
 
 /// The gateway's service stack.
 pub(crate) type Service = Traced<Idempotency<Upstream>>;
@@ -41,15 +41,10 @@ impl ServiceFactory {
         observers: Observers,
     ) -> Self {
         let namespace = config.store.namespace.clone();
-        let layer = IdempotencyLayer::with_observers(
-            engine,
-            namespace,
-            Routes::default(),
-            MemoryBudget::new(budget),
-            observers,
-        )
-        .with_operations_path(&config.operations_path)
-        .before_enqueue(upstream::persist_client_info);
+        let layer = IdempotencyLayer::new(engine, namespace, budget)
+            .with_observers(observers)
+            .with_operations_path(&config.operations_path)
+            .before_enqueue(upstream::persist_client_info);
         Self { layer, clock, drain, workers_started: Once::new() }
     }
 
@@ -75,14 +70,18 @@ impl ServiceFactory {
         tls: &Tls,
     ) -> Result<Handler<Service>, GatewayError> {
         let route = |route_config: &RouteConfig| {
-            Ok(Route { probe: probe::for_route(route_config)?, ..scopes::route(route_config, verifier) })
+            let route = scopes::route(route_config, verifier);
+            Ok(match probe::for_route(route_config)? {
+                Some(probe) => route.probe(probe),
+                None => route,
+            })
         };
         let routes = config.routes.iter().map(route).collect::<Result<_, String>>().map_err(GatewayError::other)?;
         let routes = Routes::new(routes).map_err(GatewayError::config)?;
         let errors =
             ErrorResponses { response_options: config.response_options.clone(), retry_after: config.retry_after };
         let upstream = build_upstream(config, tls, Arc::clone(&self.clock), self.drain.clone());
-        let service = self.layer.with_routes(routes).layer(upstream);
+        let service = self.layer.with_routes(routes).map_err(GatewayError::config)?.layer(upstream);
         Ok(Handler { service: Traced(service), errors })
     }
 }

@@ -6,14 +6,16 @@
 use std::io::Write as _;
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::{Router, routing::post};
+use axum::routing::post;
 use deadpool_postgres::{Manager, Pool};
 use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
-use oncekey::sqlite::{SqliteTransaction, rusqlite::Connection};
-use oncekey::{Oncekey, Options, Store, TransactionalStore};
+use oncekey::sqlite::SqliteTransaction;
+use oncekey::sqlite::rusqlite::Connection;
+use oncekey::{Oncekey, Route, ScopeExtractor, StoreHandle, TransactionalStore};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio_postgres::NoTls;
@@ -64,10 +66,13 @@ impl IntoResponse for DatabaseError {
 
 async fn with_oncekey(
     app: Router,
-    store: Arc<dyn Store>,
-    transactions: Arc<dyn TransactionalStore>,
+    store: impl Into<StoreHandle>,
+    transactions: impl TransactionalStore,
 ) -> Result<(Router, Option<Oncekey>), BoxError> {
-    let oncekey = Oncekey::start(store, Options { transactions: Some(transactions), ..Options::default() }).await?;
+    let oncekey = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id"))
+        .route(Route::all().transactional(transactions))
+        .build()
+        .await?;
     Ok((app.layer(oncekey.layer()), Some(oncekey)))
 }
 
@@ -106,7 +111,7 @@ async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Route
         _ => {
             let store = oncekey::postgres::open(url).await?;
             let transactions = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await?;
-            with_oncekey(app(post(protected)), store, Arc::new(transactions)).await
+            with_oncekey(app(post(protected)), store, transactions).await
         }
     }
 }

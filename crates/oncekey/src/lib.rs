@@ -5,23 +5,24 @@
 //! attempt. The first request executes and retries receive the recorded response, even after a
 //! crash, disconnect or timeout.
 //!
-//! ```no_run
-//! use std::sync::Arc;
+#![cfg_attr(feature = "tower", doc = "```no_run")]
+#![cfg_attr(not(feature = "tower"), doc = "```ignore")]
+//! use std::time::Duration;
 //!
 //! use axum::{Router, routing::post};
-//! use oncekey::{MemoryStore, Oncekey, Options};
-//!
-//! async fn create_order() -> &'static str {
-//!     "order 1"
-//! }
+//! use oncekey::{MemoryStore, Oncekey, Route, ScopeExtractor};
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//!     let oncekey = Oncekey::start(Arc::new(MemoryStore::default()), Options::default()).await?;
-//!     let app = Router::new().route("/orders", post(create_order)).layer(oncekey.layer());
+//!     let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
+//!         .route(Route::post("/orders").require_key().ttl(Duration::from_hours(24)))
+//!         .build()
+//!         .await?;
+//!     let app = Router::new().route("/orders", post(async || "order 1")).layer(oncekey.layer());
 //!
 //!     let listener = tokio::net::TcpListener::bind("127.0.0.1:3000").await?;
-//!     axum::serve(listener, app).await?;
+//!     let signal = async { _ = tokio::signal::ctrl_c().await };
+//!     axum::serve(listener, app).with_graceful_shutdown(signal).await?;
 //!     oncekey.shutdown().await;
 //!     Ok(())
 //! }
@@ -49,9 +50,8 @@
 //!
 //! - A request is protected if it matches a [`Route`]. The default route matches every POST, PUT,
 //!   PATCH and DELETE. A request without a key passes through unless the route requires one.
-//! - Each key belongs to a scope, such as an account. By default the scope comes from
-//!   `X-Account-Id`, and a keyed request without that header is rejected. If no trusted proxy sets
-//!   the header, use a [`ScopeExtractor`] to read the scope from your session or token.
+//! - Each key belongs to a scope, such as an account. A [`ScopeExtractor`] reads it from your
+//!   session or token, and a keyed request without a scope is rejected.
 //! - Reusing a key for a different request returns 409 `key-reused`. A duplicate of a running
 //!   request waits for up to one second and then receives 202.
 //! - Responses are recorded and replayed unless their status is retryable (401, 403, 408, 425, 429,
@@ -61,13 +61,12 @@
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
 //! - In [transactional mode](#transactional-mode), the handler's writes and the record commit
 //!   atomically, so an outcome never stays unknown for long.
-//! - Outside HTTP, [`Jobs::run`] runs any async operation once, such as a job or a queue message.
+//! - Outside HTTP, [`Jobs`] runs any async operation once, such as handling a queue message.
 //!
 //! # Transactional mode
 //!
-//! Give a route a store's [`Transactions`], or set `Options::transactions` for all routes, to run
-//! the claim, the handler and the recording in one database transaction. For jobs, use
-//! [`Job::transactional`].
+//! [`Route::transactional`] and [`Job::transactional`] run the claim, the handler and the recording
+//! in one database transaction.
 //!
 //! - A 2xx or 3xx response commits together with the handler's writes.
 //! - A 4xx response is recorded, and the handler's writes are rolled back.
@@ -79,8 +78,7 @@
 //!
 //! # Caveats
 //!
-//! - Apply the layer outside axum's `nest`, which strips the path prefix. Otherwise the layer
-//!   cannot distinguish equal paths in different nested routers.
+//! - Authenticate requests before this layer. A replay does not reach the inner service.
 //! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
 //!   1 MiB is delivered but not stored.
 //! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
@@ -90,7 +88,8 @@
 //!
 //! # Features
 //!
-//! - `tower` (default): the HTTP layer.
+//! - `axum` (default): the HTTP layer, with support for nested axum routers.
+//! - `tower`: the HTTP layer without a dependency on axum.
 //! - `sqlite`: the embedded store.
 //! - `postgres`: a store shared by multiple nodes.
 //! - `sqlx`: PostgreSQL transactional mode with sqlx.
@@ -98,27 +97,36 @@
 //! - `tiered`: Redis as a cache in front of PostgreSQL.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
-//! All features except `tower` compile C code (SQLite or cryptography). The engine and the memory
-//! store are always available.
+//! All features except `axum` and `tower` compile C code (SQLite or cryptography). Jobs and the
+//! memory store are always available.
 
-pub use oncekey_core as protocol;
-pub use oncekey_engine as engine;
-pub use oncekey_store as store;
-#[cfg(feature = "encryption")]
-pub use oncekey_store_sealed as encryption;
-#[cfg(feature = "tower")]
-pub use oncekey_tower as tower;
-
-pub use oncekey_core::{Key, Namespace, Scope, ScopeSource};
+pub use oncekey_core::{Namespace, RecordId, State};
 pub use oncekey_engine::{
-    Attempt, Engine, InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder, NotExecuted, Settings,
+    Attempt, InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder, NotExecuted, Settings,
 };
-pub use oncekey_store::{Fence, MemoryStore, Store, StoreError, SystemClock, TransactionHandle, TransactionalStore};
+pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock, TransactionalStore};
 #[cfg(feature = "tower")]
 pub use oncekey_tower::{
-    AsyncMode, CompletionHandle, DeferredResponse, IdempotencyLayer, InvalidScope, Oncekey, Options, RequestBody,
-    RequestRules, ResponseBody, Route, RouteError, ScopeExtractor, StartError,
+    AsyncMode, BuildError, CompletionHandle, DeferredResponse, Idempotency, IdempotencyLayer, InvalidScope, Oncekey,
+    OncekeyBuilder, RequestBody, ResponseBody, Route, RouteError, ScopeExtractor,
 };
+
+/// Types for the less common options of routes and jobs.
+pub mod policy {
+    pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
+    pub use oncekey_core::problem::{ProblemFormat, Profile};
+    pub use oncekey_core::response::{RecordedBody, RecordedResponse};
+    pub use oncekey_core::{KeyFormat, Recipe, ScopeSource};
+    pub use oncekey_engine::{Probe, ProbeResult};
+    #[cfg(feature = "tower")]
+    pub use oncekey_tower::ResponseOptions;
+}
+
+/// Encryption at rest for any store. See `oncekey-store-sealed` for what is encrypted.
+#[cfg(feature = "encryption")]
+pub mod encryption {
+    pub use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, KeysError, PlaintextPolicy};
+}
 
 #[cfg(feature = "postgres")]
 pub mod postgres;
@@ -128,3 +136,22 @@ pub mod redis;
 pub mod sqlite;
 #[cfg(feature = "tiered")]
 pub mod tiered;
+
+/// Compiles the samples in the user guide.
+#[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]
+mod guide {
+    #[doc = include_str!("../../../docs/library/README.md")]
+    mod overview {}
+    #[doc = include_str!("../../../docs/library/routes.md")]
+    mod routes {}
+    #[doc = include_str!("../../../docs/library/transactions.md")]
+    mod transactions {}
+    #[doc = include_str!("../../../docs/library/recovery-points.md")]
+    mod recovery_points {}
+    #[doc = include_str!("../../../docs/library/async.md")]
+    mod async_routes {}
+    #[doc = include_str!("../../../docs/library/grpc.md")]
+    mod grpc {}
+    #[doc = include_str!("../../../docs/library/jobs.md")]
+    mod jobs {}
+}

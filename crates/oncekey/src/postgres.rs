@@ -8,11 +8,9 @@
 //!
 #![cfg_attr(feature = "tower", doc = "```no_run")]
 #![cfg_attr(not(feature = "tower"), doc = "```ignore")]
-//! use std::sync::Arc;
-//!
 //! use axum::{Router, http::StatusCode, routing::post};
 //! use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
-//! use oncekey::{Oncekey, Options};
+//! use oncekey::{Oncekey, Route, ScopeExtractor};
 //!
 //! async fn place(tx: PgTransaction, order: String) -> Result<(StatusCode, String), StatusCode> {
 //!     let placed = tx.query_one("INSERT INTO orders (content) VALUES ($1) RETURNING id", &[&order]).await;
@@ -23,15 +21,17 @@
 //! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 //! let store = oncekey::postgres::open("postgres://app@db.internal/orders?sslmode=verify-full").await?;
 //! let transactions = PgTransactions::open(&store, 10, TransactionOptions::default()).await?;
-//! let options = Options { transactions: Some(Arc::new(transactions)), ..Options::default() };
-//! let oncekey = Oncekey::start(store, options).await?;
+//! let oncekey = Oncekey::builder(store, ScopeExtractor::authorization())
+//!     .route(Route::post("/orders").transactional(transactions))
+//!     .build()
+//!     .await?;
 //! let app: Router = Router::new().route("/orders", post(place)).layer(oncekey.layer());
 //! # Ok(())
 //! # }
 //! ```
 //!
 //! To use your own pool, call `PgTransactions::with_pool`. With the `sqlx` feature, use
-//! `SqlxTransactions::with_pool` and the `SqlxTransaction` extractor, and run queries with
+//! `SqlxTransactions::new` and the `SqlxTransaction` extractor, and run queries with
 //! `sqlx::query("…").execute(&mut *tx)`. Without axum, pass the request extensions to
 //! `PgTransaction::from_extensions` or `SqlxTransaction::from_extensions`.
 //!
@@ -68,6 +68,12 @@ pub use oncekey_store_postgres::{SqlxConnection, SqlxTransaction, SqlxTransactio
 ///
 /// The URL has the form `postgres://USER@HOST/DATABASE?sslmode=verify-full`. Requires a Tokio
 /// runtime for the store's background tasks.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), oncekey::StoreError> {
+/// let store = oncekey::postgres::open("postgres://app@127.0.0.1/orders").await?;
+/// # Ok(()) }
+/// ```
 pub async fn open(url: &str) -> Result<Arc<PostgresStore>, StoreError> {
     let options = PostgresOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     migrate(&options).await?;

@@ -9,6 +9,12 @@ pub use oncekey_store_redis::{DeclarationError, RedisOptions, RedisStore};
 ///
 /// The URL has the form `redis://HOST`, `rediss://USER:PASSWORD@HOST`,
 /// `redis-cluster://HOST:PORT,HOST:PORT` or `redis-sentinel://HOST:PORT,HOST:PORT/MASTER`.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), oncekey::StoreError> {
+/// let store = oncekey::redis::open("redis://127.0.0.1").await?;
+/// # Ok(()) }
+/// ```
 pub async fn open(url: &str) -> Result<Arc<RedisStore>, StoreError> {
     let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     oncekey_store_redis::migrate(options.clone()).await?;

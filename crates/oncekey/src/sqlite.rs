@@ -10,7 +10,7 @@
 #![cfg_attr(not(feature = "tower"), doc = "```ignore")]
 //! use axum::{Router, http::StatusCode, routing::post};
 //! use oncekey::sqlite::{SqliteTransaction, rusqlite};
-//! use oncekey::{Oncekey, Options};
+//! use oncekey::{Oncekey, Route, ScopeExtractor};
 //!
 //! async fn place(transaction: SqliteTransaction, order: String) -> axum::response::Response {
 //!     // Do slow work here. The closure blocks all other writes, so it should take milliseconds.
@@ -24,8 +24,10 @@
 //! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 //! let store = oncekey::sqlite::open("orders.db")?;
 //! store.create_tables("CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT").await?;
-//! let options = Options { transactions: Some(store.clone()), ..Options::default() };
-//! let oncekey = Oncekey::start(store, options).await?;
+//! let oncekey = Oncekey::builder(store.clone(), ScopeExtractor::authorization())
+//!     .route(Route::post("/orders").transactional(store))
+//!     .build()
+//!     .await?;
 //! let app: Router = Router::new().route("/orders", post(place)).layer(oncekey.layer());
 //! # Ok(())
 //! # }
@@ -53,6 +55,12 @@ pub use oncekey_store_sqlite::{
 /// Creates or migrates the database at `path` and opens it.
 ///
 /// This function blocks. Processes on the same host may share the file.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), oncekey::StoreError> {
+/// let store = oncekey::sqlite::open("orders.db")?;
+/// # Ok(()) }
+/// ```
 pub fn open(path: impl Into<PathBuf>) -> Result<Arc<SqliteStore>, StoreError> {
     let options = SqliteOptions::new(path);
     migrate(&options)?;

@@ -11,6 +11,12 @@ pub use oncekey_store_tiered::TieredStore;
 ///
 /// See [`crate::redis::open`] for the Redis URL formats. Succeeds even if Redis is unavailable.
 /// Requires a Tokio runtime.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), oncekey::StoreError> {
+/// let store = oncekey::tiered::open("postgres://app@127.0.0.1/orders", "redis://127.0.0.1").await?;
+/// # Ok(()) }
+/// ```
 pub async fn open(postgres: &str, redis: &str) -> Result<Arc<TieredStore>, StoreError> {
     let redis = RedisOptions::from_url(redis).map_err(|error| StoreError::Misconfigured(error.into()))?;
     let durable = crate::postgres::open(postgres).await?;

@@ -23,6 +23,13 @@ pub trait TransactionalStore: Send + Sync + 'static {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError>;
 }
 
+#[async_trait]
+impl<T: TransactionalStore + ?Sized> TransactionalStore for Arc<T> {
+    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
+        T::begin(self, claim).await
+    }
+}
+
 impl std::fmt::Debug for dyn TransactionalStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("TransactionalStore").finish_non_exhaustive()

@@ -5,14 +5,16 @@ pub(crate) mod buffer;
 pub(crate) mod stream;
 pub(crate) mod trailers;
 
+use std::fmt;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use http::HeaderMap;
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::combinators::UnsyncBoxBody;
+
+use crate::body::budget::MemoryPermit;
 
 /// The maximum frame size of a buffered body, in bytes.
 const CHUNK_SIZE: usize = 64 * 1024;
@@ -32,7 +34,7 @@ enum Inner {
         bytes: Bytes,
         /// Never empty.
         trailers: Option<Box<HeaderMap>>,
-        _budget: Option<Arc<dyn Send + Sync>>,
+        _permit: Option<MemoryPermit>,
     },
     Streaming(UnsyncBoxBody<Bytes, BodyError>),
 }
@@ -52,12 +54,12 @@ macro_rules! body {
         impl $name {
             /// Creates a body from bytes in memory.
             pub fn whole(bytes: Bytes) -> Self {
-                Self(Inner::Whole { bytes, trailers: None, _budget: None })
+                Self::budgeted(bytes, None)
             }
 
-            /// Creates a buffered body that holds a memory permit until it is dropped.
-            pub fn budgeted(bytes: Bytes, budget: Arc<dyn Send + Sync>) -> Self {
-                Self(Inner::Whole { bytes, trailers: None, _budget: Some(budget) })
+            /// Creates a buffered body that holds `permit` until it is dropped.
+            pub(crate) fn budgeted(bytes: Bytes, permit: Option<MemoryPermit>) -> Self {
+                Self(Inner::Whole { bytes, trailers: None, _permit: permit })
             }
 
             /// Wraps a body without buffering it.
@@ -67,6 +69,12 @@ macro_rules! body {
                 B::Error: Into<BodyError>,
             {
                 Self(Inner::Streaming(UnsyncBoxBody::new(http_body_util::BodyExt::map_err(body, Into::into))))
+            }
+        }
+
+        impl fmt::Debug for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.debug_struct(stringify!($name)).finish_non_exhaustive()
             }
         }
 
@@ -146,6 +154,8 @@ impl ResponseBody {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use http_body_util::BodyExt;
 
     use super::*;
@@ -153,7 +163,7 @@ mod tests {
     #[tokio::test]
     async fn large_body_holds_permit_until_last_chunk() {
         let permit: Arc<dyn Send + Sync> = Arc::new(());
-        let mut body = ResponseBody::budgeted(Bytes::from(vec![7; 3 * CHUNK_SIZE - 1]), Arc::clone(&permit));
+        let mut body = ResponseBody::budgeted(Bytes::from(vec![7; 3 * CHUNK_SIZE - 1]), Some(Arc::clone(&permit)));
         let mut chunks = Vec::new();
         while let Some(frame) = body.frame().await {
             assert_eq!(Arc::strong_count(&permit), 2);

@@ -1,108 +1,239 @@
 //! Startup and shutdown of oncekey inside an application.
 
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{Request, Response};
+use http::{Request, Response, request};
 use http_body::Body;
 use oncekey_core::{Namespace, RecordId, State};
-use oncekey_engine::{Engine, Settings};
-use oncekey_store::{StoreError, StoreHandle, SystemClock, TransactionalStore, change};
+use oncekey_engine::{Engine, Jobs, ResumeFn, Settings};
+use oncekey_store::{StoreError, StoreHandle, SystemClock};
 use tower::{Layer as _, Service};
 
-use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, RequestBody, ResponseBody};
 use crate::layer::IdempotencyLayer;
 use crate::route::Route;
+use crate::route::scope::ScopeExtractor;
 use crate::route::table::{RouteError, Routes};
+use crate::service::{EnqueueHook, operations};
 
-/// Options for [`Oncekey::start`]. The defaults protect every POST, PUT, PATCH and DELETE that has a key.
-#[derive(Debug)]
-pub struct Options {
-    /// Separates the records of services that share a store.
-    pub namespace: Namespace,
-    /// The routes to protect.
-    pub routes: Vec<Route>,
-    /// Enables transactional mode for every route that does not set [`Route::transactions`].
-    pub transactions: Option<Arc<dyn TransactionalStore>>,
-    /// Engine settings, shared by all routes.
-    pub settings: Settings,
-    /// The memory limit for buffered request and response bodies, in bytes.
-    pub max_buffered: u64,
-    /// How long [`Oncekey::shutdown`] waits for running operations.
-    pub drain: Duration,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            namespace: Namespace::default(),
-            routes: vec![Route::default()],
-            transactions: None,
-            settings: Settings::default(),
-            max_buffered: 256 * 1024 * 1024,
-            drain: Duration::from_secs(70),
-        }
-    }
-}
-
-/// An error from [`Oncekey::start`]. No background tasks are left running.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// A route is invalid or conflicts with another.
-    #[error(transparent)]
-    Routes(#[from] RouteError),
-    /// The first heartbeat failed, or the store cannot hold the counts for a shadow route.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
-/// A running oncekey instance.
+/// A running oncekey instance. Clones share it.
 ///
 /// Dropping it does not stop anything: its layers and the heartbeat keep working until the runtime
 /// stops. This is as safe as a crash, where interrupted operations become `unknown` after the lease
 /// expires. Call [`Oncekey::shutdown`] to let them finish instead.
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use axum::{Router, routing::post};
+/// # use oncekey_store::MemoryStore;
+/// # use oncekey_tower::*;
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), BodyError> {
+/// let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
+///     .route(Route::post("/orders").require_key().ttl(Duration::from_hours(24)))
+///     .build()
+///     .await?;
+/// let app: Router = Router::new().route("/orders", post(async || "created")).layer(oncekey.layer());
+///
+/// // After the server has stopped:
+/// oncekey.shutdown().await;
+/// # Ok(()) }
+/// ```
 #[must_use = "call `shutdown` before exiting, or running operations become unknown"]
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Oncekey {
     layer: IdempotencyLayer,
-    engine: Engine<Response<ResponseBody>>,
-    drain: Duration,
+    drain_timeout: Duration,
 }
 
 impl Oncekey {
-    /// Registers this process with the store and starts the heartbeat, sweeper and metrics tasks.
+    /// Starts configuring an instance that keeps its records in `store`.
     ///
-    /// Requires a Tokio runtime. If you use a metrics recorder, install it first.
-    pub async fn start(store: impl Into<StoreHandle>, options: Options) -> Result<Self, StartError> {
-        let Options { namespace, mut routes, transactions, settings, max_buffered, drain } = options;
-        for route in &mut routes {
-            route.transactions = route.transactions.take().or_else(|| transactions.clone());
+    /// `scope` identifies the caller. It has no default because it separates tenants: callers with
+    /// the same scope can receive each other's responses.
+    pub fn builder(store: impl Into<StoreHandle>, scope: ScopeExtractor) -> OncekeyBuilder {
+        OncekeyBuilder {
+            store: store.into(),
+            scope,
+            routes: Vec::new(),
+            namespace: Namespace::default(),
+            settings: Settings::default(),
+            max_buffered: 256 * 1024 * 1024,
+            drain_timeout: Duration::from_secs(70),
+            workers: Workers::Unset,
+            operations_path: operations::DEFAULT_PATH.to_owned(),
+            before_enqueue: Box::new(|_| {}),
         }
-        let routes = Routes::new(routes)?;
-        let engine = Engine::start(store, Arc::new(SystemClock), settings).await?;
-        if routes.has_shadow_route()
-            && let Err(error) = engine.prepare_shadow().await
-        {
-            engine.shutdown(Duration::ZERO).await;
-            return Err(error.into());
-        }
-        let layer = IdempotencyLayer::new(engine.clone(), namespace, routes, MemoryBudget::new(max_buffered));
-        Ok(Self { layer, engine, drain })
     }
 
     /// Returns the tower layer. All layers from one instance share their state.
+    ///
+    /// Authentication must run before this layer, because a replay does not reach the inner service.
     pub fn layer(&self) -> IdempotencyLayer {
         self.layer.clone()
     }
 
-    /// Starts executing queued operations, at most `workers` at a time.
+    /// Returns a runner for background jobs that shares this instance's store, namespace, lease and
+    /// limits. [`shutdown`](Self::shutdown) also waits for its jobs.
     ///
-    /// Pass the application's `service` without the oncekey layer. If any route is
-    /// [asynchronous](Route::async_mode), call this once in each process that should run its
-    /// operations.
-    pub fn spawn_workers<S, R>(&self, workers: usize, service: S)
+    /// ```
+    /// # use oncekey_engine::Job;
+    /// # use oncekey_store::MemoryStore;
+    /// # use oncekey_tower::*;
+    ///
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), BodyError> {
+    /// # let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization()).build().await?;
+    /// for is_retry in [false, true] {
+    ///     let job = Job::new("send-invoice", "acc-1", "invoice-7")?;
+    ///     let output = oncekey.jobs().run(job, |_| async { Ok::<_, std::io::Error>("sent") }).await?;
+    ///     assert_eq!(output.is_replayed(), is_retry);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn jobs(&self) -> Jobs {
+        let shared = &self.layer.shared;
+        shared.engine.jobs().namespace(shared.namespace.clone())
+    }
+
+    /// Returns the state of an operation, for use in a custom status endpoint.
+    ///
+    /// The caller's scope is extracted from `request`. Returns `None` if the operation does not
+    /// exist, has expired or belongs to another scope or namespace. Fails if the store cannot be read.
+    ///
+    /// ```
+    /// use axum::extract::{Path, State};
+    /// use axum::http::{StatusCode, request::Parts};
+    /// # use oncekey_tower::Oncekey;
+    ///
+    /// async fn status(
+    ///     State(oncekey): State<Oncekey>,
+    ///     Path(id): Path<String>,
+    ///     request: Parts,
+    /// ) -> Result<&'static str, StatusCode> {
+    ///     let id = id.parse().map_err(|_| StatusCode::NOT_FOUND)?;
+    ///     match oncekey.operation_state(&request, id).await {
+    ///         Ok(Some(state)) => Ok(state.name()),
+    ///         Ok(None) => Err(StatusCode::NOT_FOUND),
+    ///         Err(_) => Err(StatusCode::SERVICE_UNAVAILABLE),
+    ///     }
+    /// }
+    /// ```
+    pub async fn operation_state(&self, request: &request::Parts, id: RecordId) -> Result<Option<State>, StoreError> {
+        self.layer.shared.operation_state(request, id).await
+    }
+
+    /// Waits up to the [drain timeout](OncekeyBuilder::drain_timeout) for running operations, marks
+    /// the rest unknown and stops all tasks. Returns the number of interrupted operations.
+    ///
+    /// Call this after the server stops accepting requests. Later keyed requests are rejected as
+    /// `overloaded` unless an existing record can serve them. It is safe to call again, including
+    /// after the future was dropped.
+    pub async fn shutdown(&self) -> usize {
+        self.layer.shared.engine.shutdown(self.drain_timeout).await
+    }
+}
+
+/// Configures an [`Oncekey`] instance. Created by [`Oncekey::builder`].
+///
+/// ```
+/// # use std::time::Duration;
+/// # use oncekey_store::MemoryStore;
+/// # use oncekey_tower::*;
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), BodyError> {
+/// let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
+///     .namespace("billing".parse()?)
+///     .route(Route::post("/invoices").require_key())
+///     .route(Route::delete("/invoices/{id}"))
+///     .drain_timeout(Duration::from_secs(20))
+///     .build()
+///     .await?;
+/// # Ok(()) }
+/// ```
+#[must_use = "call `build` to start oncekey"]
+pub struct OncekeyBuilder {
+    store: StoreHandle,
+    scope: ScopeExtractor,
+    routes: Vec<Route>,
+    namespace: Namespace,
+    settings: Settings,
+    max_buffered: u64,
+    drain_timeout: Duration,
+    workers: Workers,
+    operations_path: String,
+    before_enqueue: Box<EnqueueHook>,
+}
+
+/// Where queued operations run.
+enum Workers {
+    Unset,
+    OtherProcess,
+    Local { count: usize, resume: Box<MakeResumeFn> },
+}
+
+type MakeResumeFn = dyn FnOnce(&IdempotencyLayer) -> ResumeFn<Response<ResponseBody>> + Send;
+
+impl OncekeyBuilder {
+    /// Adds a route. Requests that match no route pass through unprotected. If no route is added,
+    /// [`Route::all`] applies.
+    pub fn route(mut self, mut route: Route) -> Self {
+        if route.scope.is_unset() {
+            route.scope = self.scope.clone();
+        }
+        self.routes.push(route);
+        self
+    }
+
+    /// Separates this service's records from those of other services in the same store. Defaults to `default`.
+    pub fn namespace(self, namespace: Namespace) -> Self {
+        Self { namespace, ..self }
+    }
+
+    /// Sets the lease, store timeout and concurrency limits, which all routes and jobs share.
+    pub fn settings(self, settings: Settings) -> Self {
+        Self { settings, ..self }
+    }
+
+    /// Limits the total memory for buffered request and response bodies. Defaults to 256 MiB.
+    pub fn max_buffered(self, bytes: u64) -> Self {
+        Self { max_buffered: bytes, ..self }
+    }
+
+    /// Sets how long [`Oncekey::shutdown`] waits for running operations. Defaults to 70 seconds.
+    pub fn drain_timeout(self, drain_timeout: Duration) -> Self {
+        Self { drain_timeout, ..self }
+    }
+
+    /// Executes queued requests on `service`, at most `count` at a time.
+    ///
+    /// Pass the application without the oncekey layer. It receives each request with its full
+    /// path, headers and body, but without the extensions that middleware added before it was
+    /// queued; see [`before_enqueue`](Self::before_enqueue).
+    ///
+    /// ```
+    /// use axum::{Router, routing::post};
+    /// # use oncekey_store::MemoryStore;
+    /// # use oncekey_tower::*;
+    ///
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), BodyError> {
+    /// let api = Router::new().route("/reports", post(async || "report"));
+    /// let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
+    ///     .route(Route::post("/reports").async_mode(AsyncMode::Always))
+    ///     .workers(4, api.clone())
+    ///     .build()
+    ///     .await?;
+    /// let app = api.layer(oncekey.layer());
+    /// # Ok(()) }
+    /// ```
+    pub fn workers<S, R>(self, count: usize, service: S) -> Self
     where
         S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
         S::Future: Send,
@@ -110,25 +241,93 @@ impl Oncekey {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        self.engine.spawn_workers(workers, self.layer.layer(service).resume());
+        let resume = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).resume());
+        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, resume } };
+        Self { workers, ..self }
     }
 
-    /// Returns the state of an operation, for use in a custom status endpoint.
-    ///
-    /// Returns `None` if `scope` has no such operation. Only the scope's value is compared, not its source.
-    pub async fn operation_state(&self, scope: &str, id: RecordId) -> Result<Option<State>, StoreError> {
-        let snapshot = self.engine.store().get(id).await?;
-        let visible = snapshot.filter(|snapshot| snapshot.record.identity.scope().value() == scope);
-        Ok(visible.and_then(|snapshot| change::current_state(&snapshot.record, snapshot.owner_alive, snapshot.now)))
+    /// Queues requests without executing them. Another process must run [`workers`](Self::workers)
+    /// with the same store, namespace and routes.
+    pub fn enqueue_only(self) -> Self {
+        Self { workers: Workers::OtherProcess, ..self }
     }
 
-    /// Waits up to [`Options::drain`] for running operations, marks the rest unknown and stops all
-    /// tasks. Returns the number of interrupted operations.
-    ///
-    /// Call this after the server stops accepting requests. Later keyed requests are rejected as
-    /// `overloaded` unless an existing record can serve them. It is safe to call again, including
-    /// after the future was dropped.
-    pub async fn shutdown(&self) -> usize {
-        self.engine.shutdown(self.drain).await
+    /// Sets the path prefix under which clients poll queued operations. It must start with a slash
+    /// and must not end with one. Defaults to `/oncekey/operations`.
+    pub fn operations_path(self, path: impl Into<String>) -> Self {
+        Self { operations_path: path.into(), ..self }
     }
+
+    /// Sets a hook that edits a request before it is queued.
+    ///
+    /// Request extensions are not stored. Use the hook to copy any that the handler needs into headers.
+    pub fn before_enqueue(self, hook: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
+        Self { before_enqueue: Box::new(hook), ..self }
+    }
+
+    /// Validates the configuration, registers this process with the store and starts the
+    /// background tasks. See [`BuildError`] for the possible failures.
+    ///
+    /// Requires a Tokio runtime. If you use a metrics recorder, install it first. Dropping the
+    /// future may leave the heartbeat running until the runtime stops.
+    pub async fn build(mut self) -> Result<Oncekey, BuildError> {
+        if self.routes.is_empty() {
+            self = self.route(Route::all());
+        }
+        let routes = Routes::new(self.routes)?;
+        routes.check_store(&self.store)?;
+        if matches!(self.workers, Workers::Unset)
+            && let Some(route) = routes.iter().find(|route| route.is_async())
+        {
+            return Err(BuildError::NoWorkers(route.name().to_owned()));
+        }
+        if !operations::is_valid_path(&self.operations_path) {
+            return Err(BuildError::OperationsPath(self.operations_path));
+        }
+
+        let engine = Engine::start(self.store, Arc::new(SystemClock), self.settings).await?;
+        let uses_shadow = routes.iter().any(Route::is_shadow);
+        if uses_shadow && let Err(error) = engine.prepare_shadow().await {
+            engine.shutdown(Duration::ZERO).await;
+            return Err(error.into());
+        }
+        let layer = IdempotencyLayer::new(engine.clone(), self.namespace, self.max_buffered)
+            .with_operations_path(&self.operations_path)
+            .before_enqueue(self.before_enqueue)
+            .with_routes(routes)?;
+        if let Workers::Local { count, resume } = self.workers {
+            engine.spawn_workers(count, resume(&layer));
+        }
+        Ok(Oncekey { layer, drain_timeout: self.drain_timeout })
+    }
+}
+
+impl fmt::Debug for OncekeyBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OncekeyBuilder")
+            .field("store", &self.store)
+            .field("routes", &self.routes)
+            .finish_non_exhaustive()
+    }
+}
+
+/// An error from [`OncekeyBuilder::build`]. No background tasks are left running.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum BuildError {
+    /// A route is invalid, conflicts with another, or needs a capability that the store lacks.
+    #[error(transparent)]
+    Route(#[from] RouteError),
+    /// The named route would queue requests that no worker executes.
+    #[error(
+        "route {0} is asynchronous but has no workers; call `workers` with a count of at least 1, \
+         or `enqueue_only` if another process runs them"
+    )]
+    NoWorkers(String),
+    /// The value of [`OncekeyBuilder::operations_path`] is invalid.
+    #[error("invalid operations path {0:?}; use a path that starts with `/` and does not end with `/`")]
+    OperationsPath(String),
+    /// The store is unavailable or misconfigured.
+    #[error(transparent)]
+    Store(#[from] StoreError),
 }

@@ -1,5 +1,6 @@
 //! The tower layer and service, which dispatch each request by its route.
 
+use std::fmt;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -14,9 +15,9 @@ use tower::{Layer, Service};
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, RequestBody, ResponseBody};
 use crate::request::key::{KeyExtraction, extract_key};
+use crate::request::original_uri;
 use crate::response::grpc;
-use crate::route::Mode;
-use crate::route::table::Routes;
+use crate::route::table::{RouteError, Routes};
 use crate::service::keyed::{RequestContext, resume};
 use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow::{self, ShadowContext};
@@ -26,54 +27,59 @@ use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics};
 use crate::telemetry::spans::RequestSpan;
 
 /// Adds idempotency to a service. Clones share the engine, routes and memory budget.
+///
+/// Applications get one from [`Oncekey::layer`](crate::Oncekey::layer). The methods on this type
+/// are for servers that manage their own engine and replace routes at run time, like the gateway.
 #[derive(Clone)]
 pub struct IdempotencyLayer {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
 }
 
 impl IdempotencyLayer {
-    /// Creates a layer for a running engine. This registers metrics, so install the metrics recorder first.
-    pub fn new(
-        engine: Engine<Response<ResponseBody>>,
-        namespace: Namespace,
-        routes: Routes,
-        budget: MemoryBudget,
-    ) -> Self {
-        Self::with_observers(engine, namespace, routes, budget, Observers::default())
-    }
-
-    /// Like [`new`](Self::new), but also reports outcomes to `observers`.
-    pub fn with_observers(
-        engine: Engine<Response<ResponseBody>>,
-        namespace: Namespace,
-        routes: Routes,
-        budget: MemoryBudget,
-        observers: Observers,
-    ) -> Self {
+    /// Creates a layer without routes that buffers at most `max_buffered` bytes of bodies. This
+    /// registers metrics, so install the metrics recorder first.
+    ///
+    /// ```
+    /// # use std::sync::Arc;
+    /// # use oncekey_engine::{Engine, Settings};
+    /// # use oncekey_store::{MemoryStore, StoreHandle, SystemClock};
+    /// # use oncekey_tower::*;
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), BodyError> {
+    /// # let store = StoreHandle::from(MemoryStore::default());
+    /// let engine = Engine::start(store, Arc::new(SystemClock), Settings::default()).await?;
+    /// let routes = Routes::new(vec![Route::all().scope(ScopeExtractor::authorization())])?;
+    /// let layer = IdempotencyLayer::new(engine, "shop".parse()?, 64 * 1024 * 1024).with_routes(routes)?;
+    /// # Ok(()) }
+    /// ```
+    pub fn new(engine: Engine<Response<ResponseBody>>, namespace: Namespace, max_buffered: u64) -> Self {
         let shared = Shared {
             engine,
             namespace,
-            metrics: register_metrics(&routes),
-            routes: Arc::new(routes),
+            routes: Arc::default(),
+            metrics: Arc::default(),
             unprotected_metrics: Arc::new(RouteMetrics::unprotected()),
-            observers,
-            budget,
+            observers: Observers::default(),
+            budget: MemoryBudget::new(max_buffered),
             operations_path: operations::DEFAULT_PATH.into(),
             before_enqueue: Arc::new(|_: &mut request::Parts| {}),
         };
         Self { shared: Arc::new(shared) }
     }
 
-    /// Sets the path prefix of the operation status endpoints. It must start with a slash and must
-    /// not end with one. Defaults to `/oncekey/operations`.
+    /// Also reports request outcomes to `observers`.
+    #[must_use]
+    pub fn with_observers(self, observers: Observers) -> Self {
+        self.modify(|shared| shared.observers = observers)
+    }
+
+    /// See [`OncekeyBuilder::operations_path`](crate::OncekeyBuilder::operations_path).
     #[must_use]
     pub fn with_operations_path(self, path: &str) -> Self {
         self.modify(|shared| shared.operations_path = path.into())
     }
 
-    /// Sets a hook that runs once before a request is queued.
-    ///
-    /// Request extensions are not stored. Use the hook to copy any that the inner service needs into headers.
+    /// See [`OncekeyBuilder::before_enqueue`](crate::OncekeyBuilder::before_enqueue).
     #[must_use]
     pub fn before_enqueue(self, before_enqueue: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
         self.modify(|shared| shared.before_enqueue = Arc::new(before_enqueue))
@@ -88,17 +94,23 @@ impl IdempotencyLayer {
     /// Returns a layer with different routes that shares the engine, budget and in-flight operations.
     ///
     /// Services that are already wrapped keep their routes, so a request never sees the routes change.
-    #[must_use]
-    pub fn with_routes(&self, routes: Routes) -> Self {
-        self.modify(|shared| {
-            shared.metrics = register_metrics(&routes);
+    ///
+    /// Fails if the store lacks a capability that a route needs. The caller must give every route a
+    /// [scope](crate::Route::scope), run [workers](Idempotency::resume) for asynchronous routes, and
+    /// call [`Engine::prepare_shadow`] for shadow routes.
+    pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
+        routes.check_store(&self.shared.engine.store())?;
+        Ok(self.modify(|shared| {
+            shared.metrics = routes.iter().map(|route| RouteMetrics::new(route.name())).collect();
             shared.routes = Arc::new(routes);
-        })
+        }))
     }
 }
 
-fn register_metrics(routes: &Routes) -> Arc<[RouteMetrics]> {
-    routes.iter().map(|route| RouteMetrics::new(&route.policy.route)).collect()
+impl fmt::Debug for IdempotencyLayer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("IdempotencyLayer").field("namespace", &self.shared.namespace).finish_non_exhaustive()
+    }
 }
 
 impl<S> Layer<S> for IdempotencyLayer {
@@ -112,8 +124,8 @@ impl<S> Layer<S> for IdempotencyLayer {
 /// The service produced by [`IdempotencyLayer`].
 #[derive(Clone)]
 pub struct Idempotency<S> {
-    pub(crate) shared: Arc<Shared>,
-    pub(crate) inner: S,
+    shared: Arc<Shared>,
+    inner: S,
 }
 
 impl<S, B, R> Service<Request<B>> for Idempotency<S>
@@ -139,22 +151,22 @@ where
         let clone = self.inner.clone();
         let inner = std::mem::replace(&mut self.inner, clone);
         let shared = Arc::clone(&self.shared);
-        let span = RequestSpan::current(&request, &shared.observers.taps);
-        if let Some(query) = OperationQuery::parse(request.method(), request.uri().path(), &shared) {
+        let (head, body) = request.into_parts();
+        let path = original_uri(&head).path();
+        let span = RequestSpan::current(&head.method, path, shared.observers.taps());
+        if let Some(query) = OperationQuery::parse(&head.method, path, &shared) {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
-            let (head, _) = request.into_parts();
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
-        let Some(route_index) = shared.routes.find(request.method(), request.uri().path()) else {
+        let Some(route_index) = shared.routes.find(&head.method, path) else {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
-            return pass_through(inner, request);
+            return pass_through(inner, Request::from_parts(head, body));
         };
         let route = shared.routes.get(route_index);
-        let (head, body) = request.into_parts();
-        let extraction = extract_key(&head, &route.rules, &shared.namespace);
+        let extraction = extract_key(&head, route, &shared.namespace);
         let is_grpc = grpc::is_grpc(&head.headers);
         let request = Request::from_parts(head, body);
-        if route.mode == Mode::Shadow {
+        if route.is_shadow() {
             shared.metrics[route_index].mark_shadow(&span);
             return shadow::forward(
                 inner,
@@ -192,7 +204,7 @@ where
     R: Body<Data = Bytes> + Send + 'static,
     R::Error: Into<BodyError>,
 {
-    /// Returns the callback for [`Engine::spawn_workers`](oncekey_engine::Engine::spawn_workers).
+    /// Returns the callback for [`Engine::spawn_workers`].
     /// It runs queued operations on the inner service with this layer's routes.
     pub fn resume(&self) -> ResumeFn<Response<ResponseBody>> {
         let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());

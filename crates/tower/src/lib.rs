@@ -1,12 +1,14 @@
 //! Tower middleware that executes each keyed HTTP request once.
 //!
+//! Applications should depend on the `oncekey` crate, which re-exports this API along with the stores.
+//!
 //! [`IdempotencyLayer`] wraps any service that accepts a [`RequestBody`]. It identifies an
 //! operation by key, scope and fingerprint, executes it once, and replays the recorded response to
 //! retries. Requests that match no [`Route`] or omit an optional key pass through unbuffered.
 //!
 //! The layer reads the entire request body before claiming the key, and records the response before
 //! delivering it. A partial request therefore never executes, and a retry sees the same response as
-//! the first request. [`MemoryBudget`] limits the memory used for buffering. Event streams,
+//! the first request. [`OncekeyBuilder::max_buffered`] limits the memory used. Event streams,
 //! oversized responses and responses on routes with `stream = true` are streamed instead.
 //!
 //! An error from the inner service leaves the outcome `unknown`. If the service can prove that
@@ -20,11 +22,10 @@
 //! # Example
 //!
 //! ```
-//! use std::sync::Arc;
 //! use http::{Request, Response};
 //! use http_body_util::{BodyExt, Full};
 //! use oncekey_store::MemoryStore;
-//! use oncekey_tower::{BodyError, Oncekey, Options, RequestBody};
+//! use oncekey_tower::{BodyError, Oncekey, RequestBody, ScopeExtractor};
 //! use tower::{ServiceBuilder, ServiceExt};
 //!
 //! # #[tokio::main(flavor = "current_thread")]
@@ -32,10 +33,10 @@
 //! async fn place(order: Request<RequestBody>) -> Result<Response<Full<bytes::Bytes>>, BodyError> {
 //!     Ok(Response::new(Full::new(order.into_body().collect().await?.to_bytes())))
 //! }
-//! let oncekey = Oncekey::start(Arc::new(MemoryStore::default()), Options::default()).await?;
+//! let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization()).build().await?;
 //! let service = ServiceBuilder::new().layer(oncekey.layer()).service_fn(place);
 //! for replayed in [false, true] {
-//!     let order = Request::post("/orders").header("Idempotency-Key", "k").header("X-Account-Id", "acc-1");
+//!     let order = Request::post("/orders").header("Idempotency-Key", "k").header("Authorization", "Bearer a");
 //!     let response = service.clone().oneshot(order.body(Full::<bytes::Bytes>::from("tea"))?).await?;
 //!     assert_eq!(response.headers().contains_key("Idempotent-Replayed"), replayed);
 //! }
@@ -51,10 +52,13 @@
 //! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
 //! the original execution, and a [`tap`] to observe requests live.
 //!
+//! # Features
+//!
+//! Enable `axum` if the layer is used inside a nested axum router. Without it, the layer matches and
+//! fingerprints only the path after the prefix. The `oncekey` crate enables it by default.
+//!
 //! # Caveats
 //!
-//! - Behind a router that strips a path prefix, such as axum's `nest`, the layer matches and
-//!   fingerprints only the remaining path.
 //! - The trailers of keyed requests are dropped. Response trailers are recorded.
 //! - A keyed gRPC call must send exactly one message. Its status is classified like the closest HTTP status.
 
@@ -69,18 +73,17 @@ mod route;
 mod service;
 mod telemetry;
 
-pub use body::budget::MemoryBudget;
 pub use body::{BodyError, RequestBody, ResponseBody};
-pub use builder::{Oncekey, Options, StartError};
+pub use builder::{BuildError, Oncekey, OncekeyBuilder};
 pub use layer::{Idempotency, IdempotencyLayer};
 pub use request::deferred::{CompletionHandle, DeferredResponse};
 pub use request::key::Inspection;
 pub use response::problem_response;
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
-pub use route::{AsyncMode, Mode, RequestRules, ResponseOptions, Route};
+pub use route::{AsyncMode, ResponseOptions, Route};
 pub use service::shadow::NotExecutedFlag;
 pub use telemetry::metrics::outcomes;
-pub use telemetry::mismatches::{MismatchTracker, ScopeMismatches};
+pub use telemetry::mismatches::ScopeMismatches;
 pub use telemetry::spans::ReplaySpan;
 pub use telemetry::{Observers, tap};

@@ -7,7 +7,7 @@ pub(crate) mod queue;
 use std::sync::Arc;
 
 use http::header::ACCEPT_ENCODING;
-use http::{HeaderName, HeaderValue, Request, request};
+use http::{HeaderName, HeaderValue, Request, Uri, request};
 use oncekey_core::Identity;
 use oncekey_core::fingerprint::{Body, BodyTooLargeError, Fingerprint, Recipe, RequestParts};
 use oncekey_core::record::Origin;
@@ -22,6 +22,16 @@ use crate::request::deferred::DeferredResponse;
 use crate::response::{OPERATION_ID, grpc, header_value};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
+
+/// Returns the URI that the client sent. Inside axum's `nest`, `head.uri` lacks the prefix, which
+/// would make `/a/orders` and `/b/orders` look like the same request.
+pub(crate) fn original_uri(head: &request::Parts) -> &Uri {
+    #[cfg(feature = "axum")]
+    if let Some(axum::extract::OriginalUri(uri)) = head.extensions.get() {
+        return uri;
+    }
+    &head.uri
+}
 
 /// A buffered request, shared by fingerprinting and by each execution attempt.
 pub(crate) struct KeyedRequest {
@@ -46,10 +56,11 @@ impl KeyedRequest {
     /// Computes the fingerprint of the decoded body. The decoded copy is discarded, because the
     /// upstream receives the body as sent.
     pub(crate) fn fingerprint(&self, recipe: &Recipe) -> Result<Fingerprint, BodyTooLargeError> {
+        let uri = original_uri(&self.head);
         let operation = RequestParts {
             method: &self.head.method,
-            path: self.head.uri.path(),
-            query: self.head.uri.query(),
+            path: uri.path(),
+            query: uri.query(),
             headers: &self.head.headers,
             body: &Body::decode(&self.head.headers, &self.body.bytes, self.max_decoded)?,
         };
@@ -58,7 +69,11 @@ impl KeyedRequest {
 
     /// Describes the request for operators. `route` is the configured path pattern.
     pub(crate) fn origin(&self, route: &Arc<str>) -> Origin {
-        Origin { route: Arc::clone(route), method: self.head.method.as_str().into(), path: self.head.uri.path().into() }
+        Origin {
+            route: Arc::clone(route),
+            method: self.head.method.as_str().into(),
+            path: original_uri(&self.head).path().into(),
+        }
     }
 
     /// Builds a request to forward without a claim. It has no operation ID or attempt number, and
@@ -98,11 +113,7 @@ impl KeyedRequest {
     }
 
     fn body(&self) -> RequestBody {
-        let bytes = self.body.bytes.clone();
-        match &self.body.permit {
-            Some(permit) => RequestBody::budgeted(bytes, Arc::clone(permit)),
-            None => RequestBody::whole(bytes),
-        }
+        RequestBody::budgeted(self.body.bytes.clone(), self.body.permit.clone())
     }
 }
 
@@ -110,22 +121,23 @@ impl KeyedRequest {
 const INLINE_LIMIT: u64 = 256 * 1024;
 
 /// Computes the fingerprint, on the blocking thread pool if the body is large.
-/// `decoding` holds the bytes needed to decode the body and their permit.
+/// `memory_permit` covers the `decode_bytes` needed to decompress it.
 ///
 /// If the future is dropped, the permit is released when the blocking task ends. The body size
 /// limit keeps that delay short.
 pub(crate) async fn compute_fingerprint(
     request: &Arc<KeyedRequest>,
     recipe: &Recipe,
-    decoding: (u64, Option<MemoryPermit>),
+    decode_bytes: u64,
+    memory_permit: Option<MemoryPermit>,
     budget: &MemoryBudget,
 ) -> Result<Fingerprint, BodyTooLargeError> {
-    let (decoding, memory_permit) = decoding;
-    if decoding.max(request.body.bytes.len() as u64) <= INLINE_LIMIT {
+    if decode_bytes.max(request.body.bytes.len() as u64) <= INLINE_LIMIT {
         return request.fingerprint(recipe);
     }
-    let (request, recipe, cpu_permit) =
-        (Arc::clone(request), recipe.clone(), budget.acquire_fingerprint_permit().await);
+    let cpu_permit = budget.acquire_fingerprint_permit().await;
+    let request = Arc::clone(request);
+    let recipe = recipe.clone();
     let task = spawn_blocking(move || {
         let fingerprint = request.fingerprint(&recipe);
         drop((memory_permit, cpu_permit));

@@ -69,12 +69,10 @@ pub(crate) fn replay_response(
         RecordedBody::Encrypted(_) => return Err(Problem::new(Code::RecordUnreadable)),
     };
     // Do not wait for the budget: the body would stay in memory during the wait.
-    let body = match pool.try_acquire_shared(&body) {
-        Ok(Some(permit)) => ResponseBody::budgeted(body, permit),
-        Ok(None) => ResponseBody::whole(body),
-        Err(BudgetExceeded) => return Err(Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL)),
-    };
-    let mut response = Response::new(body.with_trailers(recorded.trailers.clone()));
+    let permit = pool
+        .try_acquire_shared(&body)
+        .map_err(|BudgetExceeded| Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL))?;
+    let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
     *response.headers_mut() = recorded.headers.clone();
     match sent {
@@ -91,11 +89,11 @@ pub fn problem_response(
     options: &ResponseOptions,
     retry_after: Option<Duration>,
 ) -> Response<ResponseBody> {
-    let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(&options.style))));
-    *response.status_mut() = options.style.status(problem.code);
+    let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(options.format()))));
+    *response.status_mut() = options.format().status(problem.code);
     let headers = response.headers_mut();
-    headers.clone_from(&options.headers);
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(&options.style)));
+    headers.clone_from(options.headers());
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(options.format())));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(PROBLEM, HeaderValue::from_static(problem.code.as_str()));
     if let Some(id) = problem.operation_id {
@@ -124,7 +122,7 @@ pub(crate) fn accepted_response(
     let mut response = Response::new(ResponseBody::whole(body.into()));
     *response.status_mut() = StatusCode::ACCEPTED;
     let headers = response.headers_mut();
-    headers.clone_from(&route.response_options.headers);
+    headers.clone_from(route.response_options.headers());
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(LOCATION, header_value(format_args!("{operations_path}/{id}")));
@@ -136,15 +134,12 @@ pub(crate) fn accepted_response(
     response
 }
 
-/// Returns the problem for a request that got no response. It has no operation ID because there is no record.
-pub(crate) fn fail_open_problem(may_have_run: bool) -> Problem {
-    if may_have_run {
-        let detail = "The request may have taken effect but was not recorded because the store is unavailable; check \
-             whether it did before retrying.";
-        Problem::with_detail(Code::OutcomeUnknown, detail)
-    } else {
-        Problem::new(Code::UpstreamUnreachable)
-    }
+/// Returns the problem for a request that failed open and got no response. It has no operation ID
+/// because there is no record.
+pub(crate) fn fail_open_unknown() -> Problem {
+    let detail = "The request may have taken effect but was not recorded because the store is unavailable; check \
+         whether it did before retrying.";
+    Problem::with_detail(Code::OutcomeUnknown, detail)
 }
 
 /// Removes `Oncekey-Unguarded` from an upstream response. Only oncekey may set it.

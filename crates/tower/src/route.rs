@@ -4,93 +4,224 @@ pub(crate) mod scope;
 pub(crate) mod table;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::{HeaderMap, HeaderName, Method};
-use oncekey_core::policy::Policy;
+use oncekey_core::policy::{OnStoreError, OnUnknown, Policy};
 use oncekey_core::problem::ProblemFormat;
-use oncekey_core::{KeyFormat, Recipe, ScopeSource};
+use oncekey_core::{KeyFormat, Recipe};
 use oncekey_engine::Probe;
 use oncekey_store::TransactionalStore;
 
 use crate::route::scope::ScopeExtractor;
 
 /// Selects requests to protect and configures how they are handled.
+///
+/// In a path pattern, `{name}` matches one segment and `{*rest}` matches the remainder. Patterns
+/// match the full request path, including the prefix of a nested axum router. If several routes
+/// match, the most specific one applies.
+///
+/// Invalid patterns and conflicting options are reported by
+/// [`OncekeyBuilder::build`](crate::OncekeyBuilder::build).
+///
+/// ```
+/// use std::time::Duration;
+/// # use oncekey_tower::Route;
+///
+/// let payments = Route::post("/orders/{id}/pay").require_key().ttl(Duration::from_hours(24));
+/// let uploads = Route::put("/files/{*name}").max_request(8 * 1024 * 1024);
+/// let everything_else = Route::all();
+/// ```
 #[derive(Clone, Debug)]
+#[must_use]
 pub struct Route {
-    /// The methods to protect. GET, HEAD and OPTIONS are not allowed.
-    pub methods: Vec<Method>,
-    /// The path pattern. `{name}` matches one segment and `{*rest}` matches the remainder. `None`
-    /// matches every path.
-    pub path: Option<String>,
-    /// How the key, scope and fingerprint are derived from a request.
-    pub rules: RequestRules,
-    /// How operations are executed and recorded.
-    pub policy: Arc<Policy>,
-    /// Options for generated responses.
-    pub response_options: ResponseOptions,
-    /// Queries the upstream about unknown outcomes, if the policy enables probing.
-    pub probe: Option<Probe>,
-    /// Enables transactional mode, where the handler runs in the transaction that records its response.
-    pub transactions: Option<Arc<dyn TransactionalStore>>,
-    /// Whether to enforce idempotency or only observe requests.
-    pub mode: Mode,
-    /// Which requests are queued. They only execute if workers are running; see
-    /// [`Oncekey::spawn_workers`](crate::Oncekey::spawn_workers).
-    pub async_mode: AsyncMode,
+    methods: Vec<Method>,
+    /// `None` matches every path.
+    path: Option<Arc<str>>,
+    pub(crate) key_required: bool,
+    pub(crate) key_header: HeaderName,
+    pub(crate) key_format: KeyFormat,
+    pub(crate) scope: ScopeExtractor,
+    pub(crate) recipe: Recipe,
+    pub(crate) max_request: u64,
+    pub(crate) forward_key_as: Vec<HeaderName>,
+    pub(crate) policy: Arc<Policy>,
+    pub(crate) response_options: ResponseOptions,
+    pub(crate) probe: Option<Probe>,
+    pub(crate) transactions: Option<Arc<dyn TransactionalStore>>,
+    pub(crate) async_mode: AsyncMode,
+    shadow: bool,
 }
 
-/// Whether a route enforces idempotency.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Mode {
-    /// Execute each operation once.
-    #[default]
-    Enforce,
-    /// Forward every request unchanged and count the outcome it would have had.
-    ///
-    /// Requires [`oncekey_engine::Engine::prepare_shadow`], which [`crate::Oncekey::start`] calls
-    /// automatically.
-    Shadow,
-}
-
-impl Default for Route {
-    /// Protects every POST, PUT, PATCH and DELETE with the default settings.
-    fn default() -> Self {
-        let methods = vec![Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
+/// # Selecting requests
+impl Route {
+    /// Matches every POST, PUT, PATCH and DELETE that no other route matches.
+    pub fn all() -> Self {
         Self {
-            methods,
+            methods: vec![Method::POST, Method::PUT, Method::PATCH, Method::DELETE],
             path: None,
-            rules: RequestRules::default(),
+            key_required: false,
+            key_header: HeaderName::from_static("idempotency-key"),
+            key_format: KeyFormat::Any,
+            scope: ScopeExtractor::UNSET,
+            recipe: Recipe::default(),
+            max_request: 1024 * 1024,
+            forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
             probe: None,
             transactions: None,
-            mode: Mode::default(),
-            async_mode: AsyncMode::default(),
+            async_mode: AsyncMode::Never,
+            shadow: false,
         }
+    }
+
+    /// Matches POST, PUT, PATCH and DELETE requests for a path pattern.
+    pub fn at(path: &str) -> Self {
+        let policy = Policy { route: path.into(), ..Policy::default() };
+        Self { path: Some(path.into()), policy: Arc::new(policy), ..Self::all() }
+    }
+
+    /// Matches POST requests, including gRPC calls, for a path pattern.
+    pub fn post(path: &str) -> Self {
+        Self::at(path).methods([Method::POST])
+    }
+
+    /// Matches PUT requests for a path pattern.
+    pub fn put(path: &str) -> Self {
+        Self::at(path).methods([Method::PUT])
+    }
+
+    /// Matches PATCH requests for a path pattern.
+    pub fn patch(path: &str) -> Self {
+        Self::at(path).methods([Method::PATCH])
+    }
+
+    /// Matches DELETE requests for a path pattern.
+    pub fn delete(path: &str) -> Self {
+        Self::at(path).methods([Method::DELETE])
+    }
+
+    /// Replaces the methods to match. GET, HEAD and OPTIONS are not allowed.
+    pub fn methods(self, methods: impl IntoIterator<Item = Method>) -> Self {
+        Self { methods: methods.into_iter().collect(), ..self }
     }
 }
 
+/// # Options
 impl Route {
-    /// Creates a default route for a path pattern. `{name}` matches one segment and `{*rest}`
-    /// matches the remainder.
-    pub fn at(path: impl Into<String>) -> Self {
-        let path: String = path.into();
-        let policy = Policy { route: path.as_str().into(), ..Policy::default() };
-        Self { path: Some(path), policy: Arc::new(policy), ..Self::default() }
+    /// Rejects requests without a key (400 `key-missing`). By default they pass through unprotected.
+    pub fn require_key(self) -> Self {
+        Self { key_required: true, ..self }
     }
 
-    /// Enables transactional mode. Handlers get the transaction from the store's extractor.
+    /// Sets the header that carries the key. Defaults to `Idempotency-Key`.
+    pub fn key_header(self, key_header: HeaderName) -> Self {
+        Self { key_header, ..self }
+    }
+
+    /// Restricts the format of keys, for example to UUIDs.
+    pub fn key_format(self, key_format: KeyFormat) -> Self {
+        Self { key_format, ..self }
+    }
+
+    /// Overrides the scope given to [`Oncekey::builder`](crate::Oncekey::builder).
+    pub fn scope(self, scope: ScopeExtractor) -> Self {
+        Self { scope, ..self }
+    }
+
+    /// Sets which headers a retry must repeat and which JSON members it may change.
+    pub fn fingerprint(self, recipe: Recipe) -> Self {
+        Self { recipe, ..self }
+    }
+
+    /// Limits the body of a keyed request, both as sent and decompressed. Defaults to 1 MiB.
+    pub fn max_request(self, bytes: u64) -> Self {
+        Self { max_request: bytes, ..self }
+    }
+
+    /// Sends the inner service a key derived from the namespace, scope and key in each of these headers.
+    pub fn forward_key_as(self, headers: impl IntoIterator<Item = HeaderName>) -> Self {
+        Self { forward_key_as: headers.into_iter().collect(), ..self }
+    }
+
+    /// Sets how long a response is replayed. A later retry executes again. Defaults to 48 hours.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        self.policy(|policy| policy.timing.ttl = ttl)
+    }
+
+    /// Sets how long a duplicate waits for a running request before it receives `in-progress`.
+    /// Defaults to one second.
+    pub fn wait(self, wait: Duration) -> Self {
+        self.policy(|policy| policy.timing.wait = wait)
+    }
+
+    /// Sets what a retry does if the outcome is unknown. Defaults to [`OnUnknown::Hold`], which
+    /// never executes the operation again.
+    pub fn on_unknown(self, on_unknown: OnUnknown) -> Self {
+        self.policy(|policy| policy.on_unknown = on_unknown)
+    }
+
+    /// Sets what happens while the store is unavailable. By default, keyed requests are rejected.
+    pub fn on_store_error(self, on_store_error: OnStoreError) -> Self {
+        self.policy(|policy| policy.on_store_error = on_store_error)
+    }
+
+    /// Edits the timeouts, limits and status rules that have no method of their own. Changes to
+    /// [`Policy::route`] are ignored, because a route is always named after its path.
     ///
-    /// `transactions` must belong to the store that oncekey is started with.
-    #[must_use]
-    pub fn transactional(self, transactions: Arc<dyn TransactionalStore>) -> Self {
-        Self { transactions: Some(transactions), ..self }
+    /// ```
+    /// # use std::time::Duration;
+    /// # use oncekey_tower::Route;
+    /// let route = Route::post("/exports").policy(|policy| {
+    ///     policy.timing.upstream_timeout = Duration::from_mins(30);
+    ///     policy.recording.retry_status.insert(409);
+    /// });
+    /// ```
+    pub fn policy(mut self, edit: impl FnOnce(&mut Policy)) -> Self {
+        let policy = Arc::make_mut(&mut self.policy);
+        let name = Arc::clone(&policy.route);
+        edit(policy);
+        policy.route = name;
+        self
     }
 
-    /// Sets which requests are queued for a worker.
-    #[must_use]
+    /// Customizes the responses that oncekey generates.
+    pub fn response_options(self, response_options: ResponseOptions) -> Self {
+        Self { response_options, ..self }
+    }
+
+    /// Sets the callback that [`OnUnknown::Probe`] uses to look up an unknown outcome.
+    pub fn probe(self, probe: Probe) -> Self {
+        Self { probe: Some(probe), ..self }
+    }
+
+    /// Runs the handler in the database transaction that records its response. `transactions` must
+    /// use the same database as the store.
+    ///
+    /// This implies [`require_key`](Self::require_key), since a request without a key has no
+    /// transaction. It cannot be combined with shadow mode or [`OnStoreError::Open`].
+    pub fn transactional(self, transactions: impl TransactionalStore) -> Self {
+        Self { transactions: Some(Arc::new(transactions)), ..self.require_key() }
+    }
+
+    /// Sets which requests are queued and receive 202. Queuing requires
+    /// [`workers`](crate::OncekeyBuilder::workers) or [`enqueue_only`](crate::OncekeyBuilder::enqueue_only).
     pub fn async_mode(self, async_mode: AsyncMode) -> Self {
         Self { async_mode, ..self }
+    }
+
+    /// Forwards every request unchanged, including duplicates, and counts the outcome it would have had.
+    pub fn shadow(self) -> Self {
+        Self { shadow: true, ..self }
+    }
+}
+
+/// # Accessors
+impl Route {
+    /// Returns the label used in records and metrics: the path pattern, or `*` for [`Route::all`].
+    pub fn name(&self) -> &str {
+        &self.policy.route
     }
 
     /// Returns whether this route can queue requests.
@@ -98,64 +229,89 @@ impl Route {
         self.async_mode != AsyncMode::Never
     }
 
-    /// Switches the route to [`Mode::Shadow`].
-    #[must_use]
-    pub fn shadow(self) -> Self {
-        Self { mode: Mode::Shadow, ..self }
+    /// Returns whether this route is in shadow mode.
+    pub fn is_shadow(&self) -> bool {
+        self.shadow
+    }
+
+    /// Returns the header that carries the key.
+    pub fn get_key_header(&self) -> &HeaderName {
+        &self.key_header
+    }
+
+    /// Returns the route's scope extractor, which has no sources if none was set.
+    pub fn get_scope(&self) -> &ScopeExtractor {
+        &self.scope
+    }
+
+    /// Returns the fingerprint recipe.
+    pub fn get_fingerprint(&self) -> &Recipe {
+        &self.recipe
+    }
+
+    /// Returns the request body limit, in bytes.
+    pub fn get_max_request(&self) -> u64 {
+        self.max_request
+    }
+
+    /// Returns the headers that carry a derived key.
+    pub fn get_forward_key_as(&self) -> &[HeaderName] {
+        &self.forward_key_as
+    }
+
+    /// Returns the timeouts, limits and status rules.
+    pub fn get_policy(&self) -> &Arc<Policy> {
+        &self.policy
+    }
+
+    /// Returns the options for generated responses.
+    pub fn get_response_options(&self) -> &ResponseOptions {
+        &self.response_options
     }
 }
 
-/// Rules for deriving the key, scope and fingerprint from a request.
-#[derive(Clone, Debug)]
-pub struct RequestRules {
-    /// Whether to reject a request without a key (`key-missing`) instead of passing it through.
-    pub key_required: bool,
-    /// The header that carries the key.
-    pub key_header: HeaderName,
-    /// The accepted key format.
-    pub key_format: KeyFormat,
-    /// The scope extractors. The first one that returns a value is used.
-    pub scope: Vec<ScopeExtractor>,
-    /// The parts of the request that the fingerprint covers.
-    pub recipe: Recipe,
-    /// The maximum request body size, in bytes.
-    pub max_request: u64,
-    /// Additional headers that send the upstream a key derived from the namespace, scope and key.
-    pub forward_key_as: Vec<HeaderName>,
-}
-
-impl Default for RequestRules {
-    fn default() -> Self {
-        Self {
-            key_required: false,
-            key_header: HeaderName::from_static("idempotency-key"),
-            key_format: KeyFormat::Any,
-            scope: vec![ScopeSource::Header(HeaderName::from_static("x-account-id")).into()],
-            recipe: Recipe::default(),
-            max_request: 1024 * 1024,
-            forward_key_as: Vec::new(),
-        }
-    }
-}
-
-/// Selects which requests of a route are queued for a worker.
+/// Selects which requests of a route are queued for a worker. gRPC calls are never queued.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum AsyncMode {
     /// Execute every request immediately.
     #[default]
     Never,
-    /// Queue requests that send `Prefer: respond-async`.
+    /// Queue keyed requests that send `Prefer: respond-async`.
     Allowed,
     /// Queue every keyed request.
     Always,
 }
 
-/// Options for the responses that oncekey generates.
+/// Options for the responses that oncekey generates, such as errors.
+///
+/// ```
+/// # use http::HeaderMap;
+/// # use oncekey_core::problem::{ProblemFormat, Profile};
+/// # use oncekey_tower::{ResponseOptions, Route};
+/// let options = ResponseOptions::new(ProblemFormat::new(Profile::Ietf), HeaderMap::new());
+/// let route = Route::post("/orders").response_options(options);
+/// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResponseOptions {
-    /// The status codes and problem types to use.
-    pub style: ProblemFormat,
-    /// Headers added to every generated response, typically for CORS. Headers that oncekey sets
-    /// take precedence.
-    pub headers: HeaderMap,
+    format: ProblemFormat,
+    headers: HeaderMap,
+}
+
+impl ResponseOptions {
+    /// Creates options. `headers` are added to every generated response, typically for CORS.
+    /// Headers that oncekey sets take precedence.
+    pub fn new(format: ProblemFormat, headers: HeaderMap) -> Self {
+        Self { format, headers }
+    }
+
+    /// Returns the status codes and problem types to use.
+    pub fn format(&self) -> &ProblemFormat {
+        &self.format
+    }
+
+    /// Returns the extra headers.
+    pub fn headers(&self) -> &HeaderMap {
+        &self.headers
+    }
 }

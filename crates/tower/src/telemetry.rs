@@ -5,14 +5,33 @@ pub(crate) mod mismatches;
 pub(crate) mod spans;
 pub mod tap;
 
-use crate::telemetry::mismatches::MismatchTracker;
+use std::sync::Arc;
+
+use oncekey_store::Clock;
+
+use crate::telemetry::mismatches::{MismatchTracker, ScopeMismatches};
 use crate::telemetry::tap::Taps;
 
-/// Receivers of request outcomes, in addition to metrics.
+/// Receivers of request outcomes, in addition to metrics. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Observers {
-    /// Mismatch counts by scope.
-    pub mismatches: MismatchTracker,
-    /// Subscribers to live request events.
-    pub taps: Taps,
+    pub(crate) mismatches: MismatchTracker,
+    taps: Taps,
+}
+
+impl Observers {
+    /// Creates observers that timestamp events with `clock`.
+    pub fn new(clock: Arc<dyn Clock>) -> Self {
+        Self { mismatches: MismatchTracker::default(), taps: Taps::new(clock) }
+    }
+
+    /// Returns up to `limit` scopes in descending order of key mismatches.
+    pub fn top_mismatches(&self, limit: usize) -> Vec<ScopeMismatches> {
+        self.mismatches.top(limit)
+    }
+
+    /// Returns the registry of subscribers to live request events.
+    pub fn taps(&self) -> &Taps {
+        &self.taps
+    }
 }

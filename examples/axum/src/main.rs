@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use axum::Extension;
 use axum::http::StatusCode;
-use axum::{Router, routing::post};
-use oncekey::{Attempt, Oncekey, Options};
+use axum::routing::post;
+use axum::{Extension, Router};
+use oncekey::{Attempt, Oncekey, Route, ScopeExtractor};
 
 static ORDERS: AtomicU32 = AtomicU32::new(0);
 
@@ -15,7 +15,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let address = arguments.next().unwrap_or_else(|| "127.0.0.1:3000".to_owned());
     let database = arguments.next().unwrap_or_else(|| "orders.db".to_owned());
 
-    let oncekey = Oncekey::start(oncekey::sqlite::open(database)?, Options::default()).await?;
+    let store = oncekey::sqlite::open(database)?;
+    // A real API would take the account from its authentication middleware.
+    let scope = ScopeExtractor::trusted_header("X-Account-Id");
+    let oncekey = Oncekey::builder(store, scope).route(Route::post("/orders")).build().await?;
     let app = Router::new().route("/orders", post(place)).layer(oncekey.layer());
 
     let listener = tokio::net::TcpListener::bind(address).await?;

@@ -12,39 +12,40 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
-use oncekey::protocol::policy::{Policy, Timing};
-use oncekey::store::TransactionalStore;
-use oncekey::{AsyncMode, Oncekey, Options, RequestRules, Route, Store};
+use oncekey::{AsyncMode, Oncekey, Route, ScopeExtractor, StoreHandle, TransactionalStore};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// A backend's store, transaction provider and handlers.
-type Database = (Arc<dyn Store>, Arc<dyn TransactionalStore>, Router);
+struct Backend {
+    store: StoreHandle,
+    transactions: Arc<dyn TransactionalStore>,
+    api: Router,
+}
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_max_level(tracing_subscriber::filter::LevelFilter::WARN).init();
     let hours = setting("IDEMPOTENCY_TTL_HOURS").map_or(Ok(48), |hours| hours.parse())?;
     let port = setting("PORT").map_or(Ok(8000), |port| port.parse::<u16>())?;
-    let (store, transactions, orders): Database = match setting("DATABASE_URL") {
+    let Backend { store, transactions, api } = match setting("DATABASE_URL") {
         Some(url) => postgres::open(&url).await?,
         None => sqlite::open("orders.db").await?,
     };
 
-    // Every order needs a key. By default, keys are scoped by `X-Account-Id`.
-    let rules = RequestRules { key_required: true, ..RequestRules::default() };
-    let timing = Timing { ttl: Duration::from_hours(hours), ..Timing::default() };
-    let policy = Arc::new(Policy { route: "/orders".into(), timing, ..Policy::default() });
     // Orders sent with `Prefer: respond-async` are queued and placed by a worker.
-    let route =
-        Route { rules, policy, ..Route::at("/orders") }.transactional(transactions).async_mode(AsyncMode::Allowed);
-    let oncekey = Oncekey::start(store, Options { routes: vec![route], ..Options::default() }).await?;
-    let orders = orders.layer(Extension(oncekey.clone()));
-    oncekey.spawn_workers(4, orders.clone());
+    let route = Route::post("/orders")
+        .transactional(transactions)
+        .ttl(Duration::from_hours(hours))
+        .async_mode(AsyncMode::Allowed);
+    // A real API would take the account from its authentication middleware.
+    let scope = ScopeExtractor::trusted_header("X-Account-Id");
+    let oncekey = Oncekey::builder(store, scope).route(route).workers(4, api.clone()).build().await?;
+    let app = api.layer(Extension(oncekey.clone())).layer(oncekey.layer());
 
     let listener = TcpListener::bind(("127.0.0.1", port)).await?;
     eprintln!("listening on http://{}", listener.local_addr()?);
-    axum::serve(listener, orders.layer(oncekey.layer())).with_graceful_shutdown(shutdown_signal()?).await?;
+    axum::serve(listener, app).with_graceful_shutdown(shutdown_signal()?).await?;
     oncekey.shutdown().await;
     Ok(())
 }

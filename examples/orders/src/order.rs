@@ -3,13 +3,14 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::Json;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::{Json, http::HeaderValue};
-use oncekey::Oncekey;
-use oncekey::protocol::State;
+use oncekey::{Oncekey, State};
 use serde::{Deserialize, Serialize};
-use serde_json::{json, value::RawValue};
+use serde_json::json;
+use serde_json::value::RawValue;
 
 /// The request body. The amount stays raw JSON (`12.50` or `"12.50"`) to avoid floating-point rounding.
 #[derive(Deserialize, Serialize)]
@@ -83,9 +84,9 @@ pub(crate) fn operation_id(headers: &HeaderMap) -> String {
 }
 
 /// Responds for an order that has no row: `processing` if its operation is pending, otherwise 404.
-pub(crate) async fn pending_or_not_found(oncekey: &Oncekey, headers: &HeaderMap, order_id: &str) -> Response {
+pub(crate) async fn pending_or_not_found(oncekey: &Oncekey, request: &Parts, order_id: &str) -> Response {
     let Ok(id) = order_id.parse() else { return error_response(StatusCode::NOT_FOUND, "no such order") };
-    match oncekey.operation_state(&account(headers), id).await {
+    match oncekey.operation_state(request, id).await {
         Ok(Some(State::Processing)) => Json(json!({ "order_id": order_id, "status": "processing" })).into_response(),
         Ok(_) => error_response(StatusCode::NOT_FOUND, "no such order"),
         Err(error) => internal_error(error),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -11,7 +12,7 @@ use deadpool_postgres::{Manager, Pool, PoolError};
 use oncekey::Oncekey;
 use oncekey::postgres::{PgTransaction, PgTransactionError, PgTransactions, TransactionOptions};
 
-use crate::Database;
+use crate::Backend;
 use crate::order::{Order, PlacedOrder, account, error_response, internal_error, operation_id, pending_or_not_found};
 
 /// The lock prevents `CREATE TABLE` from failing when two processes start at the same time.
@@ -24,13 +25,13 @@ CREATE TABLE IF NOT EXISTS orders (
 )";
 
 /// Connects and creates missing tables. oncekey runs its transactions on the application's pool.
-pub(crate) async fn open(url: &str) -> Result<Database, Box<dyn std::error::Error>> {
+pub(crate) async fn open(url: &str) -> Result<Backend, Box<dyn std::error::Error>> {
     let pool = Pool::builder(Manager::new(url.parse()?, tokio_postgres::NoTls)).max_size(10).build()?;
     pool.get().await?.batch_execute(TABLES).await?;
     let store = oncekey::postgres::open(url).await?;
     let transactions = PgTransactions::with_pool(&store, pool.clone(), TransactionOptions::default()).await?;
-    let routes = Router::new().route("/orders", post(place)).route("/orders/{id}", get(find)).with_state(pool);
-    Ok((store, Arc::new(transactions), routes))
+    let api = Router::new().route("/orders", post(place)).route("/orders/{id}", get(find)).with_state(pool);
+    Ok(Backend { store: store.into(), transactions: Arc::new(transactions), api })
 }
 
 /// Runs in the record's transaction. oncekey commits it before sending the response.
@@ -44,7 +45,8 @@ async fn place(transaction: PgTransaction, headers: HeaderMap, Json(order): Json
 
 async fn insert(tx: &PgTransaction, headers: &HeaderMap, order: Order) -> Result<PlacedOrder, PgTransactionError> {
     let insert = "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id";
-    let (account_id, content) = (account(headers), serde_json::to_string(&order).expect("an order serializes to JSON"));
+    let account_id = account(headers);
+    let content = serde_json::to_string(&order).expect("an order serializes to JSON");
     let row = tx.query_one(&tx.prepare_cached(insert).await?, &[&account_id, &operation_id(headers), &content]).await?;
     Ok(PlacedOrder { order_id: row.try_get(0)?, account_id, order, status: "created" })
 }
@@ -53,12 +55,12 @@ async fn insert(tx: &PgTransaction, headers: &HeaderMap, order: Order) -> Result
 async fn find(
     State(pool): State<Pool>,
     Extension(oncekey): Extension<Oncekey>,
-    headers: HeaderMap,
     Path(id): Path<String>,
+    request: Parts,
 ) -> Response {
-    match select(&pool, &id, &account(&headers)).await {
+    match select(&pool, &id, &account(&request.headers)).await {
         Ok(Some(order)) => Json(order).into_response(),
-        Ok(None) => pending_or_not_found(&oncekey, &headers, &id).await,
+        Ok(None) => pending_or_not_found(&oncekey, &request, &id).await,
         Err(error) => internal_error(error),
     }
 }

@@ -4,16 +4,16 @@
 mod provider;
 
 use std::error::Error;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{FromRef, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::{Json, Router, routing::post};
+use axum::routing::post;
+use axum::{Json, Router};
+use oncekey::policy::OnUnknown;
 use oncekey::postgres::{PgRecoveryPoints, PgSteps, PgStepsError, TransactionOptions};
-use oncekey::protocol::policy::{OnUnknown, Policy};
-use oncekey::{Oncekey, Options, RequestRules, Route, Settings};
+use oncekey::{Oncekey, Route, ScopeExtractor, Settings};
 use provider::{Charge, Provider, ProviderError};
 use serde::{Deserialize, Serialize};
 
@@ -45,12 +45,13 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let provider = Provider::new(&setting("PROVIDER_URL", "http://127.0.0.1:3001"))?;
 
     // Executing again after a crash is safe, because each step is either saved or idempotent.
-    let policy = Policy { on_unknown: OnUnknown::Retry, max_attempts: 1000, ..Policy::default() };
-    let rules = RequestRules { key_required: true, ..RequestRules::default() };
-    let route = Route { rules, policy: Arc::new(policy), ..Route::at("/payments") };
+    let route =
+        Route::post("/payments").require_key().on_unknown(OnUnknown::Retry).policy(|policy| policy.max_attempts = 1000);
     // A process counts as crashed after `lease` without a heartbeat.
     let settings = Settings { lease, ..Settings::default() };
-    let oncekey = Oncekey::start(store, Options { routes: vec![route], settings, ..Options::default() }).await?;
+    // A real API would take the account from its authentication middleware.
+    let scope = ScopeExtractor::trusted_header("X-Account-Id");
+    let oncekey = Oncekey::builder(store, scope).route(route).settings(settings).build().await?;
     let app = Router::new().route("/payments", post(pay)).with_state(App { points, provider }).layer(oncekey.layer());
 
     let listener = tokio::net::TcpListener::bind(("127.0.0.1", port)).await?;

@@ -1,12 +1,11 @@
 //! An axum and sqlx application that commits each order and its response in one transaction. See
 //! the README for usage.
 
-use std::sync::Arc;
-
+use axum::Router;
 use axum::http::StatusCode;
-use axum::{Router, routing::post};
-use oncekey::postgres::{SqlxTransaction, SqlxTransactions, TransactionOptions};
-use oncekey::{Oncekey, Options};
+use axum::routing::post;
+use oncekey::postgres::{SqlxTransaction, SqlxTransactions};
+use oncekey::{Oncekey, Route, ScopeExtractor};
 use sqlx::PgPool;
 
 #[tokio::main]
@@ -19,9 +18,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     sqlx::raw_sql(TABLES).execute(&pool).await?;
 
     let store = oncekey::postgres::open(&database).await?;
-    let transactions = SqlxTransactions::with_pool(&store, pool, TransactionOptions::default()).await?;
-    let options = Options { transactions: Some(Arc::new(transactions)), ..Options::default() };
-    let oncekey = Oncekey::start(store, options).await?;
+    let transactions = SqlxTransactions::new(&store, pool).await?;
+    // A real API would take the account from its authentication middleware.
+    let scope = ScopeExtractor::trusted_header("X-Account-Id");
+    let oncekey =
+        Oncekey::builder(store, scope).route(Route::post("/orders").transactional(transactions)).build().await?;
     let app = Router::new().route("/orders", post(place)).layer(oncekey.layer());
 
     let listener = tokio::net::TcpListener::bind(address).await?;

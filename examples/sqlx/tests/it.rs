@@ -5,7 +5,7 @@
 use std::net::SocketAddr;
 use std::process::Command;
 
-use oncekey_testkit::{Client, PostgresServer, Process, Release, TEST_TIMEOUT};
+use oncekey_testkit::{Client, PostgresServer, Process, Release, wait_until};
 
 async fn start(url: &str) -> (Process, Client) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_example-sqlx"));
@@ -68,10 +68,5 @@ async fn wait_for_session(server: &PostgresServer, database: &str, condition: &s
     let check = format!(
         "DO $$ BEGIN ASSERT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND {condition}); END $$"
     );
-    let poll = async {
-        while server.execute(database, &check).await.is_err() {
-            tokio::task::yield_now().await;
-        }
-    };
-    tokio::time::timeout(TEST_TIMEOUT, poll).await.unwrap();
+    wait_until(condition, async || server.execute(database, &check).await.ok()).await;
 }

@@ -108,7 +108,7 @@ impl RequestView {
         let identity = request.identity.as_ref();
         let fingerprint = form.map(CanonicalRequest::fingerprint);
         Self {
-            route: request.route.map(|route| route.policy.route.to_string()),
+            route: request.route.map(|route| route.name().to_owned()),
             key: identity.map(|identity| identity.key().as_str().to_owned()).or_else(|| request.sent_key.clone()),
             scope: identity.map(|identity| identity.scope().value().to_owned()),
             scope_source: identity.map(|identity| identity.scope().source().to_owned()),

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_tower::RequestRules;
+use oncekey_core::policy::OnUnknown;
+use oncekey_tower::Route;
 
 use super::{load_error, load_file, load_with, warnings};
 use crate::{Environment, Purpose, Sources, resolve};
@@ -105,7 +105,7 @@ fn default_probe_may_apply_to_some_routes() {
     let mut loaded = load_file(text).expect("valid config");
     assert_eq!(loaded.warnings.len(), 0);
     let routes = &loaded.config.routes;
-    let policy = |index: usize| &routes[index].route.policy;
+    let policy = |index: usize| routes[index].route.get_policy();
     assert_eq!(policy(0).on_unknown, OnUnknown::Probe { settle: Duration::from_hours(1) });
     assert_eq!((policy(1).on_unknown, policy(1).max_attempts), (OnUnknown::Hold, 7));
     assert!(policy(1).recording.trust_outcome && !policy(0).recording.trust_outcome);
@@ -126,7 +126,7 @@ fn probe_settle_defaults_to_upstream_timeout() {
     let text =
         "[defaults]\nupstream_timeout = \"7m\"\non_unknown = \"probe\"\nprobe_url = \"http://api/{operation_id}\"\n";
     let config = load_file(text).expect("valid config").config;
-    assert_eq!(config.routes[0].route.policy.on_unknown, OnUnknown::Probe { settle: Duration::from_mins(7) });
+    assert_eq!(config.routes[0].route.get_policy().on_unknown, OnUnknown::Probe { settle: Duration::from_mins(7) });
 }
 
 #[test]
@@ -265,16 +265,12 @@ fn inherited_warning_is_reported_once() {
 #[test]
 fn defaults_match_library_defaults() {
     let config = load_file("").expect("valid config").config;
-    let mut route = config.routes[0].route.clone();
     let [crate::ScopeConfig::Request(source)] = &config.routes[0].scope[..] else {
         panic!("expected one scope source")
     };
-    route.rules.scope = vec![source.clone().into()];
+    assert_eq!(source.to_string(), "header:X-Account-Id");
     assert_eq!(config.routes.len(), 1);
-    assert_eq!(format!("{:?}", route.policy), format!("{:?}", Policy::default()));
-    assert_eq!(format!("{:?}", route.rules), format!("{:?}", RequestRules::default()));
-    assert_eq!(format!("{:?}", route.methods), "[POST, PUT, PATCH, DELETE]");
-    assert_eq!((&route.path, &*route.policy.route), (&None, "*"));
+    assert_eq!(format!("{:?}", config.routes[0].route), format!("{:?}", Route::all()));
 }
 
 #[test]
@@ -282,11 +278,11 @@ fn route_inherits_and_overrides_defaults() {
     let text = "[defaults]\nkey = \"required\"\nkey_format = \"uuid4\"\nrequire = \"at_most_once\"\n[[route]]\npath = \"/orders/{id}\"\nmethods = [\"PUT\", \"REPORT\"]\nkey_format = \"any\"\nfingerprint = { headers = [\"X-B\", \"X-A\"], ignore = [\"/b\", \"/a b\"] }\n";
     let config = load_file(text).expect("valid config").config;
     let route_config = &config.routes[0];
-    assert!(route_config.route.rules.key_required);
-    assert_eq!(route_config.route.rules.key_format, oncekey_core::KeyFormat::Any);
-    assert_eq!(route_config.route.rules.recipe.to_string(), "v2 headers=x-a,x-b ignore=/a%20b,/b");
-    assert_eq!(&*route_config.route.policy.route, "/orders/{id}");
-    assert_eq!(format!("{:?}", route_config.route.methods), "[PUT, REPORT]");
+    let expected = Route::at("/orders/{id}")
+        .methods(["PUT", "REPORT"].map(|method| method.parse().unwrap()))
+        .require_key()
+        .fingerprint("v2 headers=x-a,x-b ignore=/a%20b,/b".parse().unwrap());
+    assert_eq!(format!("{:?}", route_config.route), format!("{expected:?}"));
     assert_eq!(route_config.require, Some(oncekey_core::GuaranteeLevel::AtMostOnce));
 }
 
@@ -298,15 +294,15 @@ fn response_options_follow_profile_unless_overridden() {
     let config = load_file(text).expect("valid config").config;
     let summarize = |options: &oncekey_tower::ResponseOptions| {
         let vary: Vec<_> =
-            options.headers.get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
-        let style = &options.style;
+            options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
+        let style = options.format();
         (style.profile.name(), style.in_progress.as_u16(), style.type_base.clone(), vary.join("+"))
     };
     let inherited = ("ietf", 409, "https://top.example/".to_owned(), "Origin".to_owned());
     assert_eq!(summarize(&config.response_options), inherited);
-    assert_eq!(summarize(&config.routes[0].route.response_options), inherited);
+    assert_eq!(summarize(config.routes[0].route.get_response_options()), inherited);
     let overridden = ("ietf", 202, "/problems/".to_owned(), "A+B".to_owned());
-    assert_eq!(summarize(&config.routes[1].route.response_options), overridden);
+    assert_eq!(summarize(config.routes[1].route.get_response_options()), overridden);
 }
 
 #[test]
@@ -314,7 +310,7 @@ fn environment_overrides_defaults_and_top_level() {
     let text = "problem_type_base = \"https://top/\"\n[defaults]\nproblem_type_base = \"https://defaults/\"\n";
     let base = |environment| {
         let config = load_with(text, environment, Vec::new()).expect("valid config").config;
-        config.routes[0].route.response_options.style.type_base.clone()
+        config.routes[0].route.get_response_options().format().type_base.clone()
     };
     assert_eq!(base(Environment::default()), "https://defaults/");
     assert_eq!(base(Environment::from([("ONCEKEY_PROBLEM_TYPE_BASE", "/environment/")])), "/environment/");
@@ -324,7 +320,7 @@ fn environment_overrides_defaults_and_top_level() {
 fn header_variable_accepts_line_list_or_table() {
     for text in ["Vary: Origin, Accept", "[\"Vary: Origin, Accept\"]", "{ Vary = \"Origin, Accept\" }"] {
         let loaded = load_with("", Environment::from([("ONCEKEY_ANSWER_HEADERS", text)]), Vec::new()).expect(text);
-        assert_eq!(loaded.config.response_options.headers["vary"], "Origin, Accept", "{text}");
+        assert_eq!(loaded.config.response_options.headers()["vary"], "Origin, Accept", "{text}");
     }
 }
 

@@ -42,7 +42,7 @@ fn environment_does_not_override_route_values() {
     let file = "[defaults]\nwait = \"2s\"\n[[route]]\npath = \"/a\"\n[[route]]\npath = \"/b\"\nwait = \"3s\"\n";
     let loaded = load_with(file, Environment::from([("ONCEKEY_WAIT", "4s")]), Vec::new()).expect("valid config");
     let waits: Vec<_> =
-        loaded.config.routes.iter().map(|route_config| route_config.route.policy.timing.wait.as_secs()).collect();
+        loaded.config.routes.iter().map(|route_config| route_config.route.get_policy().timing.wait.as_secs()).collect();
     assert_eq!(waits, [4, 3]);
 }
 
@@ -67,7 +67,7 @@ fn list_variables_accept_commas_or_brackets() {
         only_line(&loaded, "scope"),
         "scope = [\"header:X-Merchant\", \"static:all\"] # environment ONCEKEY_SCOPE"
     );
-    let recording = &loaded.config.routes[0].route.policy.recording;
+    let recording = &loaded.config.routes[0].route.get_policy().recording;
     assert!(recording.retry_status.contains(429) && recording.retry_status.contains(599));
     assert_eq!(recording.unknown_status.codes().count(), 0);
 }

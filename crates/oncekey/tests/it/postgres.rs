@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
+use axum::response::Response;
 use axum::routing::post;
-use axum::{Router, response::Response};
 use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
-use oncekey::protocol::policy::{Policy, Timing};
-use oncekey::{Oncekey, Options, Route};
-use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest};
+use oncekey::{Oncekey, Route, ScopeExtractor};
+use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest, wait_until};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -53,13 +53,12 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     let transactions = PgTransactions::open(&store, POOL_SIZE, TransactionOptions::default()).await.unwrap();
 
     // The duplicates must not time out.
-    let timing = Timing { wait: TEST_TIMEOUT, ..Timing::default() };
-    let route = Route {
-        policy: Arc::new(Policy { timing, max_waiters: usize::MAX, ..Policy::default() }),
-        ..Route::at("/orders")
-    };
-    let options = Options { routes: vec![route.transactional(Arc::new(transactions))], ..Options::default() };
-    let oncekey = Oncekey::start(store, options).await.unwrap();
+    let route = Route::post("/orders")
+        .transactional(transactions)
+        .wait(TEST_TIMEOUT)
+        .policy(|policy| policy.max_waiters = usize::MAX);
+    let oncekey =
+        Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap();
     let signals =
         Arc::new(Signals { arrived: Semaphore::new(0), executing: Semaphore::new(0), resume: Semaphore::new(0) });
     let layer_signals = signals.clone();
@@ -90,11 +89,12 @@ async fn waiting_duplicates_do_not_block_other_requests() {
         assert_eq!((response.status, response.is_replay()), (StatusCode::CREATED, false), "{response:?}");
     }
     assert!(slow.try_join_next().is_none(), "all 501 slow requests should still be pending");
-    let check = "DO $$ BEGIN \
-        ASSERT (SELECT count(*) FROM orders) = 50, 'only the other orders are committed'; \
-        ASSERT (SELECT count(*) FROM pg_stat_activity WHERE state LIKE 'idle in transaction%') = 1, 'one connection is held'; \
-        END $$";
+    let check = "DO $$ BEGIN ASSERT (SELECT count(*) FROM orders) = 50, 'only the other orders are committed'; END $$";
     server.execute(&database, check).await.unwrap();
+    // Poll, because the store's background tasks also open short transactions.
+    let check = "DO $$ BEGIN \
+        ASSERT (SELECT count(*) FROM pg_stat_activity WHERE state LIKE 'idle in transaction%') = 1; END $$";
+    wait_until("exactly one open transaction", async || server.execute(&database, check).await.ok()).await;
 
     signals.resume.add_permits(1);
     let responses = slow.join_all().await;

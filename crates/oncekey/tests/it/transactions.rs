@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use oncekey::sqlite::{NoTransactionError, SqliteStore, SqliteTransaction, rusqlite};
-use oncekey::{Oncekey, Options};
+use oncekey::{Oncekey, Route, ScopeExtractor, StoreHandle};
 use oncekey_testkit::{Client, TempDir, TestRequest, TestResponse};
 use tokio::task::JoinSet;
 
@@ -22,14 +22,19 @@ struct App {
     _dir: TempDir,
 }
 
+async fn start(store: &Arc<SqliteStore>) -> Oncekey {
+    let route = Route::all().transactional(store.clone());
+    Oncekey::builder(store.clone(), ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap()
+}
+
 async fn app() -> App {
     let dir = TempDir::new().unwrap();
     let store = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
     store.create_tables("CREATE TABLE orders (what TEXT NOT NULL) STRICT").await.unwrap();
-    let options = Options { transactions: Some(store.clone()), ..Options::default() };
-    let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
+    let oncekey = start(&store).await;
     let without_axum = axum::routing::any_service(tower::service_fn(create_order_without_axum));
-    let app = Router::new().route("/orders", post(create_order)).route("/service", without_axum).layer(oncekey.layer());
+    let api = Router::new().route("/orders", post(create_order)).route("/service", without_axum);
+    let app = api.clone().layer(oncekey.layer()).nest("/unprotected", api);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address: SocketAddr = listener.local_addr().unwrap();
     let mut server_task = JoinSet::new();
@@ -118,17 +123,24 @@ async fn failure_rolls_back_and_retry_executes() {
         assert!(response.status.is_server_error() && !response.is_replay(), "{response:?}");
     }
     assert_eq!(app.rows().await, 0);
-    let records: u64 = oncekey::store::StoreAdmin::stats(&*app.store).await.unwrap().records.values().sum();
+    let records: u64 = StoreHandle::from(app.store).admin().unwrap().stats().await.unwrap().records.values().sum();
     assert_eq!(records, 0);
 }
 
 #[tokio::test]
-async fn keyless_request_has_no_transaction() {
+async fn transactional_route_requires_key() {
     let app = app().await;
-    let keyless = app.client.call(&TestRequest::post("/orders").body("tea")).await.unwrap();
-    assert_eq!(keyless.status, 500);
-    let keyless = app.client.call(&TestRequest::post("/service")).await.unwrap();
-    assert_eq!((keyless.status.as_u16(), app.rows().await), (501, 0));
+    let keyless = app.client.call(&TestRequest::post("/orders").scope("acc-1").body("tea")).await.unwrap();
+    assert_eq!((keyless.problem(), app.rows().await), (Some("key-missing"), 0));
+}
+
+#[tokio::test]
+async fn unprotected_request_has_no_transaction() {
+    let app = app().await;
+    for (path, status) in [("/unprotected/orders", 500), ("/unprotected/service", 501)] {
+        let response = app.client.call(&TestRequest::post(path).body("tea")).await.unwrap();
+        assert_eq!((response.status.as_u16(), app.rows().await), (status, 0));
+    }
 }
 
 #[tokio::test]
@@ -150,8 +162,7 @@ async fn plain_service_can_use_transaction() {
 async fn dropped_closure_returns_server_error() {
     let dir = TempDir::new().unwrap();
     let store = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
-    let options = Options { transactions: Some(store.clone()), ..Options::default() };
-    let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
+    let oncekey = start(&store).await;
     let clear_extensions = |mut response: Response| async move {
         response.extensions_mut().clear();
         response

@@ -33,6 +33,11 @@ pub struct SqlxTransactions {
 }
 
 impl SqlxTransactions {
+    /// Like [`with_pool`](Self::with_pool), with the default options.
+    pub async fn new(store: &PostgresStore, pool: PgPool) -> Result<Self, StoreError> {
+        Self::with_pool(store, pool, TransactionOptions::default()).await
+    }
+
     /// Uses an existing pool.
     ///
     /// Fails with `Misconfigured` if the pool cannot see or write the store's tables.

@@ -15,7 +15,7 @@ pub(crate) const SMALL_BODY_LIMIT: u64 = 64 * 1024;
 /// Requests and responses use separate pools, so a request that holds its body can always
 /// eventually get memory for its response.
 #[derive(Clone, Debug)]
-pub struct MemoryBudget {
+pub(crate) struct MemoryBudget {
     requests: MemoryPool,
     responses: MemoryPool,
     /// Request copies in shadow mode have their own pool so that they never delay protected requests.
@@ -42,7 +42,7 @@ type BodyPermits = HashMap<usize, Weak<dyn Send + Sync>>;
 impl MemoryBudget {
     /// Divides `bytes` between requests (two thirds) and responses (one third). Shadow mode may use
     /// an additional eighth.
-    pub fn new(bytes: u64) -> Self {
+    pub(crate) fn new(bytes: u64) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
             requests: MemoryPool::new(bytes / 3 * 2),

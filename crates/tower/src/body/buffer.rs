@@ -81,12 +81,9 @@ where
 {
     while buffer.len() <= threshold {
         let Some(frame) = body.frame().await else { return Ok(true) };
+        let frame = frame.map_err(|_| Problem::body_incomplete("the body is truncated or incorrectly framed"))?;
         // Drop request trailers, because the body is reframed for the upstream.
-        let Ok(data) =
-            frame.map_err(|_| Problem::body_incomplete("the body is truncated or incorrectly framed"))?.into_data()
-        else {
-            continue;
-        };
+        let Ok(data) = frame.into_data() else { continue };
         if buffer.len() + data.len() as u64 > max {
             return Err(Problem::body_too_large(max));
         }

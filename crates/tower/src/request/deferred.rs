@@ -19,6 +19,19 @@ use tokio::sync::oneshot;
 ///
 /// Use [`AsyncMode`](crate::AsyncMode) for work that must survive a restart. This extension is
 /// absent in transactional mode, because the transaction cannot stay open.
+///
+/// ```
+/// use axum::Extension;
+/// use axum::http::{Response, StatusCode};
+/// # use oncekey_tower::DeferredResponse;
+/// # async fn render_report() -> String { String::new() }
+///
+/// async fn create_report(Extension(deferred): Extension<DeferredResponse>) -> StatusCode {
+///     let completion = deferred.begin();
+///     tokio::spawn(async move { completion.complete(Response::new(render_report().await)) });
+///     StatusCode::ACCEPTED
+/// }
+/// ```
 #[derive(Clone, Debug, Default)]
 pub struct DeferredResponse(Arc<Mutex<Option<oneshot::Receiver<Response<Bytes>>>>>);
 

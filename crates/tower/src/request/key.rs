@@ -5,10 +5,10 @@ use http::{HeaderMap, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Identity, Key, Namespace};
 
+use crate::request::original_uri;
 use crate::response::SentKey;
-use crate::route::scope::extract_scope;
+use crate::route::Route;
 use crate::route::table::Routes;
-use crate::route::{RequestRules, Route};
 
 pub(crate) enum KeyExtraction {
     /// The key is optional and absent.
@@ -19,29 +19,29 @@ pub(crate) enum KeyExtraction {
     Keyed { identity: Identity, sent: SentKey },
 }
 
-pub(crate) fn extract_key(head: &request::Parts, rules: &RequestRules, namespace: &Namespace) -> KeyExtraction {
-    let mut values = head.headers.get_all(&rules.key_header).iter();
+pub(crate) fn extract_key(head: &request::Parts, route: &Route, namespace: &Namespace) -> KeyExtraction {
+    let mut values = head.headers.get_all(&route.key_header).iter();
     let value = match (values.next(), values.next()) {
-        (None, _) if rules.key_required => {
-            return KeyExtraction::Rejected(Problem::key_missing(&rules.key_header), None);
+        (None, _) if route.key_required => {
+            return KeyExtraction::Rejected(Problem::key_missing(&route.key_header), None);
         }
         (None, _) => return KeyExtraction::NoKey,
         (Some(_), Some(_)) => {
-            let detail = format!("The request has multiple `{}` headers; send only one.", rules.key_header);
+            let detail = format!("The request has multiple `{}` headers; send only one.", route.key_header);
             return KeyExtraction::Rejected(Problem::with_detail(Code::KeyInvalid, detail), None);
         }
         (Some(value), None) => value,
     };
-    let key = match Key::parse(value.as_bytes(), rules.key_format) {
+    let key = match Key::parse(value.as_bytes(), route.key_format) {
         Ok(key) => key,
         Err(error) => return KeyExtraction::Rejected(Problem::key_invalid(error), None),
     };
-    let sent = SentKey { header: rules.key_header.clone(), value: value.clone() };
+    let sent = SentKey { header: route.key_header.clone(), value: value.clone() };
     if requests_upgrade(&head.headers) {
         let detail = "A request with an idempotency key cannot switch protocols; send it without an upgrade.";
         return KeyExtraction::Rejected(Problem::with_detail(Code::RequestInvalid, detail), Some(sent));
     }
-    match extract_scope(head, &rules.scope) {
+    match route.scope.extract(head) {
         Ok(scope) => KeyExtraction::Keyed { identity: Identity::new(namespace.clone(), scope, key), sent },
         Err(problem) => KeyExtraction::Rejected(problem, Some(sent)),
     }
@@ -75,9 +75,9 @@ pub enum Inspection<'a> {
 impl Routes {
     /// Returns how the layer would handle a request with this head.
     pub fn inspect(&self, head: &request::Parts, namespace: &Namespace) -> Inspection<'_> {
-        let Some(index) = self.find(&head.method, head.uri.path()) else { return Inspection::Unprotected };
+        let Some(index) = self.find(&head.method, original_uri(head).path()) else { return Inspection::Unprotected };
         let route = self.get(index);
-        match extract_key(head, &route.rules, namespace) {
+        match extract_key(head, route, namespace) {
             KeyExtraction::NoKey => Inspection::NoKey(route),
             KeyExtraction::Rejected(problem, sent) => Inspection::Rejected(route, problem, sent.map(|sent| sent.value)),
             KeyExtraction::Keyed { identity, .. } => Inspection::Keyed(route, identity),

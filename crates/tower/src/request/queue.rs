@@ -4,9 +4,6 @@ use bytes::{Buf, BufMut, Bytes};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, Version, request};
 use oncekey_store::QueuedRequest;
 
-use crate::response::RESPOND_ASYNC;
-use crate::route::{AsyncMode, Route};
-
 const PREFER: HeaderName = HeaderName::from_static("prefer");
 
 /// Returns the first value of an RFC 7240 preference, or an empty string if it has no value.
@@ -17,12 +14,6 @@ pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a
         let (name, value) = member.split_once('=').unwrap_or((member, ""));
         name.trim().eq_ignore_ascii_case(wanted).then(|| value.trim().trim_matches('"'))
     })
-}
-
-/// Returns whether to queue the request, and whether the client asked for that.
-pub(crate) fn should_enqueue(route: &Route, headers: &HeaderMap) -> (bool, bool) {
-    let prefers_async = route.is_async() && preference(headers, RESPOND_ASYNC).is_some();
-    (prefers_async || route.async_mode == AsyncMode::Always, prefers_async)
 }
 
 /// Increment this when the encoding changes, so that requests queued before an upgrade can still be decoded.
@@ -55,10 +46,10 @@ fn put_prefixed(bytes: &mut Vec<u8>, part: &[u8]) {
 /// Returns `None` if the data is malformed or has an unsupported version.
 pub(crate) fn decode_request(encoded: &QueuedRequest) -> Option<(request::Parts, Bytes)> {
     let mut bytes = encoded.0.clone();
-    let (format, version) = (bytes.try_get_u8().ok()?, bytes.try_get_u8().ok()?);
-    if format != FORMAT_VERSION {
+    if bytes.try_get_u8().ok()? != FORMAT_VERSION {
         return None;
     }
+    let version = bytes.try_get_u8().ok()?;
     let (mut head, ()) = http::Request::new(()).into_parts();
     head.version = if version == 2 { Version::HTTP_2 } else { Version::HTTP_11 };
     head.method = Method::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
@@ -78,6 +69,7 @@ fn take_prefixed(bytes: &mut Bytes) -> Option<Bytes> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::response::RESPOND_ASYNC;
 
     fn head(lines: &[(&str, &str)]) -> request::Parts {
         let request = lines

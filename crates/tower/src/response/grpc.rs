@@ -10,7 +10,8 @@ use std::time::Duration;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{Response, StatusCode};
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::problem::{Code, Problem, ProblemFormat, Retry};
+use oncekey_core::problem::{Code, Problem, Retry};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::body::ResponseBody;
 use crate::response;
@@ -116,15 +117,11 @@ pub(crate) fn problem_response(
     retry_after: Duration,
 ) -> Response<ResponseBody> {
     // gRPC has no 202, so report an operation in progress as an error.
-    let in_progress = if options.style.in_progress == StatusCode::ACCEPTED {
-        StatusCode::CONFLICT
-    } else {
-        options.style.in_progress
-    };
-    let options = ResponseOptions {
-        style: ProblemFormat { in_progress, ..options.style.clone() },
-        headers: options.headers.clone(),
-    };
+    let mut format = options.format().clone();
+    if format.in_progress == StatusCode::ACCEPTED {
+        format.in_progress = StatusCode::CONFLICT;
+    }
+    let options = ResponseOptions::new(format, options.headers().clone());
     let (mut head, body) = response::problem_response(problem, &options, Some(retry_after)).into_parts();
     head.status = StatusCode::OK;
     head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
@@ -142,10 +139,8 @@ pub(crate) fn problem_response(
 
 /// Encodes `text` for `grpc-message`, escaping `%` and all bytes outside printable ASCII.
 fn percent_encode(text: &str) -> HeaderValue {
-    let encoded = text.bytes().fold(String::with_capacity(text.len()), |encoded, byte| match byte {
-        b'%' | 0..0x20 | 0x7f.. => encoded + &format!("%{byte:02X}"),
-        _ => encoded + char::from(byte).encode_utf8(&mut [0; 4]),
-    });
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b'%');
+    let encoded = utf8_percent_encode(text, ESCAPED).to_string();
     HeaderValue::try_from(encoded).expect("printable ASCII is a valid header value")
 }
 

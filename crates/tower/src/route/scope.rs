@@ -8,16 +8,34 @@ use http::{HeaderMap, HeaderName, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Scope, ScopeError, ScopeSource};
 
-/// Extracts the scope from request headers, or from extensions set by earlier middleware, such as a
-/// verified token, client certificate or session.
+/// Determines the scope of a request: the account or user that its key belongs to.
 ///
-/// The source name is part of the record's identity. Extractors with the same name share scopes,
-/// and equal values from different sources are different scopes.
+/// Callers with the same scope can receive each other's responses, so derive it from an
+/// authenticated identity. A keyed request without a scope is rejected (400 `scope-missing`).
 ///
-/// An extractor runs for every keyed request before the body is read, and must not block.
+/// Each extractor has a source name, which is part of the record's identity. Changing the name, or
+/// switching to another kind of extractor, lets retries of earlier requests execute again.
+///
+/// ```
+/// # use oncekey_tower::ScopeExtractor;
+/// /// Inserted into the request extensions by the authentication middleware.
+/// #[derive(Clone)]
+/// struct User {
+///     account_id: u64,
+/// }
+///
+/// let scope = ScopeExtractor::extension("account", |user: &User| user.account_id.to_string())
+///     .or(ScopeExtractor::authorization());
+/// assert!(scope.sources().eq(["account", "authorization"]));
+/// ```
 #[derive(Clone)]
 pub struct ScopeExtractor {
-    source: Arc<str>,
+    sources: Vec<Source>,
+}
+
+#[derive(Clone)]
+struct Source {
+    name: Arc<str>,
     extract: Arc<ExtractFn>,
 }
 
@@ -53,35 +71,117 @@ impl InvalidScope {
 }
 
 impl ScopeExtractor {
-    /// Creates a custom extractor.
+    /// The extractor of a route that has not been given one. It never finds a scope.
+    pub(crate) const UNSET: Self = Self { sources: Vec::new() };
+
+    /// Reads the scope from a request extension of type `T`, which earlier middleware must insert.
+    pub fn extension<T, F>(source: &str, value: F) -> Self
+    where
+        T: Send + Sync + 'static,
+        F: Fn(&T) -> String + Send + Sync + 'static,
+    {
+        Self::new(source, move |head| Ok(head.extensions.get().map(&value)))
+    }
+
+    /// Reads the scope from a header without authenticating it. Use this only behind a proxy that
+    /// sets the header and discards any value sent by the client.
     ///
-    /// If `extract` returns `None` or an empty string, the next extractor is tried. The request is
-    /// rejected if it returns an error, more than 255 characters, or a control character.
+    /// ```
+    /// # use oncekey_tower::ScopeExtractor;
+    /// let scope = ScopeExtractor::trusted_header("x-account-id");
+    /// assert!(scope.sources().eq(["header:X-Account-Id"]));
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// Panics if `name` is not a valid header name.
+    pub fn trusted_header(name: &str) -> Self {
+        let name = name.parse().unwrap_or_else(|_| panic!("invalid header name {name:?}"));
+        ScopeSource::Header(name).into()
+    }
+
+    /// Uses the SHA-256 of the `Authorization` header.
+    ///
+    /// This suits long-lived API keys. A retry with a refreshed token has a different scope and
+    /// executes again.
+    pub fn authorization() -> Self {
+        ScopeSource::Authorization.into()
+    }
+
+    /// Gives every request the same scope. Use this only if all clients trust each other.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `value` is empty, exceeds 255 characters or contains a control character.
+    pub fn fixed(value: &str) -> Self {
+        if let Err(error) = Scope::new("static", value) {
+            panic!("invalid fixed scope {value:?}: {error}");
+        }
+        ScopeSource::Static(value.into()).into()
+    }
+
+    /// Creates a custom extractor. It runs for every keyed request before the body is read, and
+    /// must not block.
+    ///
+    /// `extract` returns `None` or an empty string if it finds no scope. The request is rejected if
+    /// it returns an error, more than 255 characters, or a control character.
+    ///
+    /// ```
+    /// # use oncekey_tower::{InvalidScope, ScopeExtractor};
+    /// # struct Session { user_id: String, expired: bool }
+    /// let scope = ScopeExtractor::new("session", |head| match head.extensions.get::<Session>() {
+    ///     Some(session) if session.expired => Err(InvalidScope::credential("Sign in again.")),
+    ///     session => Ok(session.map(|session| session.user_id.clone())),
+    /// });
+    /// ```
     pub fn new<F>(source: &str, extract: F) -> Self
     where
         F: Fn(&request::Parts) -> Result<Option<String>, InvalidScope> + Send + Sync + 'static,
     {
-        Self { source: source.into(), extract: Arc::new(extract) }
+        Self { sources: vec![Source { name: source.into(), extract: Arc::new(extract) }] }
     }
 
-    /// Returns the source name used in record identities.
-    pub fn source(&self) -> &str {
-        &self.source
+    /// Tries `fallback` if this extractor finds no scope. Equal values from different sources are
+    /// different scopes.
+    #[must_use]
+    pub fn or(mut self, fallback: Self) -> Self {
+        self.sources.extend(fallback.sources);
+        self
     }
 
-    fn scope(&self, head: &request::Parts) -> Result<Option<Scope>, Problem> {
-        let value = (self.extract)(head).map_err(InvalidScope::into_problem)?;
-        match value.map(|value| Scope::new(&self.source, &value)) {
-            None | Some(Err(ScopeError::Empty)) => Ok(None),
-            Some(Ok(scope)) => Ok(Some(scope)),
-            Some(Err(error)) => Err(Problem::scope_invalid(&self.source, error)),
+    /// Returns the source names, in the order they are tried.
+    pub fn sources(&self) -> impl Iterator<Item = &str> {
+        self.sources.iter().map(|source| &*source.name)
+    }
+
+    pub(crate) fn is_unset(&self) -> bool {
+        self.sources.is_empty()
+    }
+
+    /// Returns the scope from the first source that has one.
+    pub(crate) fn extract(&self, head: &request::Parts) -> Result<Scope, Problem> {
+        for Source { name, extract } in &self.sources {
+            let value = extract(head).map_err(InvalidScope::into_problem)?;
+            match value.map(|value| Scope::new(name, &value)) {
+                None | Some(Err(ScopeError::Empty)) => {}
+                Some(Ok(scope)) => return Ok(scope),
+                Some(Err(error)) => return Err(Problem::scope_invalid(name, error)),
+            }
         }
+        Err(Problem::scope_missing(self.sources()))
+    }
+}
+
+/// Chains extractors with [`or`](Self::or).
+impl FromIterator<Self> for ScopeExtractor {
+    fn from_iter<I: IntoIterator<Item = Self>>(extractors: I) -> Self {
+        extractors.into_iter().fold(Self::UNSET, Self::or)
     }
 }
 
 impl fmt::Debug for ScopeExtractor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ScopeExtractor({})", self.source)
+        f.debug_list().entries(self.sources()).finish()
     }
 }
 
@@ -95,16 +195,6 @@ impl From<ScopeSource> for ScopeExtractor {
             ScopeSource::Static(value) => Ok(Some(value.to_string())),
         })
     }
-}
-
-/// Returns the scope from the first extractor that finds one.
-pub(crate) fn extract_scope(head: &request::Parts, extractors: &[ScopeExtractor]) -> Result<Scope, Problem> {
-    for extractor in extractors {
-        if let Some(scope) = extractor.scope(head)? {
-            return Ok(scope);
-        }
-    }
-    Err(Problem::scope_missing(extractors.iter().map(ScopeExtractor::source)))
 }
 
 fn header(

@@ -3,11 +3,13 @@
 use http::Method;
 use oncekey_core::Scope;
 use oncekey_core::policy::OnStoreError;
+use oncekey_store::{CapabilityError, StoreHandle};
 
-use crate::route::{Mode, Route};
+use crate::route::Route;
 
 /// An invalid route configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum RouteError {
     /// The route lists GET, HEAD or OPTIONS.
     #[error("cannot protect {0}: safe methods always pass through")]
@@ -18,6 +20,9 @@ pub enum RouteError {
     /// A transactional route is in shadow mode, which would leave its handler without a transaction.
     #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
     ShadowTransaction(String),
+    /// The route needs a capability that the store lacks.
+    #[error("route {0}: {1}")]
+    Unsupported(String, CapabilityError),
     /// The path pattern is invalid.
     #[error("invalid path pattern `{0}`: {1}")]
     Pattern(String, String),
@@ -32,7 +37,13 @@ pub enum RouteError {
     Ambiguous(Method, String, String),
 }
 
-/// A validated routing table.
+/// A validated routing table, for [`IdempotencyLayer::with_routes`](crate::IdempotencyLayer::with_routes).
+///
+/// ```
+/// # use oncekey_tower::{Route, Routes};
+/// let error = Routes::new(vec![Route::at("/orders"), Route::post("/orders")]).unwrap_err();
+/// assert_eq!(error.to_string(), "POST /orders is protected by two routes");
+/// ```
 #[derive(Debug, Default)]
 pub struct Routes {
     all: Vec<Route>,
@@ -51,25 +62,24 @@ impl Routes {
     /// Validates and indexes routes. More specific paths take precedence, and a route without a
     /// path matches last.
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
-        let mut index = Self::default();
+        let mut table = Self::default();
         for route in routes {
             if route.transactions.is_some() && route.policy.on_store_error == OnStoreError::Open {
-                return Err(RouteError::FailOpenTransaction(route.policy.route.to_string()));
+                return Err(RouteError::FailOpenTransaction(route.name().to_owned()));
             }
-            if route.transactions.is_some() && route.mode == Mode::Shadow {
-                return Err(RouteError::ShadowTransaction(route.policy.route.to_string()));
+            if route.transactions.is_some() && route.is_shadow() {
+                return Err(RouteError::ShadowTransaction(route.name().to_owned()));
             }
-            for extractor in &route.rules.scope {
+            for source in route.scope.sources() {
                 // Source names have the same storage constraints as scope values.
-                Scope::new("source", extractor.source())
-                    .map_err(|_| RouteError::ScopeSource(extractor.source().to_owned()))?;
+                Scope::new("source", source).map_err(|_| RouteError::ScopeSource(source.to_owned()))?;
             }
             for method in &route.methods {
-                index.add(method, route.path.as_deref())?;
+                table.add(method, route.path.as_deref())?;
             }
-            index.all.push(route);
+            table.all.push(route);
         }
-        Ok(index)
+        Ok(table)
     }
 
     fn add(&mut self, method: &Method, path: Option<&str>) -> Result<(), RouteError> {
@@ -82,6 +92,9 @@ impl Routes {
             let taken = routes.fallback.replace(index).is_some();
             return if taken { Err(RouteError::Overlap(method.clone(), "*".to_owned())) } else { Ok(()) };
         };
+        if !path.starts_with('/') {
+            return Err(RouteError::Pattern(path.to_owned(), "it must start with `/`".to_owned()));
+        }
         routes.router.insert(path, index).map_err(|error| match error {
             matchit::InsertError::Conflict { with } if with == path => {
                 RouteError::Overlap(method.clone(), path.to_owned())
@@ -111,13 +124,21 @@ impl Routes {
         &self.all[index]
     }
 
-    /// Returns whether any route is in shadow mode.
-    pub fn has_shadow_route(&self) -> bool {
-        self.all.iter().any(|route| route.mode == Mode::Shadow)
+    /// Checks that `store` has every capability that the routes need.
+    pub(crate) fn check_store(&self, store: &StoreHandle) -> Result<(), RouteError> {
+        for route in &self.all {
+            let unsupported = |error| RouteError::Unsupported(route.name().to_owned(), error);
+            if route.is_async() {
+                store.queue().map_err(unsupported)?;
+            }
+            if route.is_shadow() {
+                store.shadow_stats().map_err(unsupported)?;
+            }
+        }
+        Ok(())
     }
 
-    /// Iterates over the routes.
-    pub fn iter(&self) -> impl Iterator<Item = &Route> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Route> {
         self.all.iter()
     }
 }

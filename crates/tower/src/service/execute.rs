@@ -50,10 +50,15 @@ impl<S> Executor<S> {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        let (policy, id, in_transaction) = (Arc::clone(&attempt.policy), attempt.id, attempt.transaction.is_some());
-        let deadline = Instant::now() + policy.timing.upstream_timeout;
+        let context = ResponseContext {
+            id: attempt.id,
+            policy: Arc::clone(&attempt.policy),
+            key_header: self.key_header.clone(),
+            in_transaction: attempt.transaction.is_some(),
+        };
+        let deadline = Instant::now() + context.policy.timing.upstream_timeout;
         let mut service = self.service.lock().clone();
-        if let Err(proof) = wait_ready(&mut service, &policy.timing).await {
+        if let Err(proof) = wait_ready(&mut service, &context.policy.timing).await {
             return ExecutionResult::NotExecuted(proof);
         }
         // Check the claim after waiting for readiness, as close to the first upstream byte as
@@ -66,7 +71,6 @@ impl<S> Executor<S> {
             Ok(response) => response,
             Err(error) => return classify_error(&*error.into()),
         };
-        let context = ResponseContext { id, policy, key_header: self.key_header.clone(), in_transaction };
         if let Some(deferred) = response.extensions().get::<DeferredHandler>() {
             return self.defer(deferred, response.extensions().get().copied(), context);
         }
@@ -189,7 +193,8 @@ impl<S> Executor<S> {
         let Ok(mut permit) = self.acquire_memory(exact.unwrap_or(0), deadline).await else {
             return response_head.into_streaming(BufferedPrefix::default(), body, deadline);
         };
-        let (mut buffer, mut trailer_map) = (BodyBuffer::new(exact, max), HeaderMap::new());
+        let mut buffer = BodyBuffer::new(exact, max);
+        let mut trailer_map = HeaderMap::new();
         let wait_deadline = response_head.buffer_deadline(deadline);
         loop {
             let next = match wait_deadline {
@@ -201,18 +206,14 @@ impl<S> Executor<S> {
                 Ok(None) => break,
                 // The outcome is already known, so stream the rest however long it takes.
                 Err(_) => {
-                    let chunks = vec![Frame::data(buffer.into_bytes())];
-                    return response_head.into_streaming(BufferedPrefix { frames: chunks, permit }, body, deadline);
+                    let frames = vec![Frame::data(buffer.into_bytes())];
+                    return response_head.into_streaming(BufferedPrefix { frames, permit }, body, deadline);
                 }
                 // The declared outcome still applies. Deliver the truncated response as it is.
                 Ok(Some(Err(error))) if response_head.has_declared_outcome() => {
-                    let chunks = vec![Frame::data(buffer.into_bytes())];
+                    let frames = vec![Frame::data(buffer.into_bytes())];
                     let truncated = StreamBody::new(futures_util::stream::iter([Err::<Frame<Bytes>, _>(error)]));
-                    return response_head.into_streaming(
-                        BufferedPrefix { frames: chunks, permit },
-                        truncated,
-                        deadline,
-                    );
+                    return response_head.into_streaming(BufferedPrefix { frames, permit }, truncated, deadline);
                 }
                 Ok(Some(Err(error))) => {
                     return ExecutionResult::Ambiguous(format!("the response was truncated: {}", error_chain(&*error)));
@@ -226,8 +227,8 @@ impl<S> Executor<S> {
                 frame.data_ref().map_or(0, Bytes::len) as u64 + frame.trailers_ref().map_or(0, trailers::len);
             let len = buffer.len() + trailers::len(&trailer_map) + frame_len;
             if len > max || !self.ensure_permit(&mut permit, len, max, deadline).await {
-                let chunks = vec![Frame::data(buffer.into_bytes()), frame];
-                return response_head.into_streaming(BufferedPrefix { frames: chunks, permit }, body, deadline);
+                let frames = vec![Frame::data(buffer.into_bytes()), frame];
+                return response_head.into_streaming(BufferedPrefix { frames, permit }, body, deadline);
             }
             match frame.into_data() {
                 Ok(data) => buffer.push(&data),
@@ -367,12 +368,9 @@ impl ResponseHead {
         // A response built in a transaction is already buffered and may exceed the limit.
         let fits = bytes.len() as u64 <= self.context.policy.recording.max_response;
         let recorded = if fits { RecordedBody::Stored(bytes.clone()) } else { RecordedBody::NotStored };
-        let (class, response) = (self.classify(Some(&trailers)), self.to_recorded(recorded));
-        let response = response.with_trailers(&trailers, &self.context.policy.recording);
-        let body = match permit {
-            Some(permit) => ResponseBody::budgeted(bytes, permit),
-            None => ResponseBody::whole(bytes),
-        };
+        let class = self.classify(Some(&trailers));
+        let response = self.to_recorded(recorded).with_trailers(&trailers, &self.context.policy.recording);
+        let body = ResponseBody::budgeted(bytes, permit);
         ExecutionResult::Responded {
             first: original_response(self.head, body.with_trailers(trailers)),
             response,
@@ -390,7 +388,8 @@ impl ResponseHead {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        let (class, response) = (self.classify(None), self.to_recorded(RecordedBody::NotStored));
+        let class = self.classify(None);
+        let response = self.to_recorded(RecordedBody::NotStored);
         let (body, rest) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);
         ExecutionResult::Streaming { first: original_response(self.head, body), response, class, rest: Box::pin(rest) }
     }

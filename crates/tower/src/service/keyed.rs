@@ -20,13 +20,13 @@ use tower::Service;
 
 use crate::body::buffer::{self, BodyLimits, BufferedBody};
 use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
-use crate::request::queue::{decode_request, encode_request, should_enqueue};
-use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers};
+use crate::request::queue::{decode_request, encode_request, preference};
+use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers, original_uri};
 use crate::response::{
-    SentKey, accepted_response, add_fail_open_marker, add_identity_headers, fail_open_problem, grpc, problem_response,
-    replay_response,
+    RESPOND_ASYNC, SentKey, accepted_response, add_fail_open_marker, add_identity_headers, fail_open_unknown, grpc,
+    problem_response, replay_response,
 };
-use crate::route::Route;
+use crate::route::{AsyncMode, Route};
 use crate::service::Shared;
 use crate::service::execute::Executor;
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics};
@@ -53,11 +53,11 @@ impl Drop for MetricsGuard<'_> {
 }
 
 impl RequestContext {
-    pub(crate) fn route(&self) -> &Route {
+    fn route(&self) -> &Route {
         self.shared.routes.get(self.route_index)
     }
 
-    pub(crate) fn metrics(&self) -> &RouteMetrics {
+    fn metrics(&self) -> &RouteMetrics {
         &self.shared.metrics[self.route_index]
     }
 
@@ -84,7 +84,7 @@ impl RequestContext {
         let (head, body) = request.into_parts();
         let route = self.route();
         let read_timeout = route.policy.timing.answer_timeout;
-        let max = route.rules.max_request;
+        let max = route.max_request;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
         let (body, decode_permit) = match buffer::read(body, limits, self.shared.budget.requests(), read_timeout).await
         {
@@ -101,20 +101,20 @@ impl RequestContext {
         if let Some(event) = self.span.event() {
             event.set_stopwatches(&wait_timer, &execution_timer);
         }
-        let forwarded = forwarded_key_headers(&route.rules.forward_key_as, &identity);
+        let forwarded = forwarded_key_headers(&route.forward_key_as, &identity);
         let request = Arc::new(KeyedRequest { head, body, max_decoded: max, forwarded });
-        let decoding = (limits.decoding, decode_permit);
-        let fingerprint = compute_fingerprint(&request, &route.rules.recipe, decoding, &self.shared.budget).await;
+        let fingerprint =
+            compute_fingerprint(&request, &route.recipe, limits.decoding, decode_permit, &self.shared.budget).await;
         let Ok(fingerprint) = fingerprint else {
             return self.problem(&Problem::decoded_too_large(max), Some(&sent));
         };
         metrics_guard.outcome = OutcomeLabel::InProgress;
         let announce_trailers = trailers::needs_announcement(&request.head);
-        let record_identity = identity.clone();
-        let id = record_identity.id();
+        let id = identity.id();
         self.span.record_operation(id);
-        let (mode, prefers_async) = self.execution_mode(&request);
-        let call = self.build_call(inner, request, identity, fingerprint, &execution_timer);
+        let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
+        let mode = self.execution_mode(&request, prefers_async);
+        let call = self.build_call(inner, request, identity.clone(), fingerprint, &execution_timer);
         let result = self.shared.engine.run(Call { wait_timer: Arc::clone(&wait_timer), mode, ..call }).await;
         let (outcome, mut response) = match result {
             CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
@@ -127,7 +127,7 @@ impl RequestContext {
             event.set_status(response.status());
         }
         if outcome == OutcomeLabel::Mismatch {
-            self.shared.observers.mismatches.record(record_identity.scope());
+            self.shared.observers.mismatches.record(identity.scope());
         }
         if announce_trailers {
             trailers::announce(&mut response);
@@ -136,16 +136,20 @@ impl RequestContext {
         response
     }
 
-    /// Returns the execution mode and whether `Prefer: respond-async` was applied. gRPC has no
-    /// equivalent of 202, so its calls are never queued.
-    fn execution_mode(&self, request: &KeyedRequest) -> (ExecutionMode, bool) {
-        let (enqueue, prefers_async) = should_enqueue(self.route(), &request.head.headers);
-        if !enqueue || self.is_grpc {
-            return (ExecutionMode::Immediate, false);
+    /// gRPC has no equivalent of 202, so its calls are never queued.
+    fn can_enqueue(&self) -> bool {
+        self.route().is_async() && !self.is_grpc
+    }
+
+    fn execution_mode(&self, request: &KeyedRequest, prefers_async: bool) -> ExecutionMode {
+        let enqueue = self.can_enqueue() && (prefers_async || self.route().async_mode == AsyncMode::Always);
+        if !enqueue {
+            return ExecutionMode::Immediate;
         }
         let mut head = request.head.clone();
+        head.uri = original_uri(&request.head).clone();
         (self.shared.before_enqueue)(&mut head);
-        (ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes)), prefers_async)
+        ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes))
     }
 
     fn accepted_response(
@@ -175,16 +179,17 @@ impl RequestContext {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        let Route { rules, policy, probe, transactions, .. } = self.route();
+        let Route { key_header, policy, probe, transactions, .. } = self.route();
         let inner = Arc::new(Executor {
             service: Mutex::new(inner),
-            key_header: rules.key_header.clone(),
+            key_header: key_header.clone(),
             responses: self.shared.budget.responses().clone(),
         });
         let origin = request.origin(&policy.route);
         let original = Arc::clone(&request);
         let fail_open = (policy.on_store_error == OnStoreError::Open).then(|| {
-            let (inner, request, timing) = (Arc::clone(&inner), Arc::clone(&request), policy.timing);
+            let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
+            let timing = policy.timing;
             let execution_timer = Arc::clone(execution_timer);
             let forward: FailOpenHandler<_> = Arc::new(move || {
                 let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
@@ -301,8 +306,8 @@ impl RequestContext {
     ) -> Response<ResponseBody> {
         let mut response = match result {
             FailOpenResult::Responded(response) => response,
-            FailOpenResult::NotExecuted(_) => self.problem(&fail_open_problem(false), None),
-            FailOpenResult::Ambiguous(_) => self.problem(&fail_open_problem(true), None),
+            FailOpenResult::NotExecuted(_) => self.problem(&Problem::new(Code::UpstreamUnreachable), None),
+            FailOpenResult::Ambiguous(_) => self.problem(&fail_open_unknown(), None),
         };
         add_fail_open_marker(response.headers_mut(), sent);
         response
@@ -362,13 +367,13 @@ where
     let (head, body) = decode_request(&reserved.request).ok_or("the queued request has an unsupported format")?;
     let route_index =
         shared.routes.find(&head.method, head.uri.path()).ok_or("the queued request no longer matches a route")?;
-    let rules = &shared.routes.get(route_index).rules;
-    let forwarded = forwarded_key_headers(&rules.forward_key_as, &record.identity);
+    let route = shared.routes.get(route_index);
+    let forwarded = forwarded_key_headers(&route.forward_key_as, &record.identity);
     let body = BufferedBody { bytes: body, permit: None };
-    let request = Arc::new(KeyedRequest { head, body, max_decoded: rules.max_request, forwarded });
+    let request = Arc::new(KeyedRequest { head, body, max_decoded: route.max_request, forwarded });
     let context = RequestContext { shared: Arc::clone(shared), route_index, is_grpc: false, span: RequestSpan::none() };
-    let (waited, execution_timer) = context.metrics().stopwatches();
+    let (wait_timer, execution_timer) = context.metrics().stopwatches();
     let call =
         context.build_call(inner, request, record.identity.clone(), record.fingerprint.clone(), &execution_timer);
-    Ok(Call { wait_timer: waited, ..call })
+    Ok(Call { wait_timer, ..call })
 }

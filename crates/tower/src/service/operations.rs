@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER};
-use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, request};
+use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
 use oncekey_core::problem::{Code, Problem};
-use oncekey_core::{EffectiveState, RecordId, Scope, effective_state};
+use oncekey_core::{EffectiveState, RecordId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
 use tokio::time::Instant;
@@ -19,11 +19,14 @@ use crate::response::{
     retry_after_value,
 };
 use crate::route::Route;
-use crate::route::scope::extract_scope;
-use crate::route::table::Routes;
 use crate::service::Shared;
 
 pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
+
+/// Returns whether `path` can be the prefix of the endpoints.
+pub(crate) fn is_valid_path(path: &str) -> bool {
+    path.starts_with('/') && !path.ends_with('/') && path.parse::<Uri>().is_ok_and(|uri| uri.path() == path)
+}
 
 pub(crate) struct OperationQuery {
     id: Option<RecordId>,
@@ -55,14 +58,11 @@ impl Shared {
         query: OperationQuery,
     ) -> Response<ResponseBody> {
         let default_route = self.routes.get(query.route);
-        let caller_scopes = match extract_scopes(&head, &self.routes) {
+        let caller_scopes = match extract_scopes(&head, self.routes.iter().filter(|route| route.is_async())) {
             Ok(caller_scopes) => caller_scopes,
             Err(problem) => return problem_response(&problem, &default_route.response_options, None),
         };
-        let is_visible = |snapshot: &RecordSnapshot| {
-            let identity = &snapshot.record.identity;
-            *identity.namespace() == self.namespace && caller_scopes.contains(identity.scope())
-        };
+        let is_visible = |snapshot: &RecordSnapshot| self.is_visible(snapshot, &caller_scopes);
         let wait = preferred_wait(&head.headers, default_route);
         let if_none_match = head.headers.get(IF_NONE_MATCH).filter(|_| !query.wants_response);
         let snapshot = match query.id {
@@ -85,7 +85,7 @@ impl Shared {
             .iter()
             .find(|route| route.policy.route == snapshot.record.origin.route)
             .unwrap_or(default_route);
-        let state = effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, self.engine.trusts_clock());
+        let state = self.effective_state(&snapshot);
         let mut response = match (state, query.wants_response) {
             (EffectiveState::Absent, _) => return not_found(route),
             (_, true) => self.recorded_response(&snapshot, state, route),
@@ -95,6 +95,33 @@ impl Shared {
             response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("wait"));
         }
         response
+    }
+
+    /// Returns the state of an operation if the sender of `head` may see it.
+    pub(crate) async fn operation_state(
+        &self,
+        head: &request::Parts,
+        id: RecordId,
+    ) -> Result<Option<State>, StoreError> {
+        let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
+        let snapshot = self.engine.wait_for_record(id, Instant::now(), |_| true).await?;
+        let visible = snapshot.filter(|snapshot| self.is_visible(snapshot, &caller_scopes));
+        Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
+            EffectiveState::Absent => None,
+            EffectiveState::Queued | EffectiveState::Processing => Some(State::Processing),
+            EffectiveState::Completed => Some(State::Completed),
+            EffectiveState::Failed => Some(State::Failed),
+            EffectiveState::Unknown => Some(State::Unknown),
+        }))
+    }
+
+    fn is_visible(&self, snapshot: &RecordSnapshot, caller_scopes: &[Scope]) -> bool {
+        let identity = &snapshot.record.identity;
+        *identity.namespace() == self.namespace && caller_scopes.contains(identity.scope())
+    }
+
+    fn effective_state(&self, snapshot: &RecordSnapshot) -> EffectiveState {
+        effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, self.engine.trusts_clock())
     }
 
     /// Returns the record if the caller may see it.
@@ -109,9 +136,8 @@ impl Shared {
         is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
     ) -> Result<Option<RecordSnapshot>, Code> {
         let deadline = Instant::now() + wait.unwrap_or_default();
-        let trusted = self.engine.trusts_clock();
         let should_return = |snapshot: &RecordSnapshot| {
-            let state = effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, trusted);
+            let state = self.effective_state(snapshot);
             let changed =
                 if_none_match.is_some_and(|if_none_match| !etag_matches(if_none_match, &etag(snapshot, state)));
             changed || !matches!(state, EffectiveState::Queued | EffectiveState::Processing) || !is_visible(snapshot)
@@ -130,7 +156,7 @@ impl Shared {
         state: EffectiveState,
         route: &Route,
     ) -> Response<ResponseBody> {
-        let (id, options) = (snapshot.record.identity.id(), &route.response_options);
+        let id = snapshot.record.identity.id();
         let problem = match (state, &snapshot.response) {
             (EffectiveState::Queued | EffectiveState::Processing, _) => {
                 return accepted_response(route, &self.operations_path, id, false);
@@ -143,16 +169,16 @@ impl Shared {
                 Err(problem) => problem,
             },
         };
-        problem_response(&problem.with_operation_id(id), options, Some(route.policy.timing.retry_after))
+        problem_response(&problem.with_operation_id(id), &route.response_options, Some(route.policy.timing.retry_after))
     }
 }
 
-/// Returns the caller's scope according to each asynchronous route.
-fn extract_scopes(head: &request::Parts, routes: &Routes) -> Result<Vec<Scope>, Problem> {
+/// Returns the caller's scope according to each route. Fails if no route finds one.
+fn extract_scopes<'a>(head: &request::Parts, routes: impl Iterator<Item = &'a Route>) -> Result<Vec<Scope>, Problem> {
     let mut first_error = None;
     let mut scopes = Vec::new();
-    for route in routes.iter().filter(|route| route.is_async()) {
-        match extract_scope(head, &route.rules.scope) {
+    for route in routes {
+        match route.scope.extract(head) {
             Ok(scope) => scopes.push(scope),
             Err(problem) => first_error = first_error.or(Some(problem)),
         }
@@ -174,7 +200,7 @@ fn not_found(route: &Route) -> Response<ResponseBody> {
     const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found; it may have expired."}"#;
     let mut response = Response::new(ResponseBody::whole(BODY.into()));
     *response.status_mut() = StatusCode::NOT_FOUND;
-    response.headers_mut().clone_from(&route.response_options.headers);
+    response.headers_mut().clone_from(route.response_options.headers());
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
@@ -196,7 +222,8 @@ fn status_response(
     route: &Route,
     headers: &HeaderMap,
 ) -> Response<ResponseBody> {
-    let (record, times) = (&snapshot.record, &snapshot.record.times);
+    let record = &snapshot.record;
+    let times = &record.times;
     let in_progress = matches!(state, EffectiveState::Queued | EffectiveState::Processing);
     let ended = times.ended.filter(|_| matches!(state, EffectiveState::Completed | EffectiveState::Failed));
     let view = OperationStatus {
@@ -219,7 +246,7 @@ fn status_response(
         *response.status_mut() = StatusCode::NOT_MODIFIED;
     }
     let response_headers = response.headers_mut();
-    response_headers.clone_from(&route.response_options.headers);
+    response_headers.clone_from(route.response_options.headers());
     if !not_modified {
         response_headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }

@@ -26,7 +26,7 @@ use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT};
 use crate::body::buffer::{BodyBuffer, BufferedBody};
 use crate::body::{BodyError, RequestBody, ResponseBody};
 use crate::request::key::KeyExtraction;
-use crate::request::{KeyedRequest, compute_fingerprint};
+use crate::request::{KeyedRequest, compute_fingerprint, original_uri};
 use crate::response::{grpc, remove_fail_open_marker};
 use crate::route::Route;
 use crate::service::{Shared, execute, pass_through};
@@ -58,7 +58,7 @@ impl ShadowContext {
     fn count(&self, outcome: ShadowOutcome) {
         self.report(outcome);
         let Self { shared, route_index, .. } = self;
-        shared.engine.count_shadow(&shared.namespace, &shared.routes.get(*route_index).policy.route, outcome);
+        shared.engine.count_shadow(&shared.namespace, shared.routes.get(*route_index).name(), outcome);
     }
 
     fn report(&self, outcome: ShadowOutcome) {
@@ -92,9 +92,10 @@ where
             return pass_through(inner, request);
         }
     };
-    let observer = RequestObserver::new(context, identity, &request);
+    let (head, body) = request.into_parts();
+    let observer = RequestObserver::new(context, identity, &head);
     let not_executed = NotExecutedFlag::default();
-    let mut request = request.map(|body| TeeBody::wrap(body, Arc::clone(&observer)));
+    let mut request = Request::from_parts(head, TeeBody::wrap(body, Arc::clone(&observer)));
     request.extensions_mut().insert(not_executed.clone());
     let response = inner.call(request);
     async move {
@@ -142,13 +143,12 @@ enum State {
 }
 
 impl RequestObserver {
-    fn new<B>(context: ShadowContext, identity: Identity, request: &Request<B>) -> Arc<Self> {
+    fn new(context: ShadowContext, identity: Identity, request: &request::Parts) -> Arc<Self> {
         let (mut head, ()) = Request::new(()).into_parts();
-        head.method = request.method().clone();
-        head.uri = request.uri().clone();
-        head.headers = request.headers().clone();
-        let decoding =
-            decode_buffer_size(&head.headers, context.shared.routes.get(context.route_index).rules.max_request);
+        head.method = request.method.clone();
+        head.uri = original_uri(request).clone();
+        head.headers = request.headers.clone();
+        let decoding = decode_buffer_size(&head.headers, context.shared.routes.get(context.route_index).max_request);
         if let Some(event) = &context.event {
             event.set_identity(&identity);
         }
@@ -182,11 +182,14 @@ impl RequestObserver {
     }
 
     fn shadow_request(&self, body: BufferedBody, decode_permit: Option<MemoryPermit>) -> ShadowRequest {
-        let Route { rules, policy, .. } = self.route();
+        let route = self.route();
+        let policy = &route.policy;
         let head = self.head.clone();
-        let request = Arc::new(KeyedRequest { head, body, max_decoded: rules.max_request, forwarded: Vec::new() });
+        let request = Arc::new(KeyedRequest { head, body, max_decoded: route.max_request, forwarded: Vec::new() });
         let original = Arc::clone(&request);
-        let (recipe, budget, decoding) = (rules.recipe.clone(), self.context.shared.budget.clone(), self.decoding);
+        let recipe = route.recipe.clone();
+        let budget = self.context.shared.budget.clone();
+        let decoding = self.decoding;
         let origin = request.origin(&policy.route);
         let context = self.context.clone();
         ShadowRequest {
@@ -194,7 +197,7 @@ impl RequestObserver {
             origin,
             policy: Arc::clone(policy),
             fingerprint: Box::pin(async move {
-                let result = compute_fingerprint(&request, &recipe, (decoding, decode_permit), &budget).await;
+                let result = compute_fingerprint(&request, &recipe, decoding, decode_permit, &budget).await;
                 result.map_err(|_| Code::BodyTooLarge)
             }),
             refingerprint: Arc::new(move |recipe| {
@@ -274,7 +277,8 @@ where
             observer.on_request_end(Bytes::new(), None);
             return RequestBody::whole(Bytes::new());
         }
-        let (hint, max) = (body.size_hint(), observer.route().rules.max_request);
+        let hint = body.size_hint();
+        let max = observer.route().max_request;
         let copy =
             BodyCopy { buffer: BodyBuffer::new(None, max), permit: None, max, exact: hint.exact(), min: hint.lower() };
         RequestBody::streaming(Self { inner: Box::pin(body), observer, copy: Some(copy) })
@@ -384,9 +388,8 @@ where
     R::Error: Into<BodyError>,
 {
     fn wrap(head: &response::Parts, body: R, observer: Arc<RequestObserver>) -> ResponseBody {
-        let (status, headers) = (head.status, head.headers.clone());
-        let is_streamed = observer.should_stream(&headers, &body);
-        let pending = PendingResponse { observer, status, headers };
+        let is_streamed = observer.should_stream(&head.headers, &body);
+        let pending = PendingResponse { observer, status: head.status, headers: head.headers.clone() };
         if is_streamed || body.is_end_stream() {
             pending.finish(None);
             return ResponseBody::streaming(body);

@@ -12,7 +12,7 @@ const MAX_SCOPES: usize = 256;
 
 /// Counts mismatches by scope. Clones share the counts.
 #[derive(Clone, Debug, Default)]
-pub struct MismatchTracker(Arc<Mutex<HashMap<Scope, Count>>>);
+pub(crate) struct MismatchTracker(Arc<Mutex<HashMap<Scope, Count>>>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
@@ -22,6 +22,7 @@ struct Count {
 
 /// The estimated mismatch count of one scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ScopeMismatches {
     /// The scope.
     pub scope: Scope,
@@ -52,7 +53,7 @@ impl MismatchTracker {
     }
 
     /// Returns up to `limit` scopes in descending order of mismatches.
-    pub fn top(&self, limit: usize) -> Vec<ScopeMismatches> {
+    pub(crate) fn top(&self, limit: usize) -> Vec<ScopeMismatches> {
         let counts = self.0.lock().clone();
         let mut scopes: Vec<_> = counts
             .into_iter()

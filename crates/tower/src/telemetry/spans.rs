@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use http::{Request, Response};
+use http::{Method, Response};
 use oncekey_core::{RecordId, TraceContext};
 use oncekey_engine::SPAN_TARGET;
 use tracing::Span;
@@ -19,6 +19,7 @@ use crate::telemetry::tap::{EventBuilder, Taps};
 /// It is present only if the `replay` span is enabled. The execution is known only if the inner
 /// service put a [`TraceContext`] in the extensions of the original response.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct ReplaySpan {
     /// The `replay` span, which closes when this value is dropped.
     pub span: Span,
@@ -51,8 +52,8 @@ pub(crate) struct RequestSpan {
 }
 
 impl RequestSpan {
-    pub(crate) fn current<B>(request: &Request<B>, taps: &Taps) -> Self {
-        Self { span: Span::current(), event: EventBuilder::start(request, taps) }
+    pub(crate) fn current(method: &Method, path: &str, taps: &Taps) -> Self {
+        Self { span: Span::current(), event: EventBuilder::start(method, path, taps) }
     }
 
     /// Returns a disabled span for queued operations, which have no waiting client.

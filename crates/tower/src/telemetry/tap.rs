@@ -2,13 +2,28 @@
 //!
 //! Without subscribers, the cost is one atomic load per request. A slow subscriber never delays
 //! requests. The application is responsible for access control and presentation.
+//!
+//! ```
+//! use oncekey_tower::Observers;
+//! use oncekey_tower::tap::{TapError, TapMessage};
+//!
+//! async fn print_mismatches(observers: &Observers) -> Result<(), TapError> {
+//!     let mut tap = observers.taps().open(|event| event.outcome == "mismatch")?;
+//!     while let Some(message) = tap.next().await {
+//!         if let TapMessage::Event(event) = message {
+//!             println!("{} {}", event.method, event.route);
+//!         }
+//!     }
+//!     Ok(())
+//! }
+//! ```
 
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use http::{Method, Request, StatusCode};
+use http::{Method, StatusCode};
 use oncekey_core::problem::Code;
 use oncekey_core::{Identity, State, Timestamp};
 use oncekey_engine::{Attempt, Stopwatch};
@@ -27,6 +42,7 @@ const QUEUE_CAPACITY: usize = 1024;
 ///
 /// It contains the scope and key, which may be shown to operators but must never be logged.
 #[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct RequestEvent {
     /// When the outcome was counted, by the local clock.
     pub at: Timestamp,
@@ -60,6 +76,7 @@ impl fmt::Debug for RequestEvent {
 
 /// The response sent to a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ResponseSummary {
     /// The status, or `None` if the request passed through or the client disconnected first.
     pub status: Option<StatusCode>,
@@ -69,6 +86,7 @@ pub struct ResponseSummary {
 
 /// One execution attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ExecutionSummary {
     /// The attempt number, starting at 1.
     pub attempt: u32,
@@ -78,6 +96,7 @@ pub struct ExecutionSummary {
 
 /// Request durations, measured from the arrival of the headers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Timings {
     /// The time until the request got a response, passed through or was abandoned.
     pub total: Duration,
@@ -132,8 +151,7 @@ impl fmt::Debug for Taps {
 }
 
 impl Taps {
-    /// Creates a registry that timestamps events with `clock`.
-    pub fn new(clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         Self(Arc::new(Shared { clock, any_open: AtomicBool::new(false), registry: RwLock::default() }))
     }
 
@@ -149,7 +167,8 @@ impl Taps {
             return Err(TapError::TooMany(MAX_TAPS));
         }
         let (queue, events) = mpsc::channel(QUEUE_CAPACITY);
-        let (id, skipped) = (registry.next_id, Arc::default());
+        let id = registry.next_id;
+        let skipped = Arc::default();
         registry.next_id += 1;
         registry.taps.push(Subscriber { id, filter: Box::new(filter), queue, skipped: Arc::clone(&skipped) });
         self.0.any_open.store(true, Ordering::Relaxed);
@@ -277,19 +296,19 @@ struct PartialEvent {
     identity: Option<Identity>,
     response: ResponseSummary,
     execution: Option<ExecutionSummary>,
-    /// Wait time and execution time.
-    stopwatches: Option<[Arc<Stopwatch>; 2]>,
+    waited: Option<Arc<Stopwatch>>,
+    executed: Option<Arc<Stopwatch>>,
 }
 
 impl EventBuilder {
     /// Returns `None` if no tap is open.
-    pub(crate) fn start<B>(request: &Request<B>, taps: &Taps) -> Option<Arc<Self>> {
+    pub(crate) fn start(method: &Method, path: &str, taps: &Taps) -> Option<Arc<Self>> {
         taps.is_any_open().then(|| {
             Arc::new(Self {
                 taps: taps.clone(),
                 started: Instant::now(),
-                method: request.method().clone(),
-                path: request.uri().path().to_owned(),
+                method: method.clone(),
+                path: path.to_owned(),
                 partial: Mutex::default(),
             })
         })
@@ -300,7 +319,9 @@ impl EventBuilder {
     }
 
     pub(crate) fn set_stopwatches(&self, waited: &Arc<Stopwatch>, executed: &Arc<Stopwatch>) {
-        self.partial.lock().stopwatches = Some([Arc::clone(waited), Arc::clone(executed)]);
+        let mut partial = self.partial.lock();
+        partial.waited = Some(Arc::clone(waited));
+        partial.executed = Some(Arc::clone(executed));
     }
 
     pub(crate) fn set_attempt(&self, attempt: &Attempt) {
@@ -318,8 +339,11 @@ impl EventBuilder {
 
     pub(crate) fn publish(&self, route: &str, outcome: &'static str) {
         let partial = self.partial.lock();
-        let spent = |index: usize| partial.stopwatches.as_ref().map(|both| both[index].elapsed()).unwrap_or_default();
-        let timings = Timings { total: self.started.elapsed(), waited: spent(0), executed: spent(1) };
+        let timings = Timings {
+            total: self.started.elapsed(),
+            waited: partial.waited.as_deref().map(Stopwatch::elapsed).unwrap_or_default(),
+            executed: partial.executed.as_deref().map(Stopwatch::elapsed).unwrap_or_default(),
+        };
         let event = RequestEvent {
             at: self.taps.now(),
             route: route.to_owned(),

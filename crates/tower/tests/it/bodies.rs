@@ -1,11 +1,14 @@
 //! Test bodies.
 
+use std::io::Write;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
-use futures_util::TryStreamExt;
-use futures_util::stream::{self, StreamExt};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use futures_util::stream::StreamExt;
+use futures_util::{TryStreamExt, stream};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::combinators::UnsyncBoxBody;
@@ -86,4 +89,10 @@ impl Body for TruncatedBody {
 
 pub(crate) fn all_bytes() -> Bytes {
     (0..=255).collect()
+}
+
+pub(crate) fn gzip(body: impl AsRef<[u8]>, level: u32) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(level));
+    encoder.write_all(body.as_ref()).unwrap();
+    encoder.finish().unwrap()
 }

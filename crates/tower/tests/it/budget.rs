@@ -1,12 +1,10 @@
 //! The memory budget: limits, fairness and release.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
 use oncekey_store_test::advance_time;
-use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -20,20 +18,6 @@ const SMALL_BUDGET: u64 = 300 * 1024;
 
 fn large(key: &str) -> Request<TestBody> {
     post(key).body(full(vec![7; 150 * KIB])).unwrap()
-}
-
-pub(crate) fn gated(respond: impl Fn() -> Response<TestBody> + Send + Sync + 'static) -> (Arc<Notify>, Upstream) {
-    let gate = Arc::new(Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let respond = Arc::new(respond);
-    let upstream = Upstream::new(move |_| {
-        let (gate, respond) = (Arc::clone(&upstream_gate), Arc::clone(&respond));
-        async move {
-            gate.notified().await;
-            Ok(respond())
-        }
-    });
-    (gate, upstream)
 }
 
 async fn with_small_budget(upstream: Upstream) -> Harness {
@@ -52,7 +36,7 @@ async fn has_capacity(harness: &Harness, key: &str) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn requests_over_budget_wait_in_order() {
-    let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
+    let (gate, upstream) = gated(|_| Ok(created(vec![7; 90 * KIB])));
     let harness = with_small_budget(upstream).await;
     let clients: Vec<_> = (0..20).map(|number| harness.spawn(large(&format!("k-{number}")))).collect();
     for (number, client) in clients.into_iter().enumerate() {
@@ -66,7 +50,7 @@ async fn requests_over_budget_wait_in_order() {
 
 #[tokio::test(start_paused = true)]
 async fn small_bodies_never_wait() {
-    let (_gate, upstream) = gated(|| created(""));
+    let (_gate, upstream) = gated(|_| Ok(created("")));
     let harness = with_small_budget(upstream).await;
     let _clients: Vec<_> =
         (0..20).map(|n| harness.spawn(post(&format!("k-{n}")).body(full(vec![7; 64 * KIB])).unwrap())).collect();
@@ -76,7 +60,7 @@ async fn small_bodies_never_wait() {
 
 #[tokio::test(start_paused = true)]
 async fn exhausted_budget_times_out_without_claim() {
-    let (_gate, upstream) = gated(|| created(""));
+    let (_gate, upstream) = gated(|_| Ok(created("")));
     let harness = with_small_budget(upstream).await;
     let first = harness.spawn(large("first"));
     run_pending_tasks().await;
@@ -114,7 +98,7 @@ async fn stalled_body_times_out_and_releases_memory() {
 
 #[tokio::test(start_paused = true)]
 async fn oversized_chunked_body_is_rejected_early() {
-    let harness = Setup::with_rules(|rules| rules.max_request = 5).start(Upstream::counting()).await;
+    let harness = Setup::with_route(orders().max_request(5)).start(Upstream::counting()).await;
     assert_eq!(harness.send(post("five").body(chunked([b"ab", b"cde"])).unwrap()).await.status(), 201);
     let oversized = from_chunks([Ok("abc".into()), Ok("def".into()), Err("must not be read")]);
     assert_eq!(problem(&harness.send(post("k").body(oversized).unwrap()).await), Some("body-too-large"));
@@ -123,7 +107,7 @@ async fn oversized_chunked_body_is_rejected_early() {
 
 #[tokio::test(start_paused = true)]
 async fn disconnect_releases_memory() {
-    let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
+    let (gate, upstream) = gated(|_| Ok(created(vec![7; 90 * KIB])));
     let harness = with_small_budget(upstream).await;
     let disconnect = |client: JoinHandle<Response<Bytes>>| async move {
         run_pending_tasks().await;
@@ -158,22 +142,20 @@ async fn responses_wait_for_memory() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn response_without_memory_completes_unstored() {
+async fn response_without_memory_is_delivered_unstored() {
     for known_length in [true, false] {
         let respond = move || {
             let chunk = || Ok::<_, &str>(Bytes::from(vec![7; 45 * KIB]));
             let body = if known_length { full(vec![7; 90 * KIB]) } else { from_chunks([chunk(), chunk()]) };
             Response::builder().status(201).body(body).unwrap()
         };
-        let harness = with_small_budget(Upstream::respond_with(respond)).await;
+        // The client must outwait the five minutes that the response waits for memory.
+        let setup = Setup::with_policy(|policy| policy.timing.answer_timeout = 6 * MINUTE);
+        let harness = Setup { budget: SMALL_BUDGET, ..setup }.start(Upstream::respond_with(respond)).await;
         let stuck = harness.head(order("stuck")).await;
-        let client = harness.spawn(order("k"));
-        advance_time(6 * MINUTE).await;
-        assert!(
-            harness.state("k").await == Some(oncekey_core::State::Completed),
-            "the outcome must not become unknown"
-        );
-        assert_eq!(client.await.unwrap().status(), 202, "the first client timed out earlier");
+        let response = harness.send(order("k")).await;
+        assert_eq!((response.status().as_u16(), response.body().len()), (201, 90 * KIB));
+        assert_eq!(harness.state("k").await, Some(oncekey_core::State::Completed));
         assert_eq!(problem(&harness.send(order("k")).await), Some("response-not-stored"));
         drop(stuck);
     }
@@ -195,7 +177,7 @@ async fn replay_without_memory_reports_completion() {
 
 #[tokio::test(start_paused = true)]
 async fn replays_of_same_body_share_permit() {
-    let (gate, upstream) = gated(|| created(vec![7; 90 * KIB]));
+    let (gate, upstream) = gated(|_| Ok(created(vec![7; 90 * KIB])));
     let harness = with_small_budget(upstream).await;
     let clients: Vec<_> = (0..20).map(|_| harness.spawn_head(order("k"))).collect();
     run_pending_tasks().await;

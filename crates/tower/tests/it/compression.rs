@@ -1,21 +1,11 @@
 //! Compressed requests are fingerprinted after decoding and forwarded unchanged.
 
-use std::io::Write;
-
-use flate2::Compression;
-use flate2::write::GzEncoder;
 use http::Request;
 
-use crate::bodies::{TestBody, channel_body, full};
+use crate::bodies::{TestBody, channel_body, full, gzip};
 use crate::harness::*;
 
 const KIB: usize = 1024;
-
-fn gzip(body: impl AsRef<[u8]>, level: u32) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(level));
-    encoder.write_all(body.as_ref()).unwrap();
-    encoder.finish().unwrap()
-}
 
 fn json(key: &str, encoding: &str, body: Vec<u8>) -> Request<TestBody> {
     let request = post(key).header("Content-Type", "application/json");
@@ -58,7 +48,7 @@ async fn undecodable_body_is_fingerprinted_raw() {
 #[tokio::test(start_paused = true)]
 async fn oversized_decoded_body_is_rejected_without_claim() {
     for (max, offloaded) in [(100 * KIB, false), (1000 * KIB, true)] {
-        let harness = Setup::with_rules(|rules| rules.max_request = max as u64).start(Upstream::counting()).await;
+        let harness = Setup::with_route(orders().max_request(max as u64)).start(Upstream::counting()).await;
         let sized = |size: usize| gzip(vec![b' '; size], 6);
         let response = harness.send(json("k", "gzip", sized(max + 1))).await;
         assert_eq!((response.status().as_u16(), problem(&response)), (413, Some("body-too-large")), "{offloaded}");
@@ -73,7 +63,7 @@ async fn oversized_decoded_body_is_rejected_without_claim() {
 
 /// Allows `kib` KiB of buffered requests, with a `max_request` of 150 KiB.
 async fn with_request_budget(kib: usize, upstream: Upstream) -> Harness {
-    let setup = Setup::with_rules(|rules| rules.max_request = 150 * KIB as u64);
+    let setup = Setup::with_route(orders().max_request(150 * KIB as u64));
     Setup { budget: (kib * KIB / 2 * 3) as u64, ..setup }.start(upstream).await
 }
 
@@ -100,7 +90,7 @@ async fn decode_memory_is_reserved_with_body() {
 
 #[tokio::test(start_paused = true)]
 async fn decode_memory_is_released_before_execution() {
-    let (gate, upstream) = crate::budget::gated(|| created(""));
+    let (gate, upstream) = gated(|_| Ok(created("")));
     let harness = with_request_budget(500, upstream).await;
     // Each request holds 300 of the 500 KiB until it is fingerprinted, then 150.
     let clients: Vec<_> = ["k-1", "k-2"]

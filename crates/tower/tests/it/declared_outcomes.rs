@@ -76,13 +76,7 @@ async fn trusted_outcome_survives_truncation() {
         let first = harness.head(order("k")).await;
         assert_eq!((first.status(), problem(&first)), (StatusCode::OK, None));
         let mut body = first.into_body();
-        let chunk = body
-            .frame()
-            .await
-            .expect("frame should arrive")
-            .expect("frame should not be an error")
-            .into_data()
-            .expect("data");
+        let chunk = body.frame().await.unwrap().unwrap().into_data().unwrap();
         assert_eq!(chunk, Bytes::from("half of "));
         assert!(body.frame().await.expect("error frame should arrive").is_err(), "the client sees the truncation");
         assert_eq!(harness.state("k").await, Some(state));
@@ -112,14 +106,7 @@ async fn stalled(outcome: &'static [&'static str]) -> (Option<String>, Option<St
     let first = harness.head(order("k")).await;
     let code = problem(&first).map(str::to_owned);
     if code.is_none() {
-        let chunk = first
-            .into_body()
-            .frame()
-            .await
-            .expect("frame should arrive")
-            .expect("frame should not be an error")
-            .into_data()
-            .expect("data");
+        let chunk = first.into_body().frame().await.unwrap().unwrap().into_data().unwrap();
         assert_eq!(chunk, Bytes::from("half of "));
     }
     (code, harness.state("k").await)
@@ -200,8 +187,7 @@ async fn hold_or_exhausted_attempts_omit_retry_after() {
 
 #[tokio::test(start_paused = true)]
 async fn probe_response_is_replayed() {
-    let mut route = route_with_policy("/orders", |policy| policy.on_unknown = OnUnknown::Probe { settle: MINUTE });
-    route.probe = Some(Probe::new(|identity| {
+    let route = orders().on_unknown(OnUnknown::Probe { settle: MINUTE }).probe(Probe::new(|identity| {
         assert_eq!((identity.scope().value(), identity.key().as_str()), ("acc-1", "k"));
         Box::pin(async {
             let headers = HeaderMap::from_iter([("x-theirs".parse().unwrap(), "yes".parse().unwrap())]);
@@ -210,7 +196,7 @@ async fn probe_response_is_replayed() {
             ProbeResult::Completed(RecordedResponse::new(StatusCode::OK, &headers, body, recording).into())
         })
     }));
-    let harness = Setup { routes: vec![route], ..Setup::default() }.start(reset_once()).await;
+    let harness = Setup::with_route(route).start(reset_once()).await;
     let first = harness.send(order("k")).await;
     assert_eq!((problem(&first), header_values(&first, "Retry-After")), (Some("outcome-unknown"), vec!["2"]));
     let retry = harness.send(order("k")).await;

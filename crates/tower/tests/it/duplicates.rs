@@ -1,30 +1,13 @@
 //! Duplicates that arrive while the first request is running.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
 use oncekey_engine::NotExecuted;
-use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::bodies::{TestBody, full};
 use crate::harness::*;
-
-/// An upstream that waits for a notification before each response.
-fn gated(respond: impl Fn(usize) -> UpstreamResult + Send + Sync + 'static) -> (Arc<Notify>, Upstream) {
-    let gate = Arc::new(Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let respond = Arc::new(respond);
-    let upstream = Upstream::new(move |number| {
-        let (gate, respond) = (Arc::clone(&upstream_gate), Arc::clone(&respond));
-        async move {
-            gate.notified().await;
-            respond(number)
-        }
-    });
-    (gate, upstream)
-}
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_duplicates_execute_once() {

@@ -9,9 +9,9 @@ use crate::bodies::full;
 use crate::harness::*;
 
 async fn with_store_down(upstream: Upstream) -> Harness {
-    let mut route = route_with_policy("/orders", |policy| policy.on_store_error = OnStoreError::Open);
-    route.rules.forward_key_as = vec![HeaderName::from_static("idempotence-key")];
-    let harness = Setup { routes: vec![route], ..Setup::default() }.start(upstream).await;
+    let route =
+        orders().on_store_error(OnStoreError::Open).forward_key_as([HeaderName::from_static("idempotence-key")]);
+    let harness = Setup::with_route(route).start(upstream).await;
     harness.store.fail_always(Op::Claim, Fault::NotApplied);
     harness
 }

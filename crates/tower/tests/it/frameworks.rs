@@ -15,20 +15,12 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use oncekey_engine::Attempt;
-use oncekey_store::{MemoryStore, SystemClock};
-use oncekey_tower::{InvalidScope, Oncekey, Options, RequestBody, RequestRules, Route, ScopeExtractor};
+use oncekey_store::MemoryStore;
+use oncekey_tower::{Oncekey, RequestBody, ScopeExtractor};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tower::{ServiceBuilder, ServiceExt};
 
-use crate::harness::spawn;
-
-async fn oncekey() -> Oncekey {
-    start(Options::default()).await
-}
-
-async fn start(options: Options) -> Oncekey {
-    Oncekey::start(Arc::new(MemoryStore::new(Arc::new(SystemClock))), options).await.unwrap()
-}
+use crate::harness::{builder, spawn};
 
 /// Responds with the call count, attempt number and operation ID.
 async fn create_order(
@@ -59,7 +51,7 @@ async fn send(app: &Router, request: Request<Body>) -> (u16, bool, String) {
 #[tokio::test]
 async fn wraps_axum_router_route_and_handler() {
     let runs = || Extension(Arc::new(AtomicU32::new(0)));
-    let oncekey = oncekey().await;
+    let oncekey = builder().build().await.unwrap();
     let apps = [
         Router::new().route("/a", post(create_order)).layer(oncekey.layer()).layer(runs()),
         Router::new().route("/b", post(create_order)).route_layer(oncekey.layer()).layer(runs()),
@@ -81,7 +73,7 @@ async fn extractor_gets_body_and_rejection_is_recorded() {
     async fn amount(Json(amount): Json<u32>) -> String {
         amount.to_string()
     }
-    let oncekey = oncekey().await;
+    let oncekey = builder().build().await.unwrap();
     let app = Router::new().route("/amount", post(amount)).route("/", get(|| async { "home" })).layer(oncekey.layer());
     let request = |key: &str, body: &'static str| {
         let builder = Request::post("/amount").header("X-Account-Id", "acc-1").header("Idempotency-Key", key);
@@ -101,12 +93,8 @@ async fn extractor_gets_body_and_rejection_is_recorded() {
 async fn scope_comes_from_axum_extension() {
     #[derive(Clone)]
     struct User(&'static str);
-    let user = ScopeExtractor::new("user", |head| match head.extensions.get::<User>() {
-        Some(user) => Ok(Some(user.0.to_owned())),
-        None => Err(InvalidScope::new("Sign in first.")),
-    });
-    let rules = RequestRules { scope: vec![user], ..RequestRules::default() };
-    let oncekey = start(Options { routes: vec![Route { rules, ..Route::default() }], ..Options::default() }).await;
+    let scope = ScopeExtractor::extension("user", |user: &User| user.0.to_owned());
+    let oncekey = Oncekey::builder(MemoryStore::default(), scope).build().await.unwrap();
     let runs = Extension(Arc::new(AtomicU32::new(0)));
     let app = Router::new().route("/a", post(create_order)).layer(oncekey.layer()).layer(runs);
     let app_for = |user| app.clone().layer(Extension(User(user)));
@@ -114,14 +102,14 @@ async fn scope_comes_from_axum_extension() {
         let (status, is_replay, body) = send(&app_for(user), order("/a", Some("k"))).await;
         assert_eq!((status, is_replay, &body[..5]), (201, replayed, run), "{user}");
     }
-    assert_eq!(send(&app, order("/a", Some("k"))).await.0, 400, "no user");
+    assert_eq!(send(&app, order("/a", Some("k"))).await.0, 400, "`X-Account-Id` is not a fallback");
     oncekey.shutdown().await;
 }
 
 #[tokio::test]
 async fn wraps_hyper_service() {
     let runs = Arc::new(AtomicU32::new(0));
-    let oncekey = oncekey().await;
+    let oncekey = builder().build().await.unwrap();
     let function = tower::service_fn(move |request: Request<RequestBody>| {
         let run = runs.fetch_add(1, Ordering::SeqCst) + 1;
         async move {
@@ -146,4 +134,69 @@ async fn wraps_hyper_service() {
     assert_eq!(responses.matches("run 1, 3 bytes").count(), 2, "{responses}");
     assert_eq!(responses.matches("idempotent-replayed: true").count(), 1, "{responses}");
     oncekey.shutdown().await;
+}
+
+#[cfg(feature = "axum")]
+mod nested_routers {
+    use http::Uri;
+    use oncekey_tower::{AsyncMode, Route};
+
+    use super::*;
+    use crate::harness::id;
+
+    /// Responds with the URI that the handler sees.
+    fn api() -> Router {
+        Router::new().route("/orders", post(async |uri: Uri, _body: Bytes| uri.to_string()))
+    }
+
+    fn nest_twice(api: Router) -> Router {
+        Router::new().nest("/a", api.clone()).nest("/b", api)
+    }
+
+    #[tokio::test]
+    async fn prefix_is_part_of_fingerprint_and_record() {
+        let store = oncekey_store::StoreHandle::from(MemoryStore::default());
+        let oncekey =
+            Oncekey::builder(store.clone(), ScopeExtractor::trusted_header("X-Account-Id")).build().await.unwrap();
+        let app = nest_twice(api().layer(oncekey.layer()));
+        for replayed in [false, true] {
+            assert_eq!(send(&app, order("/a/orders", Some("k"))).await, (200, replayed, "/orders".to_owned()));
+        }
+        assert_eq!(send(&app, order("/b/orders", Some("k"))).await.0, 409);
+        assert_eq!(&*store.get(id("k")).await.unwrap().unwrap().record.origin.path, "/a/orders");
+    }
+
+    #[tokio::test]
+    async fn routes_match_full_path() {
+        let oncekey = builder().route(Route::post("/a/orders").require_key()).build().await.unwrap();
+        let app = nest_twice(api().layer(oncekey.layer()));
+        assert_eq!(send(&app, order("/a/orders", None)).await.0, 400);
+        assert_eq!(send(&app, order("/b/orders", None)).await.0, 200);
+    }
+
+    #[tokio::test]
+    async fn queued_request_keeps_prefix() {
+        let route = Route::post("/a/orders").async_mode(AsyncMode::Always);
+        let oncekey = builder().route(route).workers(1, nest_twice(api())).build().await.unwrap();
+        let app = nest_twice(api().layer(oncekey.layer()));
+        let response = oncekey_testkit::wait_until("the worker's response", async || {
+            Some(send(&app, order("/a/orders?q=1", Some("k"))).await).filter(|(status, ..)| *status != 202)
+        })
+        .await;
+        assert_eq!(response, (200, true, "/orders?q=1".to_owned()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn shadow_mode_compares_full_path() {
+        let store = oncekey_store::StoreHandle::from(MemoryStore::default());
+        let builder = Oncekey::builder(store.clone(), ScopeExtractor::fixed("all"));
+        let oncekey = builder.route(Route::all().shadow()).build().await.unwrap();
+        let app = nest_twice(api().layer(oncekey.layer()));
+        for path in ["/a/orders", "/b/orders"] {
+            send(&app, order(path, Some("k"))).await;
+        }
+        oncekey.shutdown().await;
+        let counts = store.shadow_stats().unwrap().load_shadow_counts(&"default".parse().unwrap(), 0).await.unwrap();
+        assert!(counts.iter().any(|count| count.kind == "mismatch"), "{counts:?}");
+    }
 }

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use oncekey_core::State;
-use oncekey_store::{MemoryStore, Store, SystemClock};
-use oncekey_tower::{Oncekey, Options, RequestRules, Route};
+use oncekey_store::{MemoryStore, Store};
+use oncekey_tower::{Oncekey, Route};
 use tokio::sync::Notify;
 use tonic::metadata::{BinaryMetadataValue, MetadataMap};
 use tonic::{Code, Request, Response, Status};
 
 use self::shop::{Client, Handler, Order, Receipt, Shop};
-use crate::harness::id;
+use crate::harness::{account_scope, id};
 
 struct Harness {
     client: Client,
@@ -25,15 +25,13 @@ struct Harness {
 
 impl Harness {
     async fn new(handler: Handler) -> Self {
-        Self::with_rules(RequestRules::default(), handler).await
+        Self::with_route(Route::post("/shop.Orders/Place"), handler).await
     }
 
-    async fn with_rules(rules: RequestRules, handler: Handler) -> Self {
-        let store = Arc::new(MemoryStore::new(Arc::new(SystemClock)));
-        let mut route = Route { rules, ..Route::at("/shop.Orders/Place") };
-        Arc::make_mut(&mut route.policy).timing.wait = Duration::ZERO;
-        let options = Options { routes: vec![route], ..Options::default() };
-        let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
+    async fn with_route(route: Route, handler: Handler) -> Self {
+        let store = Arc::new(MemoryStore::default());
+        let oncekey =
+            Oncekey::builder(store.clone(), account_scope()).route(route.wait(Duration::ZERO)).build().await.unwrap();
         let shop = Shop::new(handler);
         let client = shop.clone().serve(oncekey.layer()).await;
         Self { client, shop, store, oncekey }
@@ -174,8 +172,8 @@ async fn ambiguous_statuses_leave_outcome_unknown() {
 
 #[tokio::test]
 async fn problems_become_statuses_with_metadata() {
-    let rules = RequestRules { key_required: true, max_request: 64, ..RequestRules::default() };
-    let harness = Harness::with_rules(rules, counting_handler()).await;
+    let route = Route::all().require_key().max_request(64);
+    let harness = Harness::with_route(route, counting_handler()).await;
     harness.place("k", "tea").await.unwrap();
     let mut scopeless = keyed("k", "tea");
     scopeless.metadata_mut().remove("x-account-id");

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::{Method, Request, Response};
+use http::{Request, Response};
 use http_body_util::BodyExt;
 use metrics_util::debugging::{DebugValue, DebuggingRecorder, Snapshotter};
 use oncekey_core::policy::Policy;
@@ -17,10 +17,11 @@ use oncekey_engine::{Engine, Settings};
 use oncekey_store::{ManualClock, MemoryStore, Store};
 use oncekey_store_test::{FaultyStore, START};
 use oncekey_tower::{
-    BodyError, Idempotency, IdempotencyLayer, MemoryBudget, Mode, RequestBody, RequestRules, ResponseBody,
-    ResponseOptions, Route, Routes,
+    BodyError, Idempotency, IdempotencyLayer, Oncekey, OncekeyBuilder, RequestBody, ResponseBody, Route, Routes,
+    ScopeExtractor,
 };
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tower::{Layer, Service, ServiceExt};
 
@@ -57,6 +58,21 @@ impl Upstream {
     pub(crate) fn counting() -> Self {
         Self::new(|number| async move { Ok(created(format!("run {}", number + 1))) })
     }
+}
+
+/// An upstream that waits for a notification before each response.
+pub(crate) fn gated(respond: impl Fn(usize) -> UpstreamResult + Send + Sync + 'static) -> (Arc<Notify>, Upstream) {
+    let gate = Arc::new(Notify::new());
+    let upstream_gate = Arc::clone(&gate);
+    let respond = Arc::new(respond);
+    let upstream = Upstream::new(move |number| {
+        let (gate, respond) = (Arc::clone(&upstream_gate), Arc::clone(&respond));
+        async move {
+            gate.notified().await;
+            respond(number)
+        }
+    });
+    (gate, upstream)
 }
 
 pub(crate) fn created(body: impl Into<Bytes>) -> Response<TestBody> {
@@ -112,14 +128,12 @@ impl Default for Setup {
 }
 
 impl Setup {
-    pub(crate) fn with_rules(change: impl FnOnce(&mut RequestRules)) -> Self {
-        let mut route = orders();
-        change(&mut route.rules);
+    pub(crate) fn with_route(route: Route) -> Self {
         Self { routes: vec![route], ..Self::default() }
     }
 
     pub(crate) fn with_policy(change: impl FnOnce(&mut Policy)) -> Self {
-        Self { routes: vec![route_with_policy("/orders", change)], ..Self::default() }
+        Self::with_route(orders().policy(change))
     }
 
     pub(crate) async fn start(self, upstream: Upstream) -> Harness {
@@ -146,33 +160,29 @@ impl Setup {
     ) -> (IdempotencyLayer, Snapshotter) {
         let engine = Engine::start(store, clock, self.settings).await.unwrap();
         let recorder = DebuggingRecorder::new();
-        let (namespace, routes) = (self.namespace.parse::<Namespace>().unwrap(), Routes::new(self.routes).unwrap());
-        let budget = MemoryBudget::new(self.budget);
-        let layer =
-            metrics::with_local_recorder(&recorder, || IdempotencyLayer::new(engine, namespace, routes, budget));
+        let routes = Routes::new(self.routes).unwrap();
+        let layer = metrics::with_local_recorder(&recorder, || {
+            IdempotencyLayer::new(engine, self.namespace.parse().unwrap(), self.budget).with_routes(routes).unwrap()
+        });
         (layer, recorder.snapshotter())
     }
 }
 
-pub(crate) fn route_with_policy(path: &str, change: impl FnOnce(&mut Policy)) -> Route {
-    let mut policy = Policy { route: path.into(), ..Policy::default() };
-    change(&mut policy);
-    let methods = vec![Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
-    Route {
-        methods,
-        path: Some(path.to_owned()),
-        rules: RequestRules::default(),
-        policy: Arc::new(policy),
-        response_options: ResponseOptions::default(),
-        probe: None,
-        transactions: None,
-        mode: Mode::Enforce,
-        async_mode: oncekey_tower::AsyncMode::Never,
-    }
+pub(crate) fn account_scope() -> ScopeExtractor {
+    ScopeExtractor::trusted_header("X-Account-Id")
+}
+
+pub(crate) fn route_at(path: &str) -> Route {
+    Route::at(path).scope(account_scope())
 }
 
 pub(crate) fn orders() -> Route {
-    route_with_policy("/orders", |_| {})
+    route_at("/orders")
+}
+
+/// Starts configuring an instance on a new memory store.
+pub(crate) fn builder() -> OncekeyBuilder {
+    Oncekey::builder(MemoryStore::default(), account_scope())
 }
 
 pub(crate) struct Harness {

@@ -48,7 +48,7 @@ async fn repeated_key_header_is_rejected() {
 
 #[tokio::test(start_paused = true)]
 async fn uuid_format_validates_and_ignores_case() {
-    let harness = Setup::with_rules(|rules| rules.key_format = KeyFormat::Uuid4).start(Upstream::counting()).await;
+    let harness = Setup::with_route(orders().key_format(KeyFormat::Uuid4)).start(Upstream::counting()).await;
     let upper = "7C9E6679-7425-40DE-944B-E07FC1F90AE7";
     for key in ["k-1", "7c9e6679742540de944be07fc1f90ae7", "7c9e6679-7425-10de-944b-e07fc1f90ae7"] {
         assert_eq!(problem(&harness.send(order(key)).await), Some("key-invalid"), "{key}");
@@ -68,15 +68,15 @@ async fn missing_key_is_rejected_only_when_required() {
         assert_eq!(response.body(), &format!("run {run}"));
         assert!(header_values(&response, "Oncekey-Operation-Id").is_empty());
     }
-    let required = Setup::with_rules(|rules| rules.key_required = true).start(Upstream::counting()).await;
+    let required = Setup::with_route(orders().require_key()).start(Upstream::counting()).await;
     assert_eq!(problem(&required.send(keyless()).await), Some("key-missing"));
     assert_eq!(required.runs(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn custom_key_header_replaces_default() {
-    let rename = |rules: &mut oncekey_tower::RequestRules| rules.key_header = HeaderName::from_static("x-request-key");
-    let harness = Setup::with_rules(rename).start(Upstream::counting()).await;
+    let route = orders().key_header(HeaderName::from_static("x-request-key"));
+    let harness = Setup::with_route(route).start(Upstream::counting()).await;
     let request = |name| post("other").header(name, "k-1").body(full("{}")).unwrap();
     assert!(!replayed(&harness.send(request("X-Unrelated")).await), "the request has no key");
     assert!(!replayed(&harness.send(request("X-Request-Key")).await));

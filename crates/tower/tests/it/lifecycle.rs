@@ -1,21 +1,21 @@
-//! Startup and shutdown of `Oncekey`.
+//! Configuration, startup and shutdown of `Oncekey`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
 use oncekey_core::State;
-use oncekey_store::{MemoryStore, Store, SystemClock};
-use oncekey_tower::{Idempotency, Oncekey, Options, RequestRules, Route, RouteError, StartError};
-use tokio::sync::Notify;
+use oncekey_core::policy::Policy;
+use oncekey_engine::Job;
+use oncekey_store::{CapabilityError, Filter, MemoryStore, StoreHandle};
+use oncekey_testkit::wait_until;
+use oncekey_tower::{
+    AsyncMode, BodyError, BuildError, Idempotency, Oncekey, Route, RouteError, Routes, ScopeExtractor,
+};
 use tower::{Layer, ServiceExt};
 
 use crate::bodies::full;
 use crate::harness::*;
-
-fn store() -> Arc<MemoryStore> {
-    Arc::new(MemoryStore::new(Arc::new(SystemClock)))
-}
 
 async fn send(service: &Idempotency<Upstream>, key: &str) -> http::Response<bytes::Bytes> {
     collect_body(service.clone().oneshot(order(key)).await.unwrap()).await
@@ -23,7 +23,7 @@ async fn send(service: &Idempotency<Upstream>, key: &str) -> http::Response<byte
 
 #[tokio::test]
 async fn layers_from_one_instance_share_state() {
-    let oncekey = Oncekey::start(store(), Options::default()).await.unwrap();
+    let oncekey = builder().build().await.unwrap();
     let upstream = Upstream::counting();
     let (one, other) = (oncekey.layer().layer(upstream.clone()), oncekey.layer().layer(upstream));
     assert_eq!(send(&one, "k").await.body(), "run 1");
@@ -34,43 +34,15 @@ async fn layers_from_one_instance_share_state() {
 
 #[tokio::test]
 async fn invalid_routes_fail_startup() {
-    let twice = Options { routes: vec![Route::at("/orders"), Route::at("/orders")], ..Options::default() };
-    let error = Oncekey::start(store(), twice).await.err().unwrap();
-    assert!(matches!(error, StartError::Routes(RouteError::Overlap(Method::POST, _))), "{error}");
-}
-
-#[tokio::test]
-async fn route_at_sets_path_and_name() {
-    let rules = RequestRules { key_required: true, ..RequestRules::default() };
-    let options = Options { routes: vec![Route { rules, ..Route::at("/orders") }], ..Options::default() };
-    let store = store();
-    let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
-    let service = oncekey.layer().layer(Upstream::counting());
-    let keyless = http::Request::post("/orders").body(full("")).unwrap();
-    assert_eq!(problem(&service.clone().oneshot(keyless).await.unwrap()), Some("key-missing"));
-    send(&service, "k").await;
-    assert_eq!(&*store.get(id("k")).await.unwrap().unwrap().record.origin.route, "/orders");
-    oncekey.shutdown().await;
-}
-
-fn gated_upstream() -> (Arc<Notify>, Upstream) {
-    let gate = Arc::new(Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let upstream = Upstream::new(move |_| {
-        let gate = Arc::clone(&upstream_gate);
-        async move {
-            gate.notified().await;
-            Ok(created("done"))
-        }
-    });
-    (gate, upstream)
+    let error = builder().route(orders()).route(orders()).build().await.unwrap_err();
+    assert!(matches!(error, BuildError::Route(RouteError::Overlap(Method::POST, _))), "{error}");
 }
 
 #[tokio::test]
 async fn shutdown_drains_then_rejects_new_operations() {
-    let store = store();
-    let oncekey = Oncekey::start(store.clone(), Options::default()).await.unwrap();
-    let (gate, upstream) = gated_upstream();
+    let store = StoreHandle::from(MemoryStore::default());
+    let oncekey = Oncekey::builder(store.clone(), account_scope()).build().await.unwrap();
+    let (gate, upstream) = gated(|_| Ok(created("done")));
     let service = oncekey.layer().layer(upstream);
     let first = spawn(service.clone().oneshot(order("k")));
     while store.get(id("k")).await.unwrap().is_none() {
@@ -96,10 +68,9 @@ async fn shutdown_drains_then_rejects_new_operations() {
 
 #[tokio::test]
 async fn shutdown_interrupts_operations_after_drain_timeout() {
-    let store = store();
-    let options = Options { drain: Duration::ZERO, ..Options::default() };
-    let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
-    let (_gate, upstream) = gated_upstream();
+    let store = StoreHandle::from(MemoryStore::default());
+    let oncekey = Oncekey::builder(store.clone(), account_scope()).drain_timeout(Duration::ZERO).build().await.unwrap();
+    let (_gate, upstream) = gated(|_| Ok(created("done")));
     let service = oncekey.layer().layer(upstream);
     let first = spawn(service.clone().oneshot(order("k")));
     while store.get(id("k")).await.unwrap().is_none() {
@@ -112,9 +83,116 @@ async fn shutdown_interrupts_operations_after_drain_timeout() {
 
 #[tokio::test]
 async fn layers_outlive_dropped_handle() {
-    let oncekey = Oncekey::start(store(), Options::default()).await.unwrap();
+    let oncekey = builder().build().await.unwrap();
     let service = oncekey.layer().layer(Upstream::counting());
     drop(oncekey);
     assert_eq!(send(&service, "k").await.body(), "run 1");
     assert!(replayed(&send(&service, "k").await));
+}
+
+#[tokio::test]
+async fn route_options_reach_record() {
+    let store = StoreHandle::from(MemoryStore::default());
+    let route = Route::post("/orders").policy(|policy| *policy = Policy::default()).require_key().ttl(MINUTE);
+    let oncekey = Oncekey::builder(store.clone(), account_scope()).route(route).build().await.unwrap();
+    let service = oncekey.layer().layer(Upstream::counting());
+    let keyless = http::Request::post("/orders").body(full("")).unwrap();
+    assert_eq!(problem(&service.clone().oneshot(keyless).await.unwrap()), Some("key-missing"));
+    send(&service, "k").await;
+    let record = store.get(id("k")).await.unwrap().unwrap().record;
+    assert_eq!(&*record.origin.route, "/orders", "replacing the policy keeps the name");
+    assert_eq!(record.lifetimes.ttl, MINUTE);
+}
+
+#[tokio::test]
+async fn route_scope_overrides_instance_scope() {
+    let oncekey = builder().route(Route::all().scope(ScopeExtractor::authorization())).build().await.unwrap();
+    let service = oncekey.layer().layer(Upstream::counting());
+    assert_eq!(problem(&send(&service, "k").await), Some("scope-missing"));
+}
+
+#[tokio::test]
+async fn async_route_requires_workers() {
+    for mode in [AsyncMode::Allowed, AsyncMode::Always] {
+        let builder = || builder().route(orders().async_mode(mode));
+        for invalid in [builder(), builder().workers(0, Upstream::counting())] {
+            let error = invalid.build().await.unwrap_err();
+            assert!(matches!(&error, BuildError::NoWorkers(route) if route == "/orders"), "{error}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn enqueue_only_leaves_work_to_other_instance() {
+    let store = StoreHandle::from(MemoryStore::default());
+    let builder = || Oncekey::builder(store.clone(), account_scope()).route(orders().async_mode(AsyncMode::Always));
+    let producer = builder().enqueue_only().operations_path("/status").build().await.unwrap();
+    let service = producer.layer().layer(Upstream::counting());
+    assert_eq!(header_values(&send(&service, "k").await, "Location"), [format!("/status/{}", id("k"))]);
+
+    let _consumer = builder().workers(1, Upstream::respond_with(|| created("worker"))).build().await.unwrap();
+    let response = wait_until("a replay", async || Some(send(&service, "k").await).filter(replayed)).await;
+    assert_eq!(response.body(), "worker");
+}
+
+#[tokio::test]
+async fn invalid_operations_path_fails_startup() {
+    for path in ["", "status", "/status/", "/a\nb", "/a?b"] {
+        let result = builder().operations_path(path).build().await;
+        assert!(matches!(result, Err(BuildError::OperationsPath(_))), "{path:?}");
+    }
+}
+
+#[tokio::test]
+async fn missing_capability_fails_startup_and_reconfiguration() {
+    let builder = || Oncekey::builder(StoreHandle::minimal(Arc::new(MemoryStore::default())), account_scope());
+    let running = builder().build().await.unwrap();
+    for (route, missing) in [
+        (orders().async_mode(AsyncMode::Allowed), CapabilityError::Queue),
+        (orders().shadow(), CapabilityError::ShadowStats),
+    ] {
+        let expected = RouteError::Unsupported("/orders".to_owned(), missing);
+        let error = builder().route(route.clone()).enqueue_only().build().await.unwrap_err();
+        assert!(matches!(&error, BuildError::Route(error) if *error == expected), "{error}");
+        assert_eq!(running.layer().with_routes(Routes::new(vec![route]).unwrap()).unwrap_err(), expected);
+    }
+}
+
+#[tokio::test]
+async fn operation_state_checks_namespace_scope_source_and_value() {
+    let store = StoreHandle::from(MemoryStore::default());
+    let owner = Oncekey::builder(store.clone(), account_scope()).build().await.unwrap();
+    send(&owner.layer().layer(Upstream::counting()), "k").await;
+    for (namespace, scope, account, expected) in [
+        ("default", account_scope(), "acc-1", Some(State::Completed)),
+        ("default", account_scope(), "acc-2", None),
+        ("default", account_scope(), "", None),
+        ("default", ScopeExtractor::fixed("acc-1"), "acc-1", None),
+        ("staging", account_scope(), "acc-1", None),
+    ] {
+        let builder = Oncekey::builder(store.clone(), scope.clone()).namespace(namespace.parse().unwrap());
+        let (head, ()) = http::Request::get("/").header("X-Account-Id", account).body(()).unwrap().into_parts();
+        let state = builder.build().await.unwrap().operation_state(&head, id("k")).await.unwrap();
+        assert_eq!(state, expected, "{namespace} {scope:?} {account}");
+    }
+}
+
+#[tokio::test]
+async fn jobs_share_namespace_lease_and_shutdown_with_routes() {
+    let store = StoreHandle::from(MemoryStore::default());
+    let builder = Oncekey::builder(store.clone(), account_scope()).namespace("shop".parse().unwrap());
+    let oncekey = builder.build().await.unwrap();
+    let run = async |key: &str| {
+        oncekey.jobs().run(Job::new("invoice", "acc-1", key).unwrap(), |_| async { Ok::<_, BodyError>("sent") }).await
+    };
+    send(&oncekey.layer().layer(Upstream::counting()), "k").await;
+    assert!(!run("k").await.unwrap().is_replayed());
+    assert!(run("k").await.unwrap().is_replayed());
+
+    let page = store.admin().unwrap().list(&Filter::default(), None, 10).await.unwrap();
+    let [first, second] = &page.records[..] else { panic!("expected one request and one job") };
+    assert_eq!(first.record.owner, second.record.owner);
+    assert_eq!(first.record.identity.namespace(), second.record.identity.namespace());
+    oncekey.shutdown().await;
+    assert!(run("late").await.unwrap_err().is_retryable());
 }

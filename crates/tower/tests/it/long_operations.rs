@@ -1,19 +1,17 @@
 //! Queued operations and deferred responses.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Request, Response};
 use oncekey_core::State;
 use oncekey_tower::{AsyncMode, CompletionHandle, DeferredResponse};
-use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::bodies::{TestBody, full};
 use crate::harness::*;
 
 async fn async_harness(upstream: Upstream) -> Harness {
-    Setup { routes: vec![orders().async_mode(AsyncMode::Always)], ..Setup::default() }.start(upstream).await
+    Setup::with_route(orders().async_mode(AsyncMode::Always)).start(upstream).await
 }
 
 fn status_request(account: &str, key: &str, prefer: &str) -> Request<TestBody> {
@@ -39,16 +37,8 @@ async fn only_owning_scope_can_long_poll() {
 
 /// Starts an operation whose handler responds with 202 before finishing.
 async fn start_deferred(key: &str) -> (Harness, CompletionHandle) {
-    let gate = Arc::new(Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let harness = Harness::new(Upstream::new(move |_| {
-        let gate = Arc::clone(&upstream_gate);
-        async move {
-            gate.notified().await;
-            Ok(Response::builder().status(202).body(full("on its way")).unwrap())
-        }
-    }))
-    .await;
+    let (gate, upstream) = gated(|_| Ok(Response::builder().status(202).body(full("on its way")).unwrap()));
+    let harness = Harness::new(upstream).await;
     let first = harness.spawn(order(key));
     run_pending_tasks().await;
     let completion = harness.requests.lock()[0]

@@ -202,16 +202,8 @@ async fn mismatch_is_rejected_in_every_state() {
 
 #[tokio::test(start_paused = true)]
 async fn disconnect_does_not_cancel_execution() {
-    let gate = Arc::new(Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let harness = Harness::new(Upstream::new(move |_| {
-        let gate = Arc::clone(&upstream_gate);
-        async move {
-            gate.notified().await;
-            Ok(created("done"))
-        }
-    }))
-    .await;
+    let (gate, upstream) = gated(|_| Ok(created("done")));
+    let harness = Harness::new(upstream).await;
     let client = harness.spawn(order("k"));
     run_pending_tasks().await;
     client.abort();

@@ -76,7 +76,7 @@ fn keyed() -> Request<crate::bodies::TestBody> {
 
 #[tokio::test(start_paused = true)]
 async fn missing_or_invalid_key_and_scope() {
-    let harness = Setup::with_rules(|rules| rules.key_required = true).start(Upstream::counting()).await;
+    let harness = Setup::with_route(orders().require_key()).start(Upstream::counting()).await;
     let keyless = harness.send(Request::post("/orders").body(full("")).unwrap()).await;
     let (detail, _) = assert_problem(&keyless, &request_problem(400, "key-missing", "Idempotency key missing", None));
     assert!(detail.contains("Idempotency-Key"), "{detail}");

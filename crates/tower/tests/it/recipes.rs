@@ -1,16 +1,13 @@
 //! After an upgrade or reload, retries are compared using the recipe stored in the record.
 
-use std::io::Write;
 use std::sync::Arc;
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
 use http::{HeaderName, Request};
 use oncekey_core::Recipe;
 use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_store_test::{FaultyStore, START};
 
-use crate::bodies::{TestBody, full};
+use crate::bodies::{TestBody, full, gzip};
 use crate::harness::*;
 
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -25,18 +22,12 @@ fn json(region: &str, body: &str) -> Request<TestBody> {
     request("application/json", "identity", region, body.as_bytes())
 }
 
-fn gzip(body: &str, level: u32) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(level));
-    encoder.write_all(body.as_bytes()).unwrap();
-    encoder.finish().unwrap()
-}
-
 /// Starts two nodes on one store, with the old and the new recipe.
 async fn start_nodes(before: Recipe, after: Recipe) -> [Harness; 2] {
     let clock = Arc::new(ManualClock::at(START));
     let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
     let start = |recipe: Recipe| {
-        let setup = Setup::with_rules(|rules| rules.recipe = recipe);
+        let setup = Setup::with_route(orders().fingerprint(recipe));
         setup.start_on(Arc::clone(&store), Arc::clone(&clock), Upstream::counting())
     };
     [start(before).await, start(after).await]
@@ -110,7 +101,7 @@ async fn record_keeps_its_header_list() {
 
 #[tokio::test(start_paused = true)]
 async fn ignore_applies_to_decoded_body() {
-    let compressed = |at: u32| request("application/json", "gzip", "eu", &gzip(&format!("{{\"a\":1,\"at\":{at}}}"), 6));
+    let compressed = |at: u32| request("application/json", "gzip", "eu", &gzip(format!("{{\"a\":1,\"at\":{at}}}"), 6));
     check(
         ignoring("/at"),
         ignoring("/at"),

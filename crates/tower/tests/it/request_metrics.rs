@@ -1,6 +1,8 @@
 //! Request counters and latency histograms.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use http::{Request, Response};
 use metrics_util::debugging::{DebugValue, Snapshotter};
@@ -9,8 +11,6 @@ use oncekey_engine::NotExecuted;
 use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_store_test::{Fault, FaultyStore, Op, START, advance_time};
 use oncekey_testkit::by_tier;
-use std::sync::Arc;
-use std::time::Duration;
 
 use crate::bodies::{UnreadBody, channel_body, full};
 use crate::harness::*;
@@ -45,7 +45,7 @@ const OUTCOMES: [&str; 22] = [
 async fn counters_start_at_zero() {
     let clock = Arc::new(ManualClock::at(START));
     let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let setup = Setup { routes: vec![orders(), route_with_policy("/refunds/{id}", |_| {})], ..Setup::default() };
+    let setup = Setup { routes: vec![orders(), route_at("/refunds/{id}")], ..Setup::default() };
     let (_layer, metrics) = setup.layer(store, clock).await;
     let routes = ["/orders", "/refunds/{id}"];
     let zero_counts = |labels: &[&str]| -> BTreeMap<_, _> {
@@ -88,7 +88,7 @@ where
 
 #[tokio::test(start_paused = true)]
 async fn each_request_counts_under_one_outcome() {
-    let harness = Setup::with_rules(|rules| rules.max_request = 100)
+    let harness = Setup::with_route(orders().max_request(100))
         .start(Upstream::new(|number| async move {
             let status = match number {
                 0 => 201,
@@ -122,7 +122,7 @@ async fn each_request_counts_under_one_outcome() {
 
 #[tokio::test(start_paused = true)]
 async fn keys_scopes_and_paths_create_no_series() {
-    let setup = Setup { routes: vec![route_with_policy("/orders/{id}", |_| {})], ..Setup::default() };
+    let setup = Setup::with_route(route_at("/orders/{id}"));
     let harness = setup.start(Upstream::counting()).await;
     let series = || harness.metrics.snapshot().into_vec().len();
     let before = series();
@@ -174,16 +174,8 @@ async fn disconnected_clients_count_once() {
 
 #[tokio::test(start_paused = true)]
 async fn duplicates_count_as_waited_or_in_progress() {
-    let gate = Arc::new(tokio::sync::Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let harness = Setup::with_policy(|policy| policy.max_waiters = 2).start(Upstream::new(move |_| {
-        let gate = Arc::clone(&upstream_gate);
-        async move {
-            gate.notified().await;
-            Ok(created(""))
-        }
-    }));
-    let harness = harness.await;
+    let (gate, upstream) = gated(|_| Ok(created("")));
+    let harness = Setup::with_policy(|policy| policy.max_waiters = 2).start(upstream).await;
     let clients: Vec<_> = (0..4).map(|_| harness.spawn(order("k"))).collect();
     run_pending_tasks().await;
     gate.notify_one();

@@ -1,5 +1,7 @@
 //! The requests that the inner service receives.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use http::{HeaderName, Request, Response};
 use http_body_util::BodyExt;
@@ -7,7 +9,6 @@ use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_store_test::{FaultyStore, START};
 use oncekey_tower::{BodyError, RequestBody};
-use std::sync::Arc;
 use tower::{Layer, ServiceExt};
 
 use crate::bodies::{all_bytes, channel_body, from_chunks, full};
@@ -52,7 +53,7 @@ async fn adds_operation_id_attempt_and_identity_encoding() {
 #[tokio::test(start_paused = true)]
 async fn forwarded_key_is_stable_across_attempts() {
     let names = ["idempotence-key", "x-request-id"].map(HeaderName::from_static);
-    let setup = Setup::with_rules(|rules| rules.forward_key_as = names.to_vec());
+    let setup = Setup::with_route(orders().forward_key_as(names.to_vec()));
     let harness = setup.start(Upstream::respond_with(|| Response::builder().status(429).body(full("")).unwrap())).await;
     let request = |account: &str| {
         let request = Request::post("/orders").header("Idempotency-Key", "abc").header("X-Account-Id", account);

@@ -8,14 +8,8 @@ use serde_json::Value;
 use crate::bodies::full;
 use crate::harness::*;
 
-fn with_style(style: ProblemFormat) -> Setup {
-    with_options(ResponseOptions { style, ..ResponseOptions::default() })
-}
-
-fn with_options(options: ResponseOptions) -> Setup {
-    let mut route = orders();
-    route.response_options = options;
-    Setup { routes: vec![route], ..Setup::default() }
+fn with_format(format: ProblemFormat) -> Setup {
+    Setup::with_route(orders().response_options(ResponseOptions::new(format, HeaderMap::new())))
 }
 
 /// Returns the response to a reused key.
@@ -35,7 +29,7 @@ async fn duplicate(setup: Setup) -> http::Response<bytes::Bytes> {
 #[tokio::test(start_paused = true)]
 async fn key_reused_status_follows_profile() {
     for (profile, status) in [(Profile::Default, 409), (Profile::Ietf, 422), (Profile::Stripe, 400)] {
-        let harness = with_style(ProblemFormat::new(profile)).start(Upstream::counting()).await;
+        let harness = with_format(ProblemFormat::new(profile)).start(Upstream::counting()).await;
         let rejected = mismatch(&harness).await;
         assert_eq!((rejected.status().as_u16(), problem(&rejected)), (status, Some("key-reused")));
         let body: Value = serde_json::from_slice(rejected.body()).unwrap();
@@ -46,7 +40,7 @@ async fn key_reused_status_follows_profile() {
 #[tokio::test(start_paused = true)]
 async fn in_progress_is_conflict_in_ietf_and_stripe_profiles() {
     for profile in [Profile::Ietf, Profile::Stripe] {
-        let response = duplicate(with_style(ProblemFormat::new(profile))).await;
+        let response = duplicate(with_format(ProblemFormat::new(profile))).await;
         assert_eq!((response.status().as_u16(), problem(&response)), (409, Some("in-progress")));
         assert_eq!(header_values(&response, "Retry-After"), ["2"]);
         assert_eq!(header_values(&response, "Content-Type"), ["application/problem+json"]);
@@ -60,7 +54,7 @@ async fn route_overrides_in_progress_status() {
     for profile in Profile::ALL {
         for status in [202, 409, 423, 425] {
             let in_progress = StatusCode::from_u16(status).unwrap();
-            let response = duplicate(with_style(ProblemFormat { in_progress, ..ProblemFormat::new(profile) })).await;
+            let response = duplicate(with_format(ProblemFormat { in_progress, ..ProblemFormat::new(profile) })).await;
             assert_eq!((response.status().as_u16(), problem(&response)), (status, Some("in-progress")));
             assert_eq!(header_values(&response, "Retry-After"), ["2"]);
             let media_type = if status == 202 { "application/json" } else { "application/problem+json" };
@@ -71,8 +65,8 @@ async fn route_overrides_in_progress_status() {
 
 #[tokio::test(start_paused = true)]
 async fn problem_type_uses_configured_base() {
-    let style = ProblemFormat { type_base: "https://errors.example/".to_owned(), ..ProblemFormat::default() };
-    let harness = with_style(style).start(Upstream::counting()).await;
+    let format = ProblemFormat { type_base: "https://errors.example/".to_owned(), ..ProblemFormat::default() };
+    let harness = with_format(format).start(Upstream::counting()).await;
     let body: Value = serde_json::from_slice(mismatch(&harness).await.body()).unwrap();
     assert_eq!(body["type"], "https://errors.example/key-reused");
 }
@@ -86,7 +80,8 @@ async fn extra_headers_apply_only_to_generated_responses() {
     // The gateway configuration rejects these headers, and the layer overwrites them.
     headers.append("retry-after", HeaderValue::from_static("3600"));
     headers.append("content-type", HeaderValue::from_static("text/html"));
-    let setup = || with_options(ResponseOptions { headers: headers.clone(), ..ResponseOptions::default() });
+    let options = ResponseOptions::new(ProblemFormat::default(), headers);
+    let setup = || Setup::with_route(orders().response_options(options.clone()));
 
     let harness = setup().start(Upstream::counting()).await;
     let rejected = mismatch(&harness).await;

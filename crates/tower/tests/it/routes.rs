@@ -1,17 +1,16 @@
 //! Route matching and validation.
 
 use http::{Method, Request};
-use oncekey_tower::{RouteError, Routes, ScopeExtractor};
+use oncekey_tower::{Route, RouteError, Routes, ScopeExtractor};
 
 use crate::bodies::full;
 use crate::harness::*;
 
-fn route(methods: &[Method], path: Option<&str>) -> oncekey_tower::Route {
-    let route = route_with_policy(path.unwrap_or("*"), |_| {});
-    oncekey_tower::Route { methods: methods.to_vec(), path: path.map(str::to_owned), ..route }
+fn route(methods: &[Method], path: Option<&str>) -> Route {
+    path.map_or_else(Route::all, Route::at).methods(methods.to_vec()).scope(account_scope())
 }
 
-async fn matched_route(routes: &[oncekey_tower::Route], method: Method, path: &str) -> Option<String> {
+async fn matched_route(routes: &[Route], method: Method, path: &str) -> Option<String> {
     let harness = Setup { routes: routes.to_vec(), ..Setup::default() }.start(Upstream::counting()).await;
     harness.send(post("k").method(method).uri(path).body(full("")).unwrap()).await;
     let counts = harness.take_request_counts();
@@ -67,12 +66,13 @@ async fn patterns_are_independent_per_method() {
 
 #[test]
 fn invalid_routes_are_rejected() {
-    let route_error = |routes: Vec<oncekey_tower::Route>| Routes::new(routes).unwrap_err();
+    let route_error = |routes: Vec<Route>| Routes::new(routes).unwrap_err();
     for method in [Method::GET, Method::HEAD, Method::OPTIONS] {
         assert_eq!(route_error(vec![route(&[Method::POST, method.clone()], None)]), RouteError::SafeMethod(method));
     }
-    assert!(matches!(route_error(vec![route(&[Method::POST], Some("/a/{"))]), RouteError::Pattern(..)));
-    assert!(matches!(route_error(vec![route(&[Method::POST], Some("/{*rest}/a"))]), RouteError::Pattern(..)));
+    for path in ["/a/{", "/{*rest}/a", "orders", ""] {
+        assert!(matches!(route_error(vec![Route::post(path)]), RouteError::Pattern(..)), "{path}");
+    }
     for path in [Some("/a"), Some("/a/{x}"), None] {
         let twice = vec![route(&[Method::POST], path), route(&[Method::PUT, Method::POST], path)];
         assert_eq!(route_error(twice), RouteError::Overlap(Method::POST, path.unwrap_or("*").to_owned()));
@@ -86,15 +86,14 @@ fn invalid_routes_are_rejected() {
 #[test]
 fn invalid_scope_source_name_is_rejected() {
     for name in ["", "a\nb", &"x".repeat(256)] {
-        let mut invalid = route(&[Method::POST], None);
-        invalid.rules.scope = vec![ScopeExtractor::new(name, |_| Ok(None))];
+        let invalid = Route::all().scope(ScopeExtractor::new(name, |_| Ok(None)));
         assert_eq!(Routes::new(vec![invalid]).unwrap_err(), RouteError::ScopeSource(name.to_owned()));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn key_is_shared_across_routes() {
-    let setup = Setup { routes: vec![orders(), route_with_policy("/refunds", |_| {})], ..Setup::default() };
+    let setup = Setup { routes: vec![orders(), route_at("/refunds")], ..Setup::default() };
     let harness = setup.start(Upstream::counting()).await;
     harness.send(order("k")).await;
     let refund = Request::post("/refunds").header("Idempotency-Key", "k").header("X-Account-Id", "acc-1");

@@ -2,7 +2,7 @@
 
 use http::Request;
 use oncekey_core::ScopeSource;
-use oncekey_store::{Filter, Store, StoreAdmin};
+use oncekey_store::{Filter, StoreAdmin};
 use oncekey_tower::{InvalidScope, ScopeExtractor};
 
 use crate::bodies::{TestBody, full};
@@ -13,7 +13,7 @@ fn with_sources(sources: &[&str]) -> Setup {
 }
 
 fn with_extractors(extractors: impl IntoIterator<Item = ScopeExtractor>) -> Setup {
-    Setup::with_rules(|rules| rules.scope = extractors.into_iter().collect())
+    Setup::with_route(orders().scope(extractors.into_iter().collect()))
 }
 
 fn request_with(headers: &[(&str, &str)]) -> Request<TestBody> {

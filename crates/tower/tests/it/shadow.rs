@@ -4,20 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use http::{Request, Response};
+use oncekey_core::Namespace;
 use oncekey_engine::NotExecuted;
-use oncekey_store::{ManualClock, MemoryStore, ShadowStats, Store, SystemClock};
+use oncekey_store::{ManualClock, MemoryStore, ShadowStats, Store};
 use oncekey_store_test::{Fault, FaultyStore, Op, START, ScriptedTransactions};
-use oncekey_tower::{BodyError, Oncekey, Options, RequestBody, Route, RouteError, Routes, StartError};
+use oncekey_tower::{BodyError, BuildError, Oncekey, RequestBody, Route, RouteError, Routes};
 use tower::{Layer, ServiceExt, service_fn};
 
 use crate::bodies::{channel_body, full};
 use crate::harness::*;
-
-fn shadow(change: impl FnOnce(&mut Route)) -> Setup {
-    let mut route = orders().shadow();
-    change(&mut route);
-    Setup { routes: vec![route], ..Setup::default() }
-}
 
 /// Lets pending evaluations finish, then returns the counts since the last snapshot.
 async fn take_outcomes(harness: &Harness) -> BTreeMap<String, u64> {
@@ -46,7 +41,7 @@ async fn requests_pass_through_and_count_predicted_outcome() {
             .body(full(format!("{number}")))
             .unwrap())
     });
-    let harness = shadow(|route| route.rules.max_request = 100).start(upstream).await;
+    let harness = Setup::with_route(orders().shadow().max_request(100)).start(upstream).await;
     let large = || post("k").body(full("x".repeat(101))).unwrap();
     for (request, outcome) in [
         (order("k"), "shadow_executed"),
@@ -84,7 +79,7 @@ async fn requests_pass_through_and_count_predicted_outcome() {
 
 #[tokio::test(start_paused = true)]
 async fn slow_or_failing_store_does_not_delay_requests() {
-    let harness = shadow(|_| {}).start(Upstream::counting()).await;
+    let harness = Setup::with_route(orders().shadow()).start(Upstream::counting()).await;
     let gate = harness.store.hold_before(Op::Claim);
     assert_eq!(harness.send(order("k")).await.body(), "run 1");
     assert_eq!(harness.send(order("k")).await.body(), "run 2");
@@ -119,7 +114,7 @@ async fn concurrent_duplicate_counts_as_waited() {
             Ok(created(format!("{number}")))
         }
     });
-    let harness = shadow(|_| {}).start(upstream).await;
+    let harness = Setup::with_route(orders().shadow()).start(upstream).await;
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
     assert_eq!(harness.send(order("k")).await.body(), "1");
@@ -135,7 +130,7 @@ async fn disconnected_client_counts_once() {
         Upstream::new(
             |number| async move { if number == 0 { std::future::pending().await } else { Ok(created("again")) } },
         );
-    let harness = shadow(|_| {}).start(upstream).await;
+    let harness = Setup::with_route(orders().shadow()).start(upstream).await;
     let (_sender, body) = channel_body();
     let clients = [harness.spawn(post("half-sent").body(body).unwrap()), harness.spawn(order("k"))];
     run_pending_tasks().await;
@@ -148,7 +143,7 @@ async fn disconnected_client_counts_once() {
 
 #[tokio::test(start_paused = true)]
 async fn request_over_budget_counts_as_missed() {
-    let setup = Setup { budget: 8 * 400 * 1024, ..shadow(|_| {}) };
+    let setup = Setup { budget: 8 * 400 * 1024, ..Setup::with_route(orders().shadow()) };
     let harness = setup.start(Upstream::counting()).await;
     let large = |key: &str| post(key).body(full("x".repeat(300 * 1024))).unwrap();
     let gate = harness.store.hold_before(Op::Claim);
@@ -165,7 +160,7 @@ async fn request_over_budget_counts_as_missed() {
 async fn response_before_request_end_counts_as_missed() {
     let clock = Arc::new(ManualClock::at(START));
     let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let (layer, metrics) = shadow(|_| {}).layer(store, clock).await;
+    let (layer, metrics) = Setup::with_route(orders().shadow()).layer(store, clock).await;
     let early = service_fn(|_: Request<RequestBody>| async { Ok::<_, BodyError>(created("early")) });
     let response = layer.layer(early).oneshot(order("k")).await.unwrap();
     assert_eq!(collect_body(response).await.body(), "early");
@@ -177,10 +172,8 @@ async fn response_before_request_end_counts_as_missed() {
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_saves_counts() {
-    let store = Arc::new(MemoryStore::new(Arc::new(SystemClock)));
-    let options = Options { routes: vec![Route::at("/orders").shadow()], ..Options::default() };
-    let namespace = options.namespace.clone();
-    let oncekey = Oncekey::start(store.clone(), options).await.unwrap();
+    let store = Arc::new(MemoryStore::default());
+    let oncekey = Oncekey::builder(store.clone(), account_scope()).route(orders().shadow()).build().await.unwrap();
     let service = oncekey.layer().layer(Upstream::counting());
     let request_for = |scope: &str| {
         Request::post("/orders").header("Idempotency-Key", "k").header("X-Account-Id", scope).body(full("{}")).unwrap()
@@ -189,7 +182,7 @@ async fn shutdown_saves_counts() {
         collect_body(service.clone().oneshot(request_for(scope)).await.unwrap()).await;
     }
     oncekey.shutdown().await;
-    let counts = store.load_shadow_counts(&namespace, 0).await.unwrap();
+    let counts = store.load_shadow_counts(&Namespace::default(), 0).await.unwrap();
     let mut counts: Vec<_> = counts.into_iter().map(|count| (count.route, count.kind, count.count)).collect();
     counts.sort();
     let row = |kind: &str, count| ("/orders".to_owned(), kind.to_owned(), count);
@@ -200,9 +193,8 @@ async fn shutdown_saves_counts() {
 async fn unsupported_store_and_transactional_route_are_rejected() {
     let store = FaultyStore::new(Arc::new(MemoryStore::default()));
     store.fail_always(Op::SaveShadowCounts, Fault::Misconfigured);
-    let options = || Options { routes: vec![Route::at("/orders").shadow()], ..Options::default() };
-    let error = Oncekey::start(Arc::new(store), options()).await.err().unwrap();
-    assert!(matches!(error, StartError::Store(_)), "{error}");
+    let error = Oncekey::builder(store, account_scope()).route(orders().shadow()).build().await.unwrap_err();
+    assert!(matches!(error, BuildError::Store(_)), "{error}");
     let transactions = Arc::new(ScriptedTransactions::new(Arc::new(MemoryStore::default())));
     let error = Routes::new(vec![Route::at("/orders").transactional(transactions).shadow()]).err().unwrap();
     assert_eq!(error, RouteError::ShadowTransaction("/orders".to_owned()));

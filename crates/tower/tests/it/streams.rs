@@ -1,13 +1,14 @@
 //! Streamed responses.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use http::Response;
-use http_body_util::BodyExt;
+use http_body::Frame;
+use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::State;
-use oncekey_core::policy::Policy;
 use oncekey_store_test::advance_time;
 use oncekey_tower::ResponseBody;
 use parking_lot::Mutex;
@@ -145,15 +146,16 @@ async fn active_stream_outlives_upstream_timeout() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_client_receives_all_frames_in_order() {
-    let (sender, upstream) = streaming_upstream(event_stream);
+async fn slow_client_applies_backpressure_and_receives_all_frames() {
+    static FRAMES_READ: AtomicUsize = AtomicUsize::new(0);
+    let upstream = Upstream::respond_with(|| {
+        let frames = (0..100).map(|_| Ok(Frame::data(FRAMES_READ.fetch_add(1, Ordering::Relaxed).to_string().into())));
+        event_stream().body(StreamBody::new(futures_util::stream::iter(frames)).boxed_unsync()).unwrap()
+    });
     let harness = Harness::new(upstream).await;
     let mut body = harness.head(order("k")).await.into_body();
-    for number in 0..100 {
-        sender.send(Ok(number.to_string().into())).unwrap();
-    }
-    drop(sender);
     run_pending_tasks().await;
+    assert_eq!(FRAMES_READ.load(Ordering::Relaxed), 3, "two frames are buffered and one waits to be sent");
     for number in 0..100 {
         assert_eq!(next(&mut body).await, number.to_string());
     }
@@ -188,25 +190,15 @@ async fn stream_completes_after_client_times_out() {
 
 #[tokio::test(start_paused = true)]
 async fn waiter_on_retryable_stream_is_told_to_retry() {
-    let stream = |policy: &mut Policy| policy.recording.stream = true;
-    let gate = Arc::new(tokio::sync::Notify::new());
-    let upstream_gate = Arc::clone(&gate);
-    let setup = Setup::with_policy(stream).start(Upstream::new(move |number| {
-        let gate = Arc::clone(&upstream_gate);
-        async move {
-            if number > 0 {
-                return Ok(created("done"));
-            }
-            gate.notified().await;
-            Ok(Response::builder().status(429).body(crate::bodies::full("slow down")).unwrap())
-        }
-    }));
-    let harness = setup.await;
+    let busy = || Response::builder().status(429).body(crate::bodies::full("slow down")).unwrap();
+    let (gate, upstream) = gated(move |number| Ok(if number == 0 { busy() } else { created("done") }));
+    let harness = Setup::with_policy(|policy| policy.recording.stream = true).start(upstream).await;
     let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));
     run_pending_tasks().await;
     gate.notify_one();
     assert_eq!(first.await.unwrap().body(), "slow down");
     let waiter = waiter.await.unwrap();
     assert_eq!((waiter.status().as_u16(), problem(&waiter)), (202, Some("in-progress")));
+    gate.notify_one();
     assert_eq!(harness.send(order("k")).await.body(), "done");
 }

@@ -52,11 +52,10 @@ async fn forbidden_trailers_are_removed() {
         let response = move || Response::new(with_trailer_map("body", header_map(&sent)));
         let harness =
             Setup::with_policy(|policy| policy.recording.stream = stream).start(Upstream::respond_with(response)).await;
-        for _ in 0..2 {
+        // A streamed response has no replay.
+        for _ in 0..if stream { 1 } else { 2 } {
             let (_, response) = send_and_collect(&harness, order("k")).await;
-            if !stream || response.trailers().is_some() {
-                assert_eq!(response.trailers(), Some(&header_map(&[("X-Sum", "2"), ("X-Sum", "1")])));
-            }
+            assert_eq!(response.trailers(), Some(&header_map(&[("X-Sum", "2"), ("X-Sum", "1")])));
         }
         assert_eq!(harness.runs(), 1);
     }

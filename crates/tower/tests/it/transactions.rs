@@ -8,13 +8,12 @@ use futures_util::FutureExt;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
 use http_body_util::BodyExt;
 use oncekey_core::policy::{OnStoreError, Policy};
-use oncekey_core::{RecordedResponse, TraceContext, response::RecordedBody};
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{RecordedResponse, TraceContext};
 use oncekey_engine::Attempt;
 use oncekey_store::{DeferredHandler, ManualClock, MemoryStore, Store, TransactionHandle};
 use oncekey_store_test::{FaultyStore, FinishFault, Gate, RowBuffer, START, ScriptedTransactions};
-use oncekey_tower::{
-    BodyError, Idempotency, Oncekey, Options, RequestBody, RequestRules, Route, RouteError, StartError,
-};
+use oncekey_tower::{BodyError, BuildError, Idempotency, Oncekey, RequestBody, RouteError};
 use tower::util::BoxCloneSyncService;
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -58,11 +57,8 @@ impl Fixture {
         let memory: Arc<dyn Store> = Arc::new(MemoryStore::new(clock.clone()));
         let store = Arc::new(FaultyStore::new(memory));
         let transactions = Arc::new(ScriptedTransactions::new(store.clone()));
-        let mut policy = Policy { route: "/orders".into(), ..Policy::default() };
-        change(&mut policy);
-        let policy = Arc::new(policy);
-        let route = Route { policy, ..Route::at("/orders").transactional(transactions.clone()) };
-        let (layer, metrics) = Setup { routes: vec![route], ..Setup::default() }.layer(Arc::clone(&store), clock).await;
+        let route = orders().policy(change).transactional(transactions.clone());
+        let (layer, metrics) = Setup::with_route(route).layer(Arc::clone(&store), clock).await;
         let runs = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&runs);
         let service = service_fn(move |request| {
@@ -75,23 +71,17 @@ impl Fixture {
     }
 
     async fn send(&self, request: Request<TestBody>) -> Response<Bytes> {
-        collect_body(self.service.clone().oneshot(request).await.expect("response should exist")).await
+        collect_body(self.service.clone().oneshot(request).await.unwrap()).await
     }
 
     /// Returns the row count, whether a record exists, and the handler's call count.
     async fn effects(&self) -> (usize, bool, usize) {
-        let record = self.store.get(id("k")).await.expect("store read should succeed").is_some();
+        let record = self.store.get(id("k")).await.unwrap().is_some();
         (self.transactions.rows().len(), record, self.runs.load(Ordering::SeqCst))
     }
 
     async fn recorded(&self) -> Arc<RecordedResponse> {
-        self.store
-            .get(id("k"))
-            .await
-            .expect("store read should succeed")
-            .expect("record should exist")
-            .response
-            .expect("response should exist")
+        self.store.get(id("k")).await.unwrap().unwrap().response.unwrap()
     }
 }
 
@@ -226,8 +216,6 @@ async fn retained_attempt_does_not_hold_transaction() {
     assert_eq!(fixture.send(order("k")).await.body(), "within");
     assert_eq!((fixture.effects().await, attempts.lock().len()), ((0, true, 1), 1), "the transaction still commits");
     assert!(attempts.lock()[0].transaction.is_none());
-    let unkeyed = Request::post("/orders").body(full("")).unwrap();
-    assert_eq!(fixture.send(unkeyed).await.body(), "without");
 }
 
 /// Returns a placeholder response whose closure builds the real one inside the transaction.
@@ -332,15 +320,15 @@ async fn grpc_status_determines_commit() {
 }
 
 #[tokio::test]
-async fn transactions_option_applies_to_routes_and_rejects_fail_open() {
+async fn transactional_route_works_with_axum_and_rejects_fail_open() {
     let store = Arc::new(MemoryStore::default());
     let transactions = Arc::new(ScriptedTransactions::new(store.clone()));
     let create_order = |axum::Extension(handle): axum::Extension<TransactionHandle>| async move {
         buffer(&handle).write("row");
         (http::StatusCode::CREATED, "placed")
     };
-    let options = || Options { transactions: Some(transactions.clone()), ..Options::default() };
-    let oncekey = Oncekey::start(store.clone(), options()).await.unwrap();
+    let builder = |route| Oncekey::builder(store.clone(), account_scope()).route(route);
+    let oncekey = builder(orders().transactional(transactions.clone())).build().await.unwrap();
     let app = axum::Router::new().route("/orders", axum::routing::post(create_order)).layer(oncekey.layer());
     for _ in 0..2 {
         let order = post("k").body(axum::body::Body::from("{}")).unwrap();
@@ -350,10 +338,9 @@ async fn transactions_option_applies_to_routes_and_rejects_fail_open() {
     assert_eq!(transactions.rows(), ["row"]);
     oncekey.shutdown().await;
 
-    let policy = Policy { on_store_error: OnStoreError::Open, ..Policy::default() };
-    let open = vec![Route { policy: Arc::new(policy), rules: RequestRules::default(), ..Route::at("/orders") }];
-    let error = Oncekey::start(store.clone(), Options { routes: open.clone(), ..options() }).await.err().unwrap();
-    assert!(matches!(error, StartError::Routes(RouteError::FailOpenTransaction(_))), "{error}");
-    let allowed = Oncekey::start(store, Options { routes: open, ..Options::default() }).await.unwrap();
+    let open = orders().on_store_error(OnStoreError::Open);
+    let error = builder(open.clone().transactional(transactions)).build().await.unwrap_err();
+    assert!(matches!(error, BuildError::Route(RouteError::FailOpenTransaction(_))), "{error}");
+    let allowed = builder(open).build().await.unwrap();
     allowed.shutdown().await;
 }

@@ -7,11 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::{Method, Request, Response};
+use http::{Request, Response};
 use http_body_util::{BodyExt, Full};
 use metrics::LocalRecorderGuard;
 use metrics_util::debugging::{DebugValue, DebuggingRecorder, Snapshotter};
-use oncekey_core::policy::{OnUnknown, Policy};
+use oncekey_core::policy::OnUnknown;
 use oncekey_core::{Identity, Key, Namespace, RecordId, Scope};
 use oncekey_engine::{Engine, NotExecuted, Settings};
 use oncekey_store::{Clock, ManualClock, Store};
@@ -20,9 +20,7 @@ use oncekey_store_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store_test::{Fault, FaultyStore, Op, START};
 use oncekey_testkit::TempDir;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_tower::{
-    BodyError, IdempotencyLayer, MemoryBudget, RequestBody, RequestRules, ResponseBody, ResponseOptions, Route, Routes,
-};
+use oncekey_tower::{BodyError, IdempotencyLayer, RequestBody, ResponseBody, Route, Routes, ScopeExtractor};
 use tokio::sync::{Semaphore, watch};
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -106,22 +104,12 @@ pub(super) fn id(key: &str) -> RecordId {
 }
 
 fn route(path: &str, on_unknown: OnUnknown) -> Route {
-    let mut policy = Policy { route: path.into(), on_unknown, ..Policy::default() };
-    // Long timeouts prevent `in-progress` responses on a slow machine.
-    policy.timing.wait = Duration::from_mins(5);
-    policy.timing.answer_timeout = Duration::from_mins(5);
-    policy.timing.record_timeout = Duration::from_mins(5);
-    Route {
-        methods: vec![Method::POST],
-        path: Some(path.to_owned()),
-        rules: RequestRules::default(),
-        policy: Arc::new(policy),
-        response_options: ResponseOptions::default(),
-        probe: None,
-        transactions: None,
-        mode: oncekey_tower::Mode::Enforce,
-        async_mode: oncekey_tower::AsyncMode::Never,
-    }
+    Route::post(path).scope(ScopeExtractor::trusted_header("X-Account-Id")).on_unknown(on_unknown).policy(|policy| {
+        // Long timeouts prevent `in-progress` responses on a slow machine.
+        policy.timing.wait = Duration::from_mins(5);
+        policy.timing.answer_timeout = Duration::from_mins(5);
+        policy.timing.record_timeout = Duration::from_mins(5);
+    })
 }
 
 /// Responds as instructed by the `X-Do` header.
@@ -153,7 +141,9 @@ impl Fixture {
             Engine::start(Arc::clone(&store) as Arc<dyn Store>, node_clock, settings).await.expect("start engine");
         let routes = vec![route("/orders", OnUnknown::Hold), route("/retried", OnUnknown::Retry)];
         let routes = Routes::new(routes).expect("valid routes");
-        let layer = IdempotencyLayer::new(engine.clone(), Namespace::default(), routes, MemoryBudget::new(64 << 20));
+        let layer = IdempotencyLayer::new(engine.clone(), Namespace::default(), 64 << 20)
+            .with_routes(routes)
+            .expect("supported routes");
         let (gate, (arrival_tx, arrivals)) = (Arc::new(Semaphore::new(0)), watch::channel(0));
         let upstream_gate = Arc::clone(&gate);
         let service =

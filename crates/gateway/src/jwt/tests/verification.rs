@@ -1,7 +1,7 @@
 //! Token verification and scope extraction.
 
 use http::Request;
-use oncekey_tower::{InvalidScope, RequestRules};
+use oncekey_tower::InvalidScope;
 
 use super::super::verify::JwtError;
 use super::*;
@@ -241,6 +241,5 @@ fn missing_token_yields_none_and_errors_omit_token() {
 #[test]
 fn source_name_includes_claim() {
     let (verifier, _) = new_verifier(&[Issuer::new(Algorithm::ES256, None).public()]);
-    let rules = RequestRules { scope: vec![verifier.extractor("jwt:sub", "sub")], ..RequestRules::default() };
-    assert_eq!(rules.scope[0].source(), "jwt:sub");
+    assert!(verifier.extractor("jwt:sub", "sub").sources().eq(["jwt:sub"]));
 }
