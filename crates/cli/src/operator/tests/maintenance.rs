@@ -82,5 +82,5 @@ async fn stats_match_admin_api_format() {
         "{}",
         session.stdout()
     );
-    assert!(session.stdout().contains("\nclass       best_effort\n"), "{}", session.stdout());
+    assert!(session.stdout().contains("\nguarantee   best_effort\n"), "{}", session.stdout());
 }
