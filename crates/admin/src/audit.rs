@@ -7,53 +7,71 @@ use axum::extract::State;
 use axum::response::Response;
 use oncekey_store::{AuditChange, AuditEntry, AuditFilter, Cursor};
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::options::AdminState;
 use crate::query;
 use crate::records::{QueryParams, query_pairs};
 use crate::response::{ApiError, json};
+use crate::schema::{AuditAction, AuditSource, RecordState};
 
 const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
 
 /// An audit log entry. Fields that do not apply are null, such as the record fields of a sweep.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct AuditView {
     /// The time of the action, from the store's clock.
+    #[schema(format = DateTime)]
     pub at: String,
     /// `resolve`, `purge` or `sweep`.
+    #[schema(value_type = AuditAction)]
     pub action: &'static str,
     /// The record's operation id.
+    #[schema(required, format = "uuid")]
     pub id: Option<String>,
     /// The record's namespace.
+    #[schema(required)]
     pub namespace: Option<String>,
     /// The record's scope value.
+    #[schema(required)]
     pub scope: Option<String>,
     /// The source of the scope.
+    #[schema(required)]
     pub scope_source: Option<String>,
     /// The record's key.
+    #[schema(required)]
     pub key: Option<String>,
     /// The record's route.
+    #[schema(required)]
     pub route: Option<String>,
     /// The effective state before the action.
+    #[schema(required, value_type = Option<RecordState>)]
     pub before: Option<&'static str>,
     /// The state after the action. Null for a purge.
+    #[schema(required, value_type = Option<RecordState>)]
     pub after: Option<&'static str>,
     /// The status of the response that the operator supplied for replay.
+    #[schema(required)]
     pub response_status: Option<u16>,
     /// Expired records that a sweep deleted.
+    #[schema(required)]
     pub deleted: Option<u64>,
     /// Expired claims that a sweep marked `unknown`.
     #[serde(rename = "lapsed")]
+    #[schema(required)]
     pub marked_unknown: Option<u64>,
     /// The API role, or the user who ran the command.
     #[serde(rename = "who")]
     pub operator: String,
     /// `api` or `cli`.
+    #[schema(value_type = AuditSource)]
     pub via: String,
     /// The peer address of an API call.
     #[serde(rename = "from")]
+    #[schema(required)]
     pub address: Option<String>,
     /// The reason given by the operator.
+    #[schema(required)]
     pub reason: Option<String>,
     /// An ID shared by all entries from the same call or command.
     #[serde(rename = "call")]
@@ -113,16 +131,29 @@ impl AuditView {
 }
 
 /// A page of the audit log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct AuditListView {
     /// The entries, newest first.
     #[serde(rename = "audit")]
     pub entries: Vec<AuditView>,
     /// The cursor for the next page. Null on the last page.
+    #[schema(required)]
     pub next: Option<String>,
 }
 
-/// `GET /api/audit`.
+/// Lists operator actions, newest first.
+#[utoipa::path(
+    get, path = "/api/audit", operation_id = "listAudit",
+    params(
+        ("id" = Option<String>, Query, description = "The operation ID."),
+        ("namespace" = Option<String>, Query),
+        ("scope" = Option<String>, Query),
+        ("key" = Option<String>, Query),
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The page size (default 100)."),
+        ("cursor" = Option<String>, Query, description = "The `next` value of the previous page."),
+    ),
+    responses((status = 200, description = "A page of the audit log.", body = AuditListView)),
+)]
 pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
     let (filter, cursor, limit) = parse(query_pairs(query)?)?;
     let page = admin.call_store(admin.store().audit_log(&filter, cursor, limit)).await?;

@@ -16,6 +16,7 @@ use oncekey_store::{ActionResult, Filter, Operator};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
+use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::changes::{RecordAction, batches, find_matches};
@@ -35,27 +36,36 @@ const TIME_LIMIT: Duration = Duration::from_secs(40);
 /// Maximum number of IDs in a response. The counts include all records.
 const MAX_REPORTED_IDS: usize = 100;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct ResolveJson {
+struct BulkResolveJson {
+    /// Needs a member other than `namespace`, unless `all` is set.
     filter: Option<FilterJson>,
+    /// Selects all records.
     #[serde(default)]
     all: bool,
     #[serde(rename = "as")]
     state: TargetState,
+    /// Required for `completed`, and not allowed for `failed`.
     response: Option<ResponseJson>,
+    #[schema(max_length = 1000)]
     reason: Option<String>,
+    /// Counts the matches without changing them.
     #[serde(default)]
     dry_run: bool,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct PurgeJson {
+struct BulkPurgeJson {
+    /// Needs a member other than `namespace`, unless `all` is set.
     filter: Option<FilterJson>,
+    /// Selects all records.
     #[serde(default)]
     all: bool,
+    #[schema(max_length = 1000)]
     reason: Option<String>,
+    /// Counts the matches without changing them.
     #[serde(default)]
     dry_run: bool,
 }
@@ -67,13 +77,17 @@ struct BulkRequest {
     operator: Operator,
 }
 
-/// `POST /api/records/resolve`.
+/// Resolves the unknown records that match a filter.
+#[utoipa::path(
+    post, path = "/api/records/resolve", operation_id = "resolveRecords", request_body = BulkResolveJson,
+    responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
+)]
 pub(crate) async fn resolve(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Response, ApiError> {
-    let request: ResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
+    let request: BulkResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
     let invalid = |error: crate::resolution::ResolveRequestError| ApiError::bad_request(error.to_string());
     let action = RecordAction::Resolve(ResolveRequest::new(request.state, request.response).map_err(invalid)?);
     let operator = operator(&caller, validate_reason(request.reason).map_err(invalid)?)?;
@@ -81,13 +95,17 @@ pub(crate) async fn resolve(
     run(&admin, BulkRequest { filter, action, dry_run: request.dry_run, operator }).await
 }
 
-/// `POST /api/records/purge`.
+/// Deletes the records that match a filter, except those that are processing.
+#[utoipa::path(
+    post, path = "/api/records/purge", operation_id = "purgeRecords", request_body = BulkPurgeJson,
+    responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
+)]
 pub(crate) async fn purge(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Response, ApiError> {
-    let request: PurgeJson = parse(body, "{\"filter\":{…}")?;
+    let request: BulkPurgeJson = parse(body, "{\"filter\":{…}")?;
     let reason = validate_reason(request.reason).map_err(|error| ApiError::bad_request(error.to_string()))?;
     let operator = operator(&caller, reason)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;

@@ -9,13 +9,26 @@ use oncekey_core::RecordId;
 
 use crate::options::{AdminState, Readiness};
 
-/// `GET /healthz`.
+/// Checks that the process is running.
+#[utoipa::path(
+    get, path = "/healthz", security(()),
+    responses((status = 200, description = "The process is running.", body = String)),
+)]
 pub(crate) async fn live() -> &'static str {
     "ok\n"
 }
 
-/// `GET /readyz`. Checks the store only with `?store`, so that a brief store outage does not take
-/// every node out of service.
+/// Checks that this node accepts traffic.
+///
+/// The store is not checked by default, so that a brief outage does not take every node out of service.
+#[utoipa::path(
+    get, path = "/readyz", security(()),
+    params(("store" = Option<String>, Query, description = "If present, also checks the store.")),
+    responses(
+        (status = 200, description = "The node is ready.", body = String),
+        (status = 503, description = "The node is starting, draining or cannot reach the store.", body = String),
+    ),
+)]
 pub(crate) async fn ready(State(admin): State<Arc<AdminState>>, query: Query<Vec<(String, String)>>) -> Response {
     let readiness = *admin.options.readiness.borrow();
     match readiness {

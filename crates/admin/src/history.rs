@@ -4,18 +4,22 @@
 use oncekey_core::{Record, State, Timestamp};
 use oncekey_store::{AuditChange, AuditEntry};
 use serde::Serialize;
+use utoipa::ToSchema;
 
+use crate::schema::EventKind;
 use crate::view::RecordView;
 
 /// The number of most recent audit entries to include in a history.
 pub const MAX_AUDIT_ENTRIES: u32 = 50;
 
 /// An event in a record's history.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct EventView {
     /// The time from the store's clock. Null if it was not recorded.
+    #[schema(required, format = DateTime)]
     pub at: Option<String>,
-    /// `claimed`, `accepted`, `attempted`, `completed`, `failed`, `unknown`, `resolved`, `purged` or `replayed`.
+    /// The kind of event.
+    #[schema(value_type = EventKind)]
     pub event: &'static str,
     /// What happened, as a sentence.
     pub detail: String,

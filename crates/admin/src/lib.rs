@@ -35,6 +35,7 @@ mod recent_metrics;
 mod records;
 pub mod resolution;
 mod response;
+mod schema;
 mod serve;
 mod status;
 pub mod tap;

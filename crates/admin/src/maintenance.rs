@@ -10,10 +10,11 @@ use http::StatusCode;
 use oncekey_core::Timestamp;
 use oncekey_store::{Filter, StoreAdmin, StoreError, SweepStats};
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::options::AdminState;
-use crate::records::{operator, parse_reason};
+use crate::records::{ReasonJson, operator, parse_reason};
 use crate::response::{ApiError, json};
 use crate::view::StatsView;
 
@@ -21,7 +22,7 @@ use crate::view::StatsView;
 const SWEEP_BATCH: u32 = 1000;
 
 /// The totals of a sweep.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
 pub struct SweepView {
     /// Expired records deleted.
     pub deleted: u64,
@@ -54,7 +55,13 @@ pub async fn store_now(store: &dyn StoreAdmin) -> Result<Option<Timestamp>, Stor
     Ok(page.records.first().map(|listed| listed.now))
 }
 
-/// `POST /api/sweep`. Sweeps to completion and writes an audit entry, even if the sweep fails partway.
+/// Deletes all expired records and marks expired claims unknown.
+///
+/// An audit entry is written even if the sweep fails partway.
+#[utoipa::path(
+    post, path = "/api/sweep", request_body = Option<ReasonJson>,
+    responses((status = 200, description = "The totals of the sweep.", body = SweepView)),
+)]
 pub(crate) async fn sweep(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
@@ -81,7 +88,11 @@ async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), Api
     Ok(())
 }
 
-/// `GET /api/stats`.
+/// Returns record counts, the store's size and the guarantee levels.
+#[utoipa::path(
+    get, path = "/api/stats",
+    responses((status = 200, description = "The statistics.", body = StatsView)),
+)]
 pub(crate) async fn stats(State(admin): State<Arc<AdminState>>) -> Result<Response, ApiError> {
     let stats = admin.call_store(admin.store().stats()).await?;
     let view = {

@@ -129,7 +129,14 @@ pub fn publish_declared(setting: &'static str, in_use: bool) {
     gauge!("oncekey_promise_declared", "setting" => setting).set(if in_use { 1.0 } else { 0.0 });
 }
 
-/// `GET /metrics`, in Prometheus' text format.
+/// Returns metrics in the Prometheus text format.
+#[utoipa::path(
+    get, path = "/metrics", operation_id = "metrics", security(()),
+    responses(
+        (status = 200, description = "The current values.", body = String),
+        (status = 403, description = "The `Host` or `Origin` header is not allowed."),
+    ),
+)]
 pub(crate) async fn render(State(admin): State<Arc<AdminState>>) -> ([(http::HeaderName, &'static str); 1], String) {
     ([(CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], admin.options.metrics.render())
 }

@@ -14,6 +14,7 @@ use oncekey_store::{StoreAdmin, StoreError};
 use serde::Serialize;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
+use utoipa::ToSchema;
 
 use crate::access::Access;
 use crate::recent_metrics::RecentMetrics;
@@ -50,7 +51,7 @@ pub struct AdminOptions {
 }
 
 /// Whether a node accepts traffic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Readiness {
     /// The node has not finished starting.

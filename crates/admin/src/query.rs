@@ -5,8 +5,10 @@ use oncekey_core::State;
 use oncekey_store::{Cursor, Filter};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
+use utoipa::{IntoParams, ToSchema};
 
 use crate::response::ApiError;
+use crate::schema::RecordState;
 
 /// The default page size.
 pub(crate) const DEFAULT_LIMIT: u32 = 100;
@@ -35,14 +37,19 @@ impl ListQuery {
 }
 
 /// Selects the records that match all given members.
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, IntoParams, ToSchema)]
+#[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FilterJson {
     namespace: Option<String>,
     scope: Option<String>,
     key: Option<String>,
+    #[schema(value_type = Option<RecordState>)]
+    #[param(value_type = Option<RecordState>)]
     state: Option<String>,
+    /// The route's configured path.
     route: Option<String>,
+    /// The minimum age of the current claim, such as `90s` or `48h`.
     older_than: Option<String>,
 }
 

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
+use utoipa::ToSchema;
 
 use crate::options::Readiness;
 use crate::view::Guarantees;
@@ -36,7 +37,7 @@ const SUMS: [(&str, &str); 11] = [
 ];
 
 /// Metric values at one point in time. Metrics that have no value yet are omitted.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 pub(crate) struct Sample {
     /// Unix time in seconds, from this node's clock.
     pub(crate) at: u64,
@@ -44,15 +45,16 @@ pub(crate) struct Sample {
     pub(crate) requests: BTreeMap<String, f64>,
     /// Problems since the start, by code.
     pub(crate) problems: BTreeMap<String, f64>,
-    /// See [`SUMS`].
+    /// Other metrics, summed across routes.
     #[serde(flatten)]
     pub(crate) sums: BTreeMap<&'static str, f64>,
     /// Whether the last heartbeat succeeded.
+    #[schema(required)]
     pub(crate) store_up: Option<bool>,
 }
 
 /// A state and the time it was entered.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub(crate) struct TimedState<T> {
     pub(crate) state: T,
     /// Unix time in seconds, from this node's clock. Accurate to one sample interval.
@@ -68,7 +70,7 @@ impl<T: PartialEq> TimedState<T> {
 }
 
 /// The observed health of the upstream or the store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum DependencyStatus {
     /// No call has been observed yet.

@@ -12,23 +12,35 @@ use http::request::Parts;
 use oncekey_core::RecordId;
 use oncekey_store::{ActionResult, AuditFilter, Operator};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::changes::{self, RecordAction};
 use crate::history;
 use crate::options::AdminState;
-use crate::query::{CURSOR_KIND, ListQuery, encode_cursor};
-use crate::resolution::{MAX_BYTES, ResolveRequest, validate_reason};
+use crate::query::{CURSOR_KIND, FilterJson, ListQuery, encode_cursor};
+use crate::resolution::{MAX_BYTES, ResolveJson, ResolveRequest, validate_reason};
 use crate::response::{ApiError, json};
+use crate::schema::RecordState;
 use crate::view::{ListView, RecordDetail, RecordView, ResponseView};
 
 pub(crate) type QueryParams = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
-/// `GET /api/records`. Skips expired records and reads further until the page is full.
+/// Lists unexpired records, newest claim first.
+#[utoipa::path(
+    get, path = "/api/records", operation_id = "listRecords",
+    params(
+        FilterJson,
+        ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The page size (default 100)."),
+        ("cursor" = Option<String>, Query, description = "The `next` value of the previous page."),
+    ),
+    responses((status = 200, description = "A page of records.", body = ListView)),
+)]
 pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
     let mut params = ListQuery::parse(query_pairs(query)?)?;
     let trust_clock = admin.trusts_clock();
     let mut records = Vec::new();
+    // The store also returns expired records, so keep reading until the page is full.
     let next = loop {
         let cursor = params.cursor.take();
         let page = admin.call_store(admin.store().list(&params.filter, cursor, params.limit)).await?;
@@ -44,7 +56,18 @@ pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParam
     Ok(json(&ListView { records, next: next.as_ref().map(|cursor| encode_cursor(CURSOR_KIND, cursor)) }))
 }
 
-/// `GET /api/records/{id}`. Includes the history and, with `?body=true`, the recorded response.
+/// Returns a record and its history.
+#[utoipa::path(
+    get, path = "/api/records/{id}", operation_id = "showRecord",
+    params(
+        ("id" = String, Path, format = "uuid", description = "The operation ID."),
+        ("body" = Option<bool>, Query, description = "Includes the recorded response."),
+    ),
+    responses(
+        (status = 200, description = "The record.", body = RecordDetail),
+        (status = 404, description = "The record does not exist or has expired."),
+    ),
+)]
 pub(crate) async fn show(
     State(admin): State<Arc<AdminState>>,
     Id(id): Id,
@@ -60,17 +83,28 @@ pub(crate) async fn show(
     Ok(json(&RecordDetail { record, history, response }))
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 struct ActionView {
+    #[schema(format = "uuid")]
     id: String,
     /// Null if the record was purged.
+    #[schema(required, value_type = Option<RecordState>)]
     state: Option<&'static str>,
     /// Describes how the next retry will be handled.
     #[serde(rename = "retry")]
     retry_message: String,
 }
 
-/// `POST /api/records/{id}/resolve`.
+/// Resolves an unknown outcome as completed or failed.
+#[utoipa::path(
+    post, path = "/api/records/{id}/resolve", operation_id = "resolveRecord", request_body = ResolveJson,
+    params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
+    responses(
+        (status = 200, description = "The record was resolved.", body = ActionView),
+        (status = 404, description = "The record does not exist or has expired."),
+        (status = 409, description = "The record is not unknown, or this node lacks its encryption keys."),
+    ),
+)]
 pub(crate) async fn resolve(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
@@ -82,7 +116,16 @@ pub(crate) async fn resolve(
     apply(&admin, &RecordAction::Resolve(request), id, operator(&caller, reason)?).await
 }
 
-/// `DELETE /api/records/{id}`, with an optional reason in its body.
+/// Deletes a record, so that the next request with its key executes as a new operation.
+#[utoipa::path(
+    delete, path = "/api/records/{id}", operation_id = "purgeRecord", request_body = Option<ReasonJson>,
+    params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
+    responses(
+        (status = 200, description = "The record was deleted.", body = ActionView),
+        (status = 404, description = "The record does not exist or has expired."),
+        (status = 409, description = "The operation is executing."),
+    ),
+)]
 pub(crate) async fn purge(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
@@ -130,9 +173,10 @@ pub(crate) fn operator(caller: &Caller, reason: Option<String>) -> Result<Operat
     changes::operator(caller.role.name(), "api", address, reason).map_err(ApiError::rng_failed)
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct ReasonJson {
+pub(crate) struct ReasonJson {
+    #[schema(max_length = 1000)]
     reason: Option<String>,
 }
 

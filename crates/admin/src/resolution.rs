@@ -1,5 +1,6 @@
 //! Parses requests to resolve unknown outcomes. Parsing is strict because the result is replayed to clients.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -14,6 +15,8 @@ use oncekey_core::{RecordedResponse, State, Token};
 use oncekey_store::Resolution;
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
+use utoipa::openapi::{ArrayBuilder, OneOfBuilder, RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 /// Maximum size of a resolve request, in bytes of JSON.
 pub const MAX_BYTES: usize = 16 * 1024 * 1024;
@@ -120,16 +123,18 @@ pub(crate) fn body_limit() -> DefaultBodyLimit {
     DefaultBodyLimit::max(MAX_BYTES)
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct ResolveJson {
+pub(crate) struct ResolveJson {
     #[serde(rename = "as")]
     state: TargetState,
+    /// Required for `completed`, and not allowed for `failed`.
     response: Option<ResponseJson>,
+    #[schema(max_length = 1000)]
     reason: Option<String>,
 }
 
-#[derive(Clone, Copy, Deserialize)]
+#[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum TargetState {
     Completed,
@@ -137,13 +142,15 @@ pub(crate) enum TargetState {
 }
 
 /// A response supplied by an operator.
-#[derive(Deserialize)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ResponseJson {
+    #[schema(minimum = 200, maximum = 599)]
     status: u16,
     #[serde(default)]
     headers: HeaderLines,
     body: Option<String>,
+    /// An alternative to `body` for binary content.
     body_base64: Option<String>,
     #[serde(default)]
     trailers: HeaderLines,
@@ -186,6 +193,15 @@ impl HeaderLines {
             headers.append(parsed_name, value);
         }
         Ok(headers)
+    }
+}
+
+impl ToSchema for HeaderLines {}
+
+impl PartialSchema for HeaderLines {
+    fn schema() -> RefOr<Schema> {
+        let pair = ArrayBuilder::new().items(String::schema()).min_items(Some(2)).max_items(Some(2));
+        OneOfBuilder::new().item(BTreeMap::<String, String>::schema()).item(ArrayBuilder::new().items(pair)).into()
     }
 }
 

@@ -8,6 +8,9 @@ use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTE
 use http::{HeaderValue, StatusCode};
 use serde::Serialize;
 
+pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
+use utoipa::ToSchema;
+
 /// An error response whose detail tells the operator what to do.
 #[derive(Debug)]
 pub(crate) struct ApiError {
@@ -37,8 +40,9 @@ impl ApiError {
     }
 }
 
-#[derive(Serialize)]
-struct ErrorBody<'a> {
+/// An error in RFC 9457 format.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ErrorBody<'a> {
     title: &'a str,
     status: u16,
     detail: &'a str,
@@ -49,7 +53,7 @@ impl IntoResponse for ApiError {
         let title = self.status.canonical_reason().unwrap_or("Error");
         let body = ErrorBody { title, status: self.status.as_u16(), detail: &self.detail };
         let mut response = (self.status, json(&body)).into_response();
-        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PROBLEM_JSON));
         response
     }
 }

@@ -6,20 +6,23 @@ use std::sync::Arc;
 use axum::extract::{Extension, State};
 use axum::response::Response;
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::options::{AdminState, Readiness};
 use crate::recent_metrics::{DependencyStatus, Sample, TimedState};
 use crate::response::json;
+use crate::schema::CallerRole;
 use crate::view::ScopeMismatches;
 
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 struct StatusView {
     node: TimedState<Readiness>,
     upstream: TimedState<DependencyStatus>,
     store: TimedState<DependencyStatus>,
     /// The lowest effective guarantee level.
     #[serde(rename = "class")]
+    #[schema(required, value_type = Option<TimedState<String>>)]
     guarantee: Option<TimedState<&'static str>>,
     /// The routes in shadow mode.
     shadow: Vec<String>,
@@ -27,12 +30,18 @@ struct StatusView {
     started: u64,
     version: String,
     /// The caller's role.
+    #[schema(value_type = CallerRole)]
     role: &'static str,
     /// Metric samples at five-second intervals, oldest first.
+    #[schema(value_type = Vec<Sample>)]
     samples: VecDeque<Sample>,
 }
 
-/// Reports on this node from memory, so it works while the store is unavailable.
+/// Returns this node's health and recent metrics, even while the store is unavailable.
+#[utoipa::path(
+    get, path = "/api/status",
+    responses((status = 200, description = "The status.", body = StatusView)),
+)]
 pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(caller): Extension<Caller>) -> Response {
     let options = &admin.options;
     options.recent.record_status(*options.readiness.borrow(), options.guarantees.borrow().lowest());
@@ -52,12 +61,16 @@ pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(calle
 
 const MAX_SCOPES: usize = 20;
 
-#[derive(Serialize)]
+#[derive(Serialize, ToSchema)]
 struct MismatchesView {
     scopes: Vec<ScopeMismatches>,
 }
 
-/// `GET /api/mismatches`: the scopes with the most `key-reused` responses on this node since startup.
+/// Lists the scopes with the most `key-reused` responses since this node started.
+#[utoipa::path(
+    get, path = "/api/mismatches",
+    responses((status = 200, description = "The scopes, highest count first.", body = MismatchesView)),
+)]
 pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Response {
     json(&MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
 }

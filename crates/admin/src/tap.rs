@@ -15,6 +15,9 @@ use http::header::CONTENT_TYPE;
 use oncekey_core::RecordId;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use utoipa::openapi::schema::AnyOfBuilder;
+use utoipa::openapi::{Object, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 use crate::options::AdminState;
 use crate::query::validate_params;
@@ -25,9 +28,10 @@ use crate::view::IdentityView;
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Describes how one request was handled.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct TapEvent {
     /// The time of the event from the node's clock, in RFC 3339 format and UTC.
+    #[schema(format = DateTime)]
     pub time: String,
     /// The node's ID in hex, which matches the `owner` of its records.
     pub node: String,
@@ -36,6 +40,7 @@ pub struct TapEvent {
     pub request: RequestSummary,
     /// The record's identity. Absent if there is none or the request was rejected before it was known.
     #[serde(flatten)]
+    #[schema(schema_with = optional_identity_schema)]
     pub identity: Option<IdentityView>,
     /// The execution started by this request.
     #[serde(flatten)]
@@ -45,8 +50,13 @@ pub struct TapEvent {
     pub durations: Durations,
 }
 
+/// A flattened `None` adds no members, but the derived schema would describe it as null.
+fn optional_identity_schema() -> Schema {
+    Schema::AnyOf(AnyOfBuilder::new().item(IdentityView::schema()).item(Object::new()).build())
+}
+
 /// A request and its outcome.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RequestSummary {
     /// The route's configured path, or `-` if no route protects the request.
     pub route: String,
@@ -57,23 +67,27 @@ pub struct RequestSummary {
     /// The request path, without the query.
     pub path: String,
     /// The response status. Null if the request was passed through or the client disconnected first.
+    #[schema(required)]
     pub status: Option<u16>,
     /// The problem code, if any.
+    #[schema(required)]
     pub problem: Option<String>,
 }
 
 /// The execution started by a request, if any.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AttemptSummary {
     /// The attempt number, starting at 1. Null if this request executed nothing.
+    #[schema(required)]
     pub attempt: Option<u32>,
     /// The record's state after the previous attempt, if any.
     #[serde(rename = "follows")]
+    #[schema(required)]
     pub previous_state: Option<String>,
 }
 
 /// How long a request took, in milliseconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Durations {
     /// Total time from receiving the request headers to responding.
     #[serde(rename = "took_ms")]
@@ -93,7 +107,7 @@ impl Durations {
 }
 
 /// One line of a tap stream.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum TapLine {
     /// Events were dropped because the subscriber was too slow. A count of 0 is a keepalive.
@@ -149,7 +163,23 @@ impl Default for TapSource {
     }
 }
 
-/// `GET /api/tap`.
+/// Streams this node's request events until the client disconnects or the node shuts down.
+#[utoipa::path(
+    get, path = "/api/tap",
+    params(
+        ("route" = Option<String>, Query, description = "The configured path, or `-` for unmatched requests."),
+        ("outcome" = Option<String>, Query, description = "Comma-separated outcome labels."),
+        ("method" = Option<String>, Query),
+        ("scope" = Option<String>, Query),
+        ("key" = Option<String>, Query),
+        ("id" = Option<String>, Query, description = "The operation ID."),
+    ),
+    responses(
+        (status = 200, description = "One JSON object per line.", body = TapLine, content_type = "application/x-ndjson"),
+        (status = 429, description = "Too many taps are open."),
+        (status = 503, description = "The node is shutting down."),
+    ),
+)]
 pub(crate) async fn tap(
     State(admin): State<Arc<AdminState>>,
     Query(pairs): Query<Vec<(String, String)>>,

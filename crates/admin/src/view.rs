@@ -13,16 +13,19 @@ use oncekey_core::{
 };
 use oncekey_store::{ListedRecord, RecordSnapshot, Stats};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 pub use crate::history::EventView;
+use crate::schema::RecordState;
 
 /// A record with its effective state at the time it was read.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct RecordView {
     /// The record's identity.
     #[serde(flatten)]
     pub identity: IdentityView,
     /// The effective state. A `processing` record with an expired claim is `unknown`.
+    #[schema(value_type = RecordState)]
     pub state: &'static str,
     /// The request that created the record.
     #[serde(flatten)]
@@ -31,6 +34,7 @@ pub struct RecordView {
     #[serde(flatten)]
     pub times: TimesView,
     /// The status of the recorded response, if any.
+    #[schema(required)]
     pub response_status: Option<u16>,
     /// Executions granted so far.
     pub attempts: u32,
@@ -41,9 +45,10 @@ pub struct RecordView {
 }
 
 /// The components of a record's identity.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IdentityView {
-    /// The operation id.
+    /// The operation ID.
+    #[schema(format = "uuid")]
     pub id: String,
     /// The namespace.
     pub namespace: String,
@@ -63,7 +68,7 @@ impl std::fmt::Debug for IdentityView {
 }
 
 /// The request that created a record.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct OriginView {
     /// The route's configured path.
     pub route: String,
@@ -76,15 +81,19 @@ pub struct OriginView {
 }
 
 /// Timestamps from the store's clock, in RFC 3339 format and UTC with microsecond precision.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct TimesView {
     /// When the record was first claimed.
+    #[schema(format = DateTime)]
     pub created_at: String,
     /// When the current claim was granted. Null while the operation is queued.
+    #[schema(required, format = DateTime)]
     pub started_at: Option<String>,
     /// When the record became `completed` or `failed`. Null in other states.
+    #[schema(required, format = DateTime)]
     pub completed_at: Option<String>,
     /// When the record expires. Null while `processing`.
+    #[schema(required, format = DateTime)]
     pub expires_at: Option<String>,
 }
 
@@ -159,7 +168,7 @@ fn times(record: &Record, state: State) -> TimesView {
 }
 
 /// A record with its history and, if requested, its response.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct RecordDetail {
     /// The record.
     #[serde(flatten)]
@@ -168,17 +177,19 @@ pub struct RecordDetail {
     pub history: Vec<EventView>,
     /// The recorded response. Null if there is none, and omitted if it was not requested.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<ResponseView>)]
     pub response: Option<Option<ResponseView>>,
 }
 
 /// The result of a bulk resolve or purge.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct BulkResultView {
     /// The number of eligible records that matched the filter.
     pub matched: usize,
     /// The number of records changed. Records that were modified concurrently are skipped.
     pub changed: usize,
     /// The IDs of the first 100 changed records, or matched records in a dry run.
+    #[schema(max_items = 100)]
     pub ids: Vec<String>,
     /// Whether the call must be repeated to process more records.
     #[serde(rename = "more")]
@@ -188,10 +199,10 @@ pub struct BulkResultView {
     pub retry_message: String,
 }
 
-/// A recorded response, in the format that [`crate::resolution`] accepts.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+/// A recorded response, in the format that a resolve request accepts.
+#[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ResponseView {
-    /// The status.
+    /// The HTTP status.
     pub status: u16,
     /// The headers. Values with the same name keep their order.
     pub headers: Vec<(String, String)>,
@@ -211,7 +222,7 @@ impl std::fmt::Debug for ResponseView {
 }
 
 /// A recorded body. The JSON member name indicates the encoding.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BodyView {
     /// UTF-8.
@@ -247,16 +258,17 @@ fn header_lines(headers: &HeaderMap) -> Vec<(String, String)> {
 }
 
 /// A page of records.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ListView {
     /// The records, newest claim first.
     pub records: Vec<RecordView>,
     /// The cursor for the next page. Null on the last page.
+    #[schema(required)]
     pub next: Option<String>,
 }
 
 /// How often a scope reused a key for a different request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ScopeMismatches {
     /// The scope's value.
     pub scope: String,
@@ -316,7 +328,7 @@ impl Guarantees {
 }
 
 /// Store statistics and guarantee levels.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct StatsView {
     /// Records by stored state.
     pub records: BTreeMap<&'static str, u64>,

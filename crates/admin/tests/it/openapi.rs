@@ -56,7 +56,9 @@ async fn responses_match_schemas() {
     let record_path = format!("/api/records/{completed}");
     let with_body = format!("{record_path}?body=true");
     let resolve = format!("/api/records/{unknown}/resolve");
-    let calls: [(Method, &str, &str, &str, u16); 19] = [
+    let with_response =
+        r#"{"all":true,"as":"completed","response":{"status":201,"headers":{"a":"1"},"trailers":[["b","2"]]}}"#;
+    let calls: [(Method, &str, &str, &str, u16); 22] = [
         (Method::GET, "/api/records", "/api/records", "", 200),
         (Method::GET, "/api/records", "/api/records?limit=0", "", 400),
         (Method::GET, "/api/records/{id}", &record_path, "", 200),
@@ -74,6 +76,9 @@ async fn responses_match_schemas() {
         (Method::POST, "/api/sweep", "/api/sweep", "", 200),
         (Method::GET, "/api/audit", "/api/audit", "", 200),
         (Method::GET, "/api/audit", "/api/audit?limit=1", "", 200),
+        (Method::GET, "/api/status", "/api/status", "", 200),
+        (Method::GET, "/api/mismatches", "/api/mismatches", "", 200),
+        (Method::POST, "/api/records/resolve", "/api/records/resolve", with_response, 200),
         (Method::GET, "/api/stats", "/api/stats", "", 200),
         (Method::GET, "/api/openapi.json", "/api/openapi.json", "", 200),
     ];
@@ -97,6 +102,25 @@ async fn responses_match_schemas() {
     }
 }
 
+#[tokio::test]
+async fn tap_lines_match_schema() {
+    let fixture = fixture().await;
+    let document = document(&fixture).await;
+    let schema = &document["paths"]["/api/tap"]["get"]["responses"]["200"]["content"]["application/x-ndjson"]["schema"];
+    let response = fixture.get("/api/tap").await;
+    let mut lines: Vec<Value> = response.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    for line in &lines {
+        assert_valid(&document, schema, line, "a line without an identity");
+    }
+    let event = &mut lines[0];
+    for name in ["id", "namespace", "scope", "scope_source", "key"] {
+        event[name] = json!("a");
+    }
+    assert_valid(&document, schema, event, "an event with an identity");
+    event["extra"] = json!(1);
+    assert!(validate(&document, schema, event).is_err(), "flattened schemas also reject undescribed members");
+}
+
 /// Validates a value against the subset of JSON Schema that the document uses.
 fn assert_valid(document: &Value, schema: &Value, value: &Value, context: &str) {
     if let Err(error) = validate(document, schema, value) {
@@ -104,15 +128,35 @@ fn assert_valid(document: &Value, schema: &Value, value: &Value, context: &str) 
     }
 }
 
+/// Unlike JSON Schema, also rejects members that the schema does not describe.
 fn validate(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
-    if let Some(reference) = schema["$ref"].as_str() {
-        let name = reference.strip_prefix("#/components/schemas/").expect("local schema reference");
-        let target = document["components"]["schemas"].get(name).ok_or(format!("{name} is not described"))?;
-        return validate(document, target, value);
+    let described = described_members(document, schema, value)?;
+    let is_free_form = *schema == json!({"type": "object"});
+    match value.as_object().into_iter().flatten().find(|(name, _)| !described.contains(name)) {
+        Some((name, _)) if !is_free_form => Err(format!("{name} is not described")),
+        _ => Ok(()),
     }
-    if let Some(variants) = schema["oneOf"].as_array() {
-        let matching = variants.iter().filter(|schema| validate(document, schema, value).is_ok()).count();
-        return if matching == 1 { Ok(()) } else { Err(format!("{matching} oneOf variants match {value}")) };
+}
+
+/// Validates a value and returns the names of the members that `schema` describes.
+fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<Vec<String>, String> {
+    if let Some(reference) = schema["$ref"].as_str() {
+        let target = document.pointer(reference.trim_start_matches('#')).expect(reference);
+        return described_members(document, target, value);
+    }
+    for keyword in ["allOf", "anyOf", "oneOf"] {
+        let Some(parts) = schema[keyword].as_array() else { continue };
+        let results: Vec<_> = parts.iter().map(|part| described_members(document, part, value)).collect();
+        let matching = results.iter().flatten().count();
+        let is_valid = match keyword {
+            "allOf" => matching == parts.len(),
+            "anyOf" => matching > 0,
+            _ => matching == 1,
+        };
+        if !is_valid {
+            return Err(format!("{keyword} is not satisfied: {results:?}"));
+        }
+        return Ok(results.into_iter().flatten().flatten().collect());
     }
     let kind = match value {
         Value::Null => "null",
@@ -130,32 +174,29 @@ fn validate(document: &Value, schema: &Value, value: &Value) -> Result<(), Strin
     if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
         return Err(format!("{value} is not one of {}", schema["enum"]));
     }
-    for item in value.as_array().into_iter().flatten() {
-        validate(document, &schema["items"], item)?;
+    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+        validate(document, schema["prefixItems"].get(index).unwrap_or(&schema["items"]), item)?;
     }
-    let Some(members) = value.as_object() else { return Ok(()) };
+    let Some(members) = value.as_object() else { return Ok(Vec::new()) };
     for required in schema["required"].as_array().into_iter().flatten() {
         if !members.contains_key(required.as_str().unwrap()) {
             return Err(format!("{required} is missing"));
         }
     }
+    let mut described = Vec::new();
     for (name, member) in members {
-        match (schema["properties"].get(name), &schema["additionalProperties"]) {
-            (Some(described), _) => {
-                validate(document, described, member).map_err(|error| format!("{name}: {error}"))?
-            }
-            (None, Value::Bool(false)) => return Err(format!("{name} is not described")),
-            (None, Value::Null) => {}
-            (None, rest) => validate(document, rest, member)?,
+        if let Some(schema) = schema["properties"].get(name).or(schema.get("additionalProperties")) {
+            validate(document, schema, member).map_err(|error| format!("{name}: {error}"))?;
+            described.push(name.clone());
         }
     }
-    Ok(())
+    Ok(described)
 }
 
 #[tokio::test]
 async fn control_schema_violations_are_detected() {
     let document = document(&fixture().await).await;
-    let schema = json!({"$ref": "#/components/schemas/ChangedMany"});
+    let schema = json!({"$ref": "#/components/schemas/BulkResultView"});
     let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});
     assert_eq!(validate(&document, &schema, &valid), Ok(()));
     for (name, value) in [("matched", json!("1")), ("ids", json!([1])), ("more", Value::Null), ("extra", json!(1))] {

@@ -1,0 +1,28 @@
+//! OpenAPI schemas for JSON strings that have a fixed set of values.
+
+use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
+
+/// Defines a marker type for use in `#[schema(value_type = ...)]`.
+macro_rules! string_enum {
+    ($name:ident, $values:expr) => {
+        pub(crate) enum $name {}
+
+        impl ToSchema for $name {}
+
+        impl PartialSchema for $name {
+            fn schema() -> RefOr<Schema> {
+                ObjectBuilder::new().schema_type(Type::String).enum_values(Some($values)).into()
+            }
+        }
+    };
+}
+
+string_enum!(RecordState, oncekey_core::State::ALL.map(oncekey_core::State::name));
+string_enum!(AuditAction, ["resolve", "purge", "sweep"]);
+string_enum!(AuditSource, ["api", "cli"]);
+string_enum!(CallerRole, ["read_token", "token", "local"]);
+string_enum!(
+    EventKind,
+    ["claimed", "accepted", "attempted", "completed", "failed", "unknown", "resolved", "purged", "replayed"]
+);
