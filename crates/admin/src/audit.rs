@@ -26,7 +26,7 @@ pub struct AuditView {
     /// `resolve`, `purge` or `sweep`.
     #[schema(value_type = AuditAction)]
     pub action: &'static str,
-    /// The record's operation id.
+    /// The record's operation ID.
     #[schema(required, format = "uuid")]
     pub id: Option<String>,
     /// The record's namespace.
@@ -168,7 +168,9 @@ pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParam
 const CURSOR_KIND: &str = "audit";
 
 fn parse(pairs: Vec<(String, String)>) -> Result<(AuditFilter, Option<Cursor>, u32), ApiError> {
-    let (mut filter, mut cursor, mut limit) = (AuditFilter::default(), None, query::DEFAULT_LIMIT);
+    let mut filter = AuditFilter::default();
+    let mut cursor = None;
+    let mut limit = query::DEFAULT_LIMIT;
     for (name, value) in query::validate_params(pairs, &PARAMETERS)? {
         match name.as_str() {
             "id" => {

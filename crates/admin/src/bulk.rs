@@ -177,7 +177,8 @@ impl Progress {
 
     /// Adds the progress to an error, since finished batches are not rolled back.
     fn interrupted(&self, error: &ApiError) -> ApiError {
-        let (changed, matched) = (self.changed.len(), self.matched);
+        let changed = self.changed.len();
+        let matched = self.matched;
         ApiError::new(
             error.status,
             format!(

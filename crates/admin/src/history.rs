@@ -60,7 +60,7 @@ pub fn history(record: &Record, view: &RecordView, entries: &[AuditEntry]) -> Ve
 type Event = (Timestamp, (&'static str, String));
 
 fn claim_events(record: &Record) -> Vec<Event> {
-    let (node, times) = (&record.owner, &record.times);
+    let Record { owner, times, .. } = record;
     if record.is_queued() {
         let detail = match record.attempts {
             0 => "Queued for execution.".to_owned(),
@@ -69,10 +69,10 @@ fn claim_events(record: &Record) -> Vec<Event> {
         return vec![(times.started, ("accepted", detail))];
     }
     if record.attempts <= 1 {
-        return vec![(times.created, ("claimed", format!("Claimed and executed by node {node}.")))];
+        return vec![(times.created, ("claimed", format!("Claimed and executed by node {owner}.")))];
     }
     let detail = format!(
-        "Attempt {} by node {node}. Each earlier attempt failed, or had an unknown outcome that an operator \
+        "Attempt {} by node {owner}. Each earlier attempt failed, or had an unknown outcome that an operator \
          or the route's on_unknown setting allowed to be retried.",
         record.attempts
     );

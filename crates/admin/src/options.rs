@@ -20,8 +20,7 @@ use crate::access::Access;
 use crate::recent_metrics::RecentMetrics;
 use crate::response::ApiError;
 use crate::tap::TapSource;
-use crate::view::Guarantees;
-use crate::view::ScopeMismatches;
+use crate::view::{Guarantees, ScopeMismatches};
 
 /// Additional calls wait. Each call may buffer 16 MiB, and admin calls must not starve application traffic.
 const MAX_CONCURRENT_CALLS: usize = 16;

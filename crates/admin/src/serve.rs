@@ -58,8 +58,8 @@ async fn serve_connection(
 ) {
     let service = service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(peer);
-        let router = routes.borrow().clone();
-        router.oneshot(request.map(Body::new))
+        let current = routes.borrow().clone();
+        current.oneshot(request.map(Body::new))
     });
     let mut http = hyper::server::conn::http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);

@@ -156,13 +156,6 @@ pub struct TapSource {
     pub open: Box<dyn Fn(TapFilter) -> Result<TapStream, TapError> + Send + Sync>,
 }
 
-impl Default for TapSource {
-    /// Returns a source that rejects every subscription.
-    fn default() -> Self {
-        Self { outcomes: Vec::new(), open: Box::new(|_| Err(TapError::ShuttingDown)) }
-    }
-}
-
 /// Streams this node's request events until the client disconnects or the node shuts down.
 #[utoipa::path(
     get, path = "/api/tap",

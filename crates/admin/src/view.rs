@@ -247,7 +247,8 @@ impl ResponseView {
                 Err(_) => BodyView::BodyBase64(STANDARD.encode(bytes)),
             },
         };
-        let (headers, trailers) = (header_lines(&response.headers), header_lines(&response.trailers));
+        let headers = header_lines(&response.headers);
+        let trailers = header_lines(&response.trailers);
         Self { status: response.status.as_u16(), headers, body, trailers }
     }
 }

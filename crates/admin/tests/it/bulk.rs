@@ -1,18 +1,15 @@
 //! Bulk resolve and purge.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use http::Method;
-use oncekey_admin::tap::TapSource;
-use oncekey_admin::{Access, NodeHooks, router};
 use oncekey_core::{Event, RecordId, State};
 use oncekey_store::Store;
-use oncekey_store_test::{Fault, FaultyStore, Op};
+use oncekey_store_test::{Fault, Op};
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, TestResponse, fixture, options};
+use crate::fixture::{Fixture, TestResponse, faulty_router, fixture};
 
 const FAILED_MESSAGE: &str = "The next retry of the same request executes again.";
 const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
@@ -159,19 +156,6 @@ async fn stops_at_record_limit_and_resumes() {
     assert_eq!(first["ids"].as_array().unwrap().len(), 100);
     let second = bulk(&fixture, "purge", &purge).await.json();
     assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
-}
-
-/// Builds a router that wraps the fixture's store with fault injection.
-fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, axum::Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
-    let node = NodeHooks {
-        invalidate: Box::new(|_| {}),
-        trusts_clock: Box::new(|| true),
-        is_store_time_trusted: Box::new(|_| true),
-        mismatches: Box::new(|_| Vec::new()),
-        tap: TapSource::default(),
-    };
-    (Arc::clone(&store), router(options(store as Arc<_>, Access::Loopback, node).1))
 }
 
 async fn send(router: &axum::Router, path: &str, body: &Value) -> TestResponse {

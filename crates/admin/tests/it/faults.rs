@@ -2,35 +2,17 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Body;
 use http::{Method, Request};
-use oncekey_admin::tap::TapSource;
-use oncekey_admin::{Access, NodeHooks, router};
 use oncekey_core::State;
 use oncekey_store::Store;
-use oncekey_store_test::{Fault, FaultyStore, Gate, Op};
+use oncekey_store_test::{Fault, Gate, Op};
 use parking_lot::Mutex;
 
-use crate::fixture::{Fixture, fixture, options, send_request};
+use crate::fixture::{faulty_router, fixture, send_request};
 
 const OPS: [Op; 8] = [Op::Get, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
 const ID: &str = "00000000-0000-8000-8000-000000000000";
-
-/// Builds a router that wraps the fixture's store with fault injection.
-fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
-    let invalidated = Arc::clone(&fixture.invalidated);
-    let node = NodeHooks {
-        invalidate: Box::new(move |id| invalidated.lock().push(id)),
-        trusts_clock: Box::new(|| true),
-        is_store_time_trusted: Box::new(|_| true),
-        mismatches: Box::new(|_| Vec::new()),
-        tap: TapSource::default(),
-    };
-    let router = router(options(Arc::clone(&store) as Arc<_>, Access::Loopback, node).1);
-    (store, router)
-}
 
 fn request(method: &Method, path: &str) -> Request<Body> {
     let request = Request::builder().method(method).uri(path).header("host", "localhost");

@@ -20,6 +20,7 @@ use oncekey_core::{
     Token,
 };
 use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, StoreAdmin, SystemClock};
+use oncekey_store_test::FaultyStore;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tower::ServiceExt;
@@ -54,6 +55,14 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
     Fixture { clock, store, invalidated, readiness, trusts_clock, router: router(options) }
 }
 
+/// Builds a router that wraps the fixture's store with fault injection.
+pub(crate) fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, Router) {
+    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
+    let node = node(Arc::clone(&fixture.invalidated), Arc::clone(&fixture.trusts_clock));
+    let (_, options) = options(Arc::clone(&store) as Arc<_>, Access::Loopback, node);
+    (store, router(options))
+}
+
 fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -> NodeHooks {
     NodeHooks {
         invalidate: Box::new(move |id| invalidated.lock().push(id)),
@@ -70,11 +79,7 @@ fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -
     }
 }
 
-pub(crate) fn options(
-    store: Arc<dyn StoreAdmin>,
-    access: Access,
-    node: NodeHooks,
-) -> (watch::Sender<Readiness>, AdminOptions) {
+fn options(store: Arc<dyn StoreAdmin>, access: Access, node: NodeHooks) -> (watch::Sender<Readiness>, AdminOptions) {
     let (readiness, ready) = watch::channel(Readiness::Ready);
     let routes = BTreeMap::from([
         ("/orders".to_owned(), GuaranteeLevel::AtMostOnce),
