@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use oncekey_core::{GuaranteeLevel, RecordId};
+use oncekey_core::GuaranteeLevel;
 use oncekey_store::Guarantee;
 
 use crate::connection::writer::{Operation, Transaction};
@@ -22,10 +22,6 @@ pub(crate) struct Settings {
 
 impl Operation for ReadSettings {
     type Output = Settings;
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<Settings, Error> {
         let connection = transaction.connection();

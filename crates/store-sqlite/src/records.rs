@@ -61,10 +61,6 @@ pub(crate) struct Heartbeat {
 impl Operation for Heartbeat {
     type Output = Timestamp;
 
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
-
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<Timestamp, Error> {
         let now = transaction.now();
         let until = now.after(self.lease).as_micros();
@@ -85,10 +81,6 @@ pub(crate) struct ReleaseLease(pub(crate) OwnerId);
 impl Operation for ReleaseLease {
     type Output = ();
 
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
-
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         transaction.write(None, |connection| {
             connection.prepare_cached("DELETE FROM nodes WHERE owner = ?1")?.execute([self.0.as_bytes()])?;
@@ -106,10 +98,6 @@ pub(crate) struct CreateScopeIndex;
 
 impl Operation for CreateScopeIndex {
     type Output = ();
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         let index = "CREATE INDEX IF NOT EXISTS records_scope ON records (scope, scope_source, namespace)";
@@ -139,10 +127,6 @@ pub(crate) struct AddReplays(pub(crate) Vec<(RecordId, u32)>);
 
 impl Operation for AddReplays {
     type Output = ();
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         transaction.write(None, |connection| {

@@ -4,10 +4,12 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Identity, OwnerId, Timestamp};
-use oncekey_store::{Claim, Clock, ManualClock, OperationQueue, RecordSnapshot, ShadowStats, StoreAdmin, StoreHandle};
+use oncekey_core::{Identity, OwnerId, RecordId, Timestamp};
+use oncekey_store::{
+    Claim, Clock, ManualClock, OperationQueue, RecordSnapshot, ShadowStats, Store, StoreAdmin, StoreHandle,
+};
 
-use crate::{granted, samples};
+use crate::{granted, samples, written};
 
 /// The initial time of the test clock.
 pub const START: Timestamp = Timestamp::from_micros(1_796_083_200_000_000);
@@ -109,4 +111,17 @@ impl Fixture {
     pub async fn snapshot(&self, identity: &Identity) -> RecordSnapshot {
         self.get(identity).await.expect("record exists")
     }
+}
+
+/// Claims `key` in the scope `acc-1` and completes it with `body`.
+pub async fn insert_completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+    let claim = samples::claim_for(key);
+    granted(&store.claim(claim.clone()).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
+    claim.identity.id()
+}
+
+/// Runs a future from a fixture function, which the suite calls synchronously on a multi-threaded runtime.
+pub fn block_on<T>(future: impl Future<Output = T>) -> T {
+    tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(future))
 }

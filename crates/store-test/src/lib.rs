@@ -40,7 +40,7 @@ mod transaction_fixture;
 pub use clock::advance_time;
 pub use expect::{existing_record, fenced, granted, written};
 pub use faulty::{Fault, FaultyStore, Op};
-pub use fixture::{Fixture, LEASE, START};
+pub use fixture::{Fixture, LEASE, START, block_on, insert_completed};
 pub use gate::Gate;
 pub use log_capture::{Log, SubscriberGuard, set_subscriber};
 pub use scripted::{BeginFault, FinishFault, RowBuffer, ScriptedTransactions};

@@ -118,3 +118,8 @@ pub fn operator(call_id: &str) -> Operator {
 pub fn command(action: AdminAction) -> AdminCommand {
     AdminCommand { action, filter: None, operator: Some(operator("call-1")) }
 }
+
+/// A first claim on `key` in the scope `acc-1`, by a new owner without a lease.
+pub fn claim_for(key: &str) -> Claim {
+    claim(&identity("acc-1", key), owner())
+}

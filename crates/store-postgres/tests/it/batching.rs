@@ -18,7 +18,7 @@ async fn rejected_row_does_not_fail_batch() {
     let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let mut claims = JoinSet::new();
     for n in 0..100 {
-        let mut claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let mut claim = samples::claim_for(&format!("key-{n}"));
         if n % 33 == 5 {
             claim.origin.path = "/a\0b".into();
         }
@@ -39,11 +39,11 @@ async fn locked_row_does_not_block_batch() {
     let database = migrated(&POSTGRES_15).await;
     let store = open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), Duration::from_millis(200)).await;
     let db = SqlClient::connect(&database).await;
-    let locked = samples::claim(&samples::identity("acc-1", "held"), samples::owner());
+    let locked = samples::claim_for("held");
     granted(&store.claim(locked.clone()).await);
     db.client.batch_execute("BEGIN; UPDATE idempotency_keys SET replays = 1").await.expect("a row lock");
-    let claim = samples::claim(&samples::identity("acc-1", "free"), samples::owner());
-    let free = samples::claim(&samples::identity("acc-1", "other"), samples::owner());
+    let claim = samples::claim_for("free");
+    let free = samples::claim_for("other");
     granted(&store.claim(free.clone()).await);
     // All three are submitted before the writer runs, so they form one batch.
     let (outcome, other, granted_meanwhile) = tokio::join!(
@@ -64,8 +64,7 @@ async fn blocked_claim_does_not_delay_outcomes() {
     let database = migrated(&POSTGRES_15).await;
     let store = open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), TEST_TIMEOUT).await;
     let db = SqlClient::connect(&database).await;
-    let [deleted, first, second] =
-        ["gone", "first", "second"].map(|key| samples::claim(&samples::identity("acc-1", key), samples::owner()));
+    let [deleted, first, second] = ["gone", "first", "second"].map(samples::claim_for);
     for claim in [&deleted, &first, &second] {
         granted(&store.claim(claim.clone()).await);
     }
@@ -94,7 +93,7 @@ async fn contending_nodes_survive_deadlocks() {
     let mut claims = JoinSet::new();
     for n in 0..600 {
         let key = format!("key-{}", (n * 7919) % 200);
-        let claim = samples::claim(&samples::identity("acc-1", &key), samples::owner());
+        let claim = samples::claim_for(&key);
         let store = stores[n % 3].clone();
         claims.spawn(async move {
             let is_granted =
@@ -118,7 +117,7 @@ async fn concurrent_writes_share_commits() {
     for n in 0..200 {
         let store = store.clone();
         claims.spawn(async move {
-            let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+            let claim = samples::claim_for(&format!("key-{n}"));
             granted(&store.claim(claim.clone()).await);
             claim
         });
@@ -141,7 +140,7 @@ async fn concurrent_writes_share_commits() {
 async fn claims_and_outcomes_share_commits() {
     let database = migrated(&POSTGRES_15).await;
     let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    let claim = |key: String| samples::claim(&samples::identity("acc-1", &key), samples::owner());
+    let claim = |key: String| samples::claim_for(&key);
     let mut calls = JoinSet::new();
     for n in 0..50 {
         let (store, old, new) = (store.clone(), claim(format!("old-{n}")), claim(format!("new-{n}")));
@@ -166,7 +165,7 @@ async fn outcomes_are_hot_updates() {
     let database = migrated(&server).await;
     let store = open(&server.url(&database), clock()).await;
     for n in 0..100 {
-        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("an answer")).await);
     }
@@ -184,7 +183,7 @@ async fn outcomes_are_hot_updates() {
 async fn duplicate_writes_nothing() {
     let database = migrated(&POSTGRES_15).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     let db = SqlClient::connect(&database).await;
     let row = "SELECT (ctid, xmin, xmax)::text FROM idempotency_keys";
@@ -228,7 +227,7 @@ async fn batched_reads_return_individual_results() {
 async fn frequent_duplicates_are_read_before_insert() {
     let database = migrated(&POSTGRES_15).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = |key: &str| samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = |key: &str| samples::claim_for(key);
     let (running, completed, damaged) = (claim("mine"), claim("ended"), claim("damaged"));
     for claim in [&running, &completed, &damaged] {
         granted(&store.claim(claim.clone()).await);

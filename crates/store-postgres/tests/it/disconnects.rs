@@ -8,6 +8,7 @@ use oncekey_store::{
     Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, Store, StoreError,
 };
 use oncekey_store_postgres::PostgresStore;
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, CutPoint, TEST_TIMEOUT};
@@ -62,15 +63,11 @@ impl Harness {
     }
 }
 
-fn claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), samples::owner())
-}
-
 #[tokio::test]
 async fn interrupted_claim_is_recovered_by_token() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let (own, other) = (claim(&format!("{at:?}")), claim(&format!("{at:?}")));
+        let (own, other) = (claim_for(&format!("{at:?}")), claim_for(&format!("{at:?}")));
         harness.cut(CLAIM, at, harness.store.claim(own.clone())).await;
         assert_eq!(harness.holds(&own).await, at == CutPoint::AfterCommit);
         let rival_result = harness.rival.claim(other.clone()).await;
@@ -88,7 +85,7 @@ async fn interrupted_claim_is_recovered_by_token() {
 async fn interrupted_reclaim_is_recovered_by_token() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let first = claim(&format!("{at:?}"));
+        let first = claim_for(&format!("{at:?}"));
         granted(&harness.store.claim(first.clone()).await);
         let (id, owner) = (first.identity.id(), samples::owner());
         written(&harness.store.record_outcome(id, first.token, samples::failed()).await);
@@ -125,7 +122,7 @@ async fn interrupted_enqueue_is_recovered_by_token() {
 async fn interrupted_outcome_is_written_once() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let own = claim(&format!("{at:?}"));
+        let own = claim_for(&format!("{at:?}"));
         let id = own.identity.id();
         granted(&harness.store.claim(own.clone()).await);
         harness.cut(OUTCOME, at, harness.store.record_outcome(id, own.token, samples::completed("x"))).await;
@@ -150,7 +147,7 @@ async fn interrupted_outcome_is_written_once() {
 async fn next_sweep_finishes_interrupted_sweep() {
     for at in CUT_POINTS {
         let harness = Harness::new().await;
-        let (overdue, expiring) = (claim("lapsing"), claim("expiring"));
+        let (overdue, expiring) = (claim_for("lapsing"), claim_for("expiring"));
         granted(&harness.store.claim(overdue.clone()).await);
         granted(&harness.store.claim(expiring.clone()).await);
         written(&harness.store.record_outcome(expiring.identity.id(), expiring.token, samples::completed("x")).await);

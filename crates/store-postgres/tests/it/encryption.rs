@@ -2,20 +2,13 @@
 
 use std::sync::Arc;
 
-use oncekey_core::{RecordId, State};
+use oncekey_core::State;
 use oncekey_store::Store;
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
-use oncekey_store_test::{granted, samples, written};
+use oncekey_store_test::{granted, insert_completed, samples};
 use oncekey_testkit::shared::POSTGRES_15;
 
 use crate::fixture::{NEW_KEY, OLD_KEY, SqlClient, clock, keys, migrated, open};
-
-async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
-    granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
-    claim.identity.id()
-}
 
 /// Runs the SQL in `damage` and returns whether each of two records is unreadable.
 async fn unreadable(damage: &str) -> [bool; 2] {
@@ -25,7 +18,7 @@ async fn unreadable(damage: &str) -> [bool; 2] {
         keys(&[OLD_KEY]),
         PlaintextPolicy::Allow,
     );
-    let ids = [completed(&store, "one", "1st").await, completed(&store, "two", "2nd").await];
+    let ids = [insert_completed(&store, "one", "1st").await, insert_completed(&store, "two", "2nd").await];
     SqlClient::connect(&database).await.client.batch_execute(damage).await.expect("table modified");
     let mut results = Vec::new();
     for id in ids {
@@ -65,8 +58,8 @@ async fn rekey_covers_every_row() {
     let database = migrated(&POSTGRES_15).await;
     let inner: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     let old = EncryptedStore::new(inner.clone(), keys(&[OLD_KEY]), PlaintextPolicy::Allow);
-    let ids = [completed(&*inner, "clear", "x").await, completed(&old, "old", "x").await];
-    let running = samples::claim(&samples::identity("acc-1", "running"), samples::owner());
+    let ids = [insert_completed(&*inner, "clear", "x").await, insert_completed(&old, "old", "x").await];
+    let running = samples::claim_for("running");
     granted(&old.claim(running.clone()).await);
     let new = EncryptedStore::new(inner.clone(), keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow);
     let (stats, next) = new.rekey(None, 10, false).await.expect("rekey succeeds");

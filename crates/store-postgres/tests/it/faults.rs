@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, State};
-use oncekey_store::{Claim, ClaimResult, ExpectedRecord, ManualClock, Store, StoreAdmin, StoreError};
+use oncekey_store::{ClaimResult, ExpectedRecord, ManualClock, Store, StoreAdmin, StoreError};
 use oncekey_store_postgres::PostgresStore;
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CloseMode, FaultProxy, PostgresServer, Release, TEST_TIMEOUT, wait_until};
@@ -25,22 +26,18 @@ async fn open_via_proxy(proxy: &FaultProxy, database: &str, time_limit: Duration
     PostgresStore::open(options).await.expect("opens")
 }
 
-fn claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), samples::owner())
-}
-
 /// The connection drops during the commit. A retry with the same token succeeds, and a rival is kept out.
 #[tokio::test]
 async fn claim_survives_lost_acknowledgement() {
     let database = migrated(&POSTGRES_15).await;
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = open_via_proxy(&proxy, &database, Duration::from_secs(10)).await;
-    granted(&store.claim(claim("first")).await);
+    granted(&store.claim(claim_for("first")).await);
     let db = SqlClient::connect(&database).await;
 
     // Block the claim on the server, then cut the connection.
     db.client.batch_execute("BEGIN; LOCK TABLE idempotency_keys IN SHARE MODE").await.expect("a table lock");
-    let own = claim("k");
+    let own = claim_for("k");
     let claiming = store.claim(own.clone());
     let cutting = async {
         db.wait_for_count(LOCK_WAITERS, 1).await;
@@ -52,7 +49,7 @@ async fn claim_survives_lost_acknowledgement() {
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     db.wait_for_count("SELECT count(*) FROM idempotency_keys WHERE idempotency_key = 'k'", 1).await;
     granted(&store.claim(own.clone()).await);
-    assert!(matches!(store.claim(claim("k")).await, Ok(ClaimResult::Exists(_))));
+    assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))));
     written(&store.record_outcome(own.identity.id(), own.token, samples::completed("x")).await);
 }
 
@@ -61,7 +58,7 @@ async fn outcome_survives_lost_acknowledgement() {
     let database = migrated(&POSTGRES_15).await;
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = open_via_proxy(&proxy, &database, Duration::from_secs(10)).await;
-    let (first, own) = (claim("first"), claim("k"));
+    let (first, own) = (claim_for("first"), claim_for("k"));
     for claim in [&first, &own] {
         granted(&store.claim(claim.clone()).await);
     }
@@ -89,18 +86,18 @@ async fn unresponsive_server_times_out_and_recovers() {
     let database = migrated(&POSTGRES_15).await;
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = open_via_proxy(&proxy, &database, Duration::from_secs(2)).await;
-    granted(&store.claim(claim("first")).await);
-    store.get(claim("first").identity.id()).await.expect("read succeeds");
+    granted(&store.claim(claim_for("first")).await);
+    store.get(claim_for("first").identity.id()).await.expect("read succeeds");
     proxy.blackhole();
-    let result = store.claim(claim("k")).await;
+    let result = store.claim(claim_for("k")).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-    let result = store.get(claim("k").identity.id()).await;
+    let result = store.get(claim_for("k").identity.id()).await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
-    let result = store.claim(claim("other")).await;
+    let result = store.claim(claim_for("other")).await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "connecting fails, so nothing is sent: {result:?}");
     proxy.release();
-    granted(&store.claim(claim("later")).await);
-    assert!(store.get(claim("later").identity.id()).await.expect("read succeeds").is_some());
+    granted(&store.claim(claim_for("later")).await);
+    assert!(store.get(claim_for("later").identity.id()).await.expect("read succeeds").is_some());
 }
 
 /// Also checks that calls return `NotApplied` while the server is down, and that the store reconnects.
@@ -117,7 +114,7 @@ async fn crashes_keep_acknowledged_claims() {
         clients.spawn(async move {
             let mut granted = Vec::new();
             for n in 0..200 {
-                let claim = claim(&format!("{client}-{n}"));
+                let claim = claim_for(&format!("{client}-{n}"));
                 // Retry with the same token until the result is definite.
                 let result = wait_until("a claim result", async || match store.claim(claim.clone()).await {
                     Err(StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)) => None,
@@ -145,12 +142,12 @@ async fn crashes_keep_acknowledged_claims() {
     let stopped = server.clone();
     spawn_blocking(move || stopped.stop()).await.expect("no panic").expect("stopped");
     // The first call may use the old connection and be ambiguous. Later calls cannot connect.
-    let _ = store.claim(claim("ending")).await;
-    assert!(matches!(store.claim(claim("k")).await, Err(StoreError::NotApplied(_))));
-    assert!(matches!(store.get(claim("k").identity.id()).await, Err(StoreError::NotApplied(_))));
+    let _ = store.claim(claim_for("ending")).await;
+    assert!(matches!(store.claim(claim_for("k")).await, Err(StoreError::NotApplied(_))));
+    assert!(matches!(store.get(claim_for("k").identity.id()).await, Err(StoreError::NotApplied(_))));
     let restarted = server.clone();
     spawn_blocking(move || restarted.restart()).await.expect("no panic").expect("restarted");
-    granted(&store.claim(claim("k")).await);
+    granted(&store.claim(claim_for("k")).await);
 }
 
 /// Grants fifty claims with this `synchronous_commit` setting, crashes the server and counts the survivors.
@@ -163,11 +160,11 @@ async fn claims_after_crash(setting: &str, level: GuaranteeLevel) -> usize {
     let store = PostgresStore::open(options(&server.url(&database)).with_clock(clock())).await.expect("opens");
     assert_eq!(store.guarantee().await.expect("guarantee").level, level);
     for n in 0..50 {
-        granted(&store.claim(claim(&format!("key-{n}"))).await);
+        granted(&store.claim(claim_for(&format!("key-{n}"))).await);
     }
     let crashed = server.clone();
     spawn_blocking(move || crashed.crash()).await.expect("no panic").expect("restarted after crash");
-    let ids: Vec<_> = (0..50).map(|n| claim(&format!("key-{n}")).identity.id()).collect();
+    let ids: Vec<_> = (0..50).map(|n| claim_for(&format!("key-{n}")).identity.id()).collect();
     store.get_metadata(&ids).await.expect("metadata read").len()
 }
 
@@ -217,7 +214,7 @@ async fn login_failure_after_open_is_retryable() {
     POSTGRES_15.execute(&database, &create_role).await.expect("a role");
     let url = POSTGRES_15.url(&database).replace("postgres@", &format!("{role}@"));
     let store = PostgresStore::open(options(&url).with_clock(clock())).await.expect("opens");
-    let own = claim("k");
+    let own = claim_for("k");
     granted(&store.claim(own.clone()).await);
     let lock_out = format!("ALTER ROLE {role} NOLOGIN");
     let cut = format!("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '{role}'");
@@ -239,7 +236,7 @@ async fn login_failure_after_open_is_retryable() {
 async fn corrupt_record_is_reported_and_purgeable() {
     let database = migrated(&POSTGRES_15).await;
     let store = PostgresStore::open(options(&POSTGRES_15.url(&database)).with_clock(clock())).await.expect("opens");
-    let own = claim("k");
+    let own = claim_for("k");
     granted(&store.claim(own.clone()).await);
     written(&store.record_outcome(own.identity.id(), own.token, samples::completed("x")).await);
     for damage in [
@@ -252,16 +249,16 @@ async fn corrupt_record_is_reported_and_purgeable() {
         let backup = "CREATE TABLE kept AS TABLE idempotency_keys";
         POSTGRES_15.execute(&database, backup).await.expect("backed up");
         POSTGRES_15.execute(&database, &format!("UPDATE idempotency_keys SET {damage}")).await.expect("corrupted");
-        for result in [store.get(own.identity.id()).await.map(drop), store.claim(claim("k")).await.map(drop)] {
+        for result in [store.get(own.identity.id()).await.map(drop), store.claim(claim_for("k")).await.map(drop)] {
             assert!(matches!(result, Err(StoreError::Corrupt(_))), "{damage}: {result:?}");
         }
         let restore = "TRUNCATE idempotency_keys; INSERT INTO idempotency_keys TABLE kept; DROP TABLE kept";
         POSTGRES_15.execute(&database, restore).await.expect("restored");
-        assert!(matches!(store.claim(claim("k")).await, Ok(ClaimResult::Exists(_))), "{damage}");
+        assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))), "{damage}");
     }
     POSTGRES_15.execute(&database, "UPDATE idempotency_keys SET recipe = 'v9'").await.expect("corrupted");
     assert_eq!(store.purge(own.identity.id()).await.expect("purged"), oncekey_store::PurgeResult::Done);
-    granted(&store.claim(claim("k")).await);
+    granted(&store.claim(claim_for("k")).await);
 }
 
 /// The owner renews its expired lease during a takeover. If the takeover trusted its snapshot, both
@@ -271,7 +268,7 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     let (database, clock) = (migrated(&POSTGRES_15).await, clock());
     let store =
         open_with_lock_timeout(&POSTGRES_15.url(&database), Arc::<ManualClock>::clone(&clock), TEST_TIMEOUT).await;
-    let owned = claim("k");
+    let owned = claim_for("k");
     store.heartbeat(owned.owner, Duration::from_secs(30)).await.expect("a heartbeat");
     granted(&store.claim(owned.clone()).await);
     clock.advance(Duration::from_secs(31));

@@ -6,11 +6,10 @@ use std::time::Duration;
 use oncekey_store::{Clock, ManualClock, Store};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
-use oncekey_store_test::{Fixture, START};
+use oncekey_store_test::{Fixture, START, block_on};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{Postgres, wait_until};
-use tokio::runtime::Handle;
-use tokio::task::{JoinSet, block_in_place};
+use tokio::task::JoinSet;
 use tokio_postgres::{Client, NoTls};
 
 /// Encryption keys for tests only.
@@ -75,11 +74,6 @@ impl SqlClient {
     pub(crate) async fn wait_for_count(&self, sql: &str, expected: i64) {
         wait_until(sql, async || (self.count(sql).await == expected).then_some(())).await;
     }
-}
-
-/// The suite creates fixtures synchronously, on a runtime thread.
-pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    block_in_place(|| Handle::current().block_on(future))
 }
 
 /// A database that is dropped after its test, since the suite creates hundreds of several megabytes each.

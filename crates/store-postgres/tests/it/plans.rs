@@ -43,7 +43,7 @@ async fn run_requests(store: &Arc<dyn Store>, keys: std::ops::Range<u32>) {
     for n in keys {
         let store = store.clone();
         calls.spawn(async move {
-            let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+            let claim = samples::claim_for(&format!("key-{n}"));
             granted(&store.claim(claim.clone()).await);
             store.claim(samples::claim(&claim.identity, samples::owner())).await.expect("held");
             store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
@@ -80,10 +80,10 @@ async fn prepared_plans_survive_table_growth() {
     let (database, db) = unanalyzed_database().await;
     let before = flushed_count(&db, SCANS).await;
     let store: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "first"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("first")).await);
     db.client.batch_execute("VACUUM ANALYZE idempotency_keys").await.expect("analysed");
     // Run every prepared statement. Replay counting is not prepared and may scan a tiny table.
-    let claim = samples::claim(&samples::identity("acc-1", "second"), samples::owner());
+    let claim = samples::claim_for("second");
     granted(&store.claim(claim.clone()).await);
     store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);

@@ -1,6 +1,7 @@
 //! Prepared statements on direct connections, behind a pooler, and after invalidation.
 
-use oncekey_store::{Claim, Store};
+use oncekey_store::Store;
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, Pooler};
@@ -14,13 +15,9 @@ const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const OUTCOME: &str = "SET status = o.state";
 const READ: &str = "WHERE k.id = ANY";
 
-fn claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), samples::owner())
-}
-
 async fn run_requests(store: &impl Store) {
     for n in 0..10 {
-        let claim = claim(&format!("key-{n}"));
+        let claim = claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
         store.get(claim.identity.id()).await.expect("read").expect("record exists");
@@ -90,9 +87,9 @@ async fn stale_statement_is_resent() {
     POSTGRES_15.execute(&database, alter).await.expect("altered");
     let before = cutter.statements(READ);
     for n in 0..10 {
-        store.get(claim(&format!("key-{n}")).identity.id()).await.expect("read").expect("record exists");
+        store.get(claim_for(&format!("key-{n}")).identity.id()).await.expect("read").expect("record exists");
     }
     // One statement was rejected and resent.
     assert_eq!(cutter.statements(READ), before + 11);
-    granted(&store.claim(claim("later")).await);
+    granted(&store.claim(claim_for("later")).await);
 }

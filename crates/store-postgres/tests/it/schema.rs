@@ -45,7 +45,7 @@ async fn migration_sql_creates_schema() {
     let migrated = migrate(&options(&POSTGRES_15.url(&database))).await.expect("nothing is left to do");
     assert_eq!((migrated.from, migrated.to), (5, 5));
     let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("k")).await);
 }
 
 #[tokio::test]
@@ -100,7 +100,7 @@ async fn role_without_ddl_can_serve() {
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     migrate(&options).await.expect("nothing to do");
     let store = PostgresStore::open(options.clone()).await.expect("opens");
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     let now = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
     granted(&store.claim(claim).await);
     store.sweep(now, 10).await.expect("swept");
@@ -126,7 +126,7 @@ async fn failed_audit_write_rolls_back_change() {
     let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
     let mut ids = Vec::new();
     for key in ["k-1", "k-2"] {
-        let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let claim = samples::claim_for(key);
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
         ids.push(claim.identity.id());

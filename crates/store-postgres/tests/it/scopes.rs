@@ -17,7 +17,7 @@ async fn first_count_creates_index() {
     let database = migrated(&POSTGRES_15).await;
     let db = SqlClient::connect(&database).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     assert_eq!(db.count(VALID).await, 0);
     let mut counts = JoinSet::new();
@@ -37,10 +37,10 @@ async fn invalid_index_is_rebuilt() {
     let database = migrated(&POSTGRES_15).await;
     let db = SqlClient::connect(&database).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     // Building a unique index over duplicate values fails and leaves an invalid index.
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "other"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("other")).await);
     let broken = "CREATE UNIQUE INDEX CONCURRENTLY idempotency_keys_scope ON idempotency_keys (account_id)";
     db.client.batch_execute(broken).await.expect_err("duplicate account_id");
     let exists = "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope')";

@@ -22,7 +22,7 @@ async fn read_only_host_is_skipped() {
     let database = migrated(&POSTGRES_15).await;
     let both = format!("postgres://postgres@{},{}/{database}", replica.address(), POSTGRES_15.address());
     let store = PostgresStore::open(options(&both).with_clock(clock())).await.expect("opens");
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("k")).await);
 
     let error = PostgresStore::open(options(&replica.url("postgres"))).await.expect_err("rejected");
     assert!(matches!(error, StoreError::NotApplied(_)), "a failover may be under way: {error:?}");
@@ -111,7 +111,7 @@ async fn unreplicated_claim_is_not_granted() {
     let harness = Harness::start().await;
     harness.require_standby().await;
     let store = &harness.store;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     let (result, ()) = tokio::join!(store.claim(claim.clone()), harness.on_blocked_commit("pg_cancel_backend(pid)"));
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     let observe = async {
@@ -147,7 +147,7 @@ async fn unreplicated_claim_is_not_granted() {
 async fn unreplicated_outcome_is_not_acknowledged() {
     let harness = Harness::start().await;
     let store = &harness.store;
-    let [claim, other] = ["k", "other"].map(|key| samples::claim(&samples::identity("acc-1", key), samples::owner()));
+    let [claim, other] = ["k", "other"].map(samples::claim_for);
     granted(&store.claim(claim.clone()).await);
     harness.require_standby().await;
     let record = || store.record_outcome(claim.identity.id(), claim.token, samples::completed("x"));
@@ -200,7 +200,7 @@ impl Cluster {
 async fn grant_thirty(store: &PostgresStore) -> Vec<RecordId> {
     let mut ids = Vec::new();
     for n in 0..30 {
-        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         ids.push(claim.identity.id());
     }
@@ -222,7 +222,7 @@ async fn synchronous_failover(release: Release) {
     Cluster::run_blocking(&cluster.primary, PostgresServer::kill).await;
     Cluster::run_blocking(&cluster.standby, PostgresServer::promote).await;
     assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 30);
-    let retry = samples::claim(&samples::identity("acc-1", "key-0"), samples::owner());
+    let retry = samples::claim_for("key-0");
     let attempt = async {
         loop {
             match store.claim(retry.clone()).await {
@@ -253,7 +253,7 @@ async fn standby_is_never_used() {
             let both = format!("{},{}", cluster.standby.address(), cluster.primary.address());
             let store = PostgresStore::open(options(&url(both)).with_clock(clock())).await.expect("opens");
             let key = format!("key-{}", parameters.len());
-            granted(&store.claim(samples::claim(&samples::identity("acc-1", &key), samples::owner())).await);
+            granted(&store.claim(samples::claim_for(&key)).await);
         }
     }
 }

@@ -10,6 +10,7 @@ use oncekey_store::{Claim, Clock, ExpectedRecord, Fence, ManualClock, Store, Sto
 use oncekey_store_postgres::{
     PgRecoveryPoints, PgSteps, PgStepsError, PgTransaction, PostgresStore, TransactionOptions,
 };
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::Postgres;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
@@ -57,10 +58,6 @@ impl Harness {
     }
 }
 
-fn claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), samples::owner())
-}
-
 /// Inserts a ledger row and returns the row count.
 async fn insert_entry(tx: PgTransaction) -> Result<i64, PgStepsError> {
     tx.execute("INSERT INTO ledger VALUES ('entry')", &[]).await?;
@@ -106,14 +103,14 @@ test_matrix! {
 }
 
 async fn saved_step_is_visible_to_next_attempt(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     assert_eq!(steps.saved::<String>("charged").await.expect("read"), None);
     steps.save("charged", "ch_1").await.expect("saved");
-    let other = harness.execute(&claim("other")).await;
+    let other = harness.execute(&claim_for("other")).await;
     assert_eq!(other.saved::<String>("charged").await.expect("read"), None, "steps are per operation");
     for (outcome, state) in [(samples::unknown(), State::Unknown), (samples::failed(), State::Failed)] {
-        let previous = claim(state.name());
+        let previous = claim_for(state.name());
         harness.execute(&previous).await.save("charged", &(7, "ä\0")).await.expect("saved");
         written(&harness.store.record_outcome(previous.identity.id(), previous.token, outcome).await);
         let (_, retry) = harness.retry(&previous, state, false).await;
@@ -123,7 +120,7 @@ async fn saved_step_is_visible_to_next_attempt(harness: Harness) {
 }
 
 async fn step_is_saved_once(harness: Harness) {
-    let steps = harness.execute(&claim("order")).await;
+    let steps = harness.execute(&claim_for("order")).await;
     steps.save("charged", &1).await.expect("saved");
     steps.save("charged", &1).await.expect("saving the same value succeeds");
     assert!(matches!(steps.save("charged", &2).await, Err(PgStepsError::AlreadySaved)));
@@ -138,7 +135,7 @@ async fn step_is_saved_once(harness: Harness) {
 }
 
 async fn rows_and_step_commit_once(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
     assert_eq!(steps.transaction("entered", insert_entry).await.expect("saved value"), 1);
@@ -155,7 +152,7 @@ async fn rows_and_step_commit_once(harness: Harness) {
 }
 
 async fn failed_step_rolls_back(harness: Harness) {
-    let steps = harness.execute(&claim("order")).await;
+    let steps = harness.execute(&claim_for("order")).await;
     let rejected = steps.transaction("entered", async |tx| {
         insert_entry(tx).await?;
         Err::<i64, _>(PgStepsError::rolled_back("sold out"))
@@ -199,7 +196,7 @@ async fn failed_step_rolls_back(harness: Harness) {
 }
 
 async fn superseded_attempt_cannot_write(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     steps.save("charged", "ch_1").await.expect("saved");
     written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
@@ -219,7 +216,7 @@ async fn superseded_attempt_cannot_write(harness: Harness) {
 }
 
 async fn takeover_during_transaction_prevents_commit(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     let result = steps.transaction("entered", async |tx| {
         let count = insert_entry(tx).await?;
@@ -238,7 +235,7 @@ async fn takeover_waits_for_save(harness: Harness) {
                     'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN NEW; END'; \
                 CREATE TRIGGER slowly BEFORE INSERT ON idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
     harness.db.client.batch_execute(slow).await.expect("a trigger");
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
     harness.db.client.batch_execute("SELECT pg_advisory_lock(7)").await.expect("locked");
@@ -272,7 +269,7 @@ async fn takeover_waits_for_save(harness: Harness) {
 
 /// Steps are accepted whenever a late outcome would be.
 async fn expired_attempt_can_save_until_takeover(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
     steps.save("charged", &1).await.expect("saved");
@@ -281,7 +278,7 @@ async fn expired_attempt_can_save_until_takeover(harness: Harness) {
 }
 
 async fn reused_key_has_no_steps(harness: Harness) {
-    let first = claim("order");
+    let first = claim_for("order");
     let steps = harness.execute(&first).await;
     steps.save("charged", &1).await.expect("saved");
     let key = steps.key("charge");
@@ -295,7 +292,7 @@ async fn reused_key_has_no_steps(harness: Harness) {
 }
 
 async fn steps_are_deleted_with_record(harness: Harness) {
-    let (expired, purged, retained) = (claim("swept"), claim("purged"), claim("kept"));
+    let (expired, purged, retained) = (claim_for("swept"), claim_for("purged"), claim_for("kept"));
     for claim in [&expired, &purged] {
         let steps = harness.execute(claim).await;
         for name in ["one", "two"] {
@@ -313,7 +310,7 @@ async fn steps_are_deleted_with_record(harness: Harness) {
 }
 
 async fn manual_commit_or_rollback_is_detected(harness: Harness) {
-    let steps = harness.execute(&claim("order")).await;
+    let steps = harness.execute(&claim_for("order")).await;
     for sql in ["ROLLBACK", "ROLLBACK; BEGIN", "COMMIT"] {
         let result = steps.transaction("entered", async |tx| {
             let count = insert_entry(tx.clone()).await?;
@@ -339,7 +336,7 @@ async fn steps_require_claim() {
         "503 without Retry-After means unknown"
     );
     let mut extensions = Extensions::new();
-    let claim = claim("order");
+    let claim = claim_for("order");
     granted(&harness.store.claim(claim.clone()).await);
     extensions.insert(Fence { id: claim.identity.id(), token: claim.token });
     harness.points.steps_for(&extensions).expect("steps").save("charged", &1).await.expect("saved");
@@ -365,7 +362,7 @@ async fn role_without_step_privileges_is_rejected() {
 #[tokio::test]
 async fn broken_connections_are_replaced() {
     let harness = Harness::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await;
-    let steps = harness.execute(&claim("order")).await;
+    let steps = harness.execute(&claim_for("order")).await;
     let sql = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() \
                AND pid <> pg_backend_pid()";
     steps.save("one", &1).await.expect("saved");

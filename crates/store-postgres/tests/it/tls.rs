@@ -88,7 +88,7 @@ async fn check_modes(release: Release) {
     let full = options(&url("localhost", &format!("sslmode=verify-full&sslrootcert={trusted}")));
     migrate(&full).await.expect("migrated");
     let store = PostgresStore::open(full).await.expect("opens");
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("k")).await);
 }
 
 #[tokio::test]

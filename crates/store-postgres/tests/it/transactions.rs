@@ -262,7 +262,7 @@ fn extensions(transaction: &dyn Transaction) -> Extensions {
 }
 
 fn claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), samples::owner())
+    samples::claim_for(key)
 }
 
 fn describe(result: &Result<BeginResult, StoreError>) -> String {

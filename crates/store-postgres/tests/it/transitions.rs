@@ -10,7 +10,7 @@ use crate::fixture::{clock, migrated, open};
 
 /// Sets the state with raw SQL, independently of the code under test.
 async fn force_state(store: &PostgresStore, database: &str, key: &str, state: State) -> Claim {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = samples::claim_for(key);
     granted(&store.claim(claim.clone()).await);
     if state != State::Processing {
         let unknown = if state == State::Unknown { "started_at" } else { "NULL" };
@@ -67,7 +67,7 @@ async fn records_use_server_time() {
     let options = crate::fixture::options(&POSTGRES_15.url(&database));
     let store = PostgresStore::open(options).await.expect("opens");
     let now = |found: &oncekey_store::RecordSnapshot| found.now;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     let heartbeat_at: Timestamp = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
     granted(&store.claim(claim.clone()).await);
     let found = store.get(claim.identity.id()).await.expect("read").expect("record exists");

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, Recipe, RecordId, RecordedResponse, State};
+use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse, State};
 use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_sealed::RekeyStats;
-use oncekey_store_test::{granted, samples, written};
+use oncekey_store_test::{granted, insert_completed, samples, written};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
 use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, options};
@@ -18,13 +18,6 @@ async fn open() -> (Arc<dyn StoreAdmin>, String) {
     let prefix = key_prefix();
     let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
     (Arc::new(store), format!("{{{prefix}:*"))
-}
-
-async fn completed(store: &dyn StoreAdmin, key: &str, body: &'static str) -> RecordId {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
-    granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
-    claim.identity.id()
 }
 
 fn canary_response() -> Arc<RecordedResponse> {
@@ -41,7 +34,7 @@ async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
         ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
         ("unknown", samples::unknown()),
     ] {
-        let mut claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let mut claim = samples::claim_for(key);
         let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
@@ -84,7 +77,7 @@ fn run_script(pattern: &str, script: &str) -> String {
 async fn unreadable_after(damage: &str) -> [bool; 2] {
     let (store, pattern) = open().await;
     let store = encrypted(store, &[OLD_KEY]);
-    let ids = [completed(&store, "one", "1st").await, completed(&store, "other", "2nd").await];
+    let ids = [insert_completed(&store, "one", "1st").await, insert_completed(&store, "other", "2nd").await];
     run_script(&pattern, damage);
     // Either layer may detect the corruption, but the record must never appear absent.
     let is_unreadable =
@@ -115,8 +108,8 @@ async fn tampered_records_are_unreadable() {
 async fn rekey_covers_all_records_and_preserves_expiry() {
     let (inner, pattern) = open().await;
     let old = encrypted(inner.clone(), &[OLD_KEY]);
-    let ids = [completed(&*inner, "one", "x").await, completed(&old, "other", "x").await];
-    let running = samples::claim(&samples::identity("acc-1", "running"), samples::owner());
+    let ids = [insert_completed(&*inner, "one", "x").await, insert_completed(&old, "other", "x").await];
+    let running = samples::claim_for("running");
     granted(&old.claim(running.clone()).await);
     // The absolute expiry times of the keys, in milliseconds.
     let expiries =

@@ -45,7 +45,7 @@ impl Executions {
 
 /// Claims a key and executes it if the claim is granted.
 async fn execute(store: &RedisStore, key: &str, on_error: OnClaimError, executions: &Executions) {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = samples::claim_for(key);
     // Only a definite reply ends the loop: giving up must not count as an execution.
     loop {
         match store.claim(claim.clone()).await {

@@ -78,7 +78,7 @@ async fn flushed_scripts_are_reloaded() {
         for key in ["a", "b"] {
             server.command(&["SCRIPT", "FLUSH"]).expect("flushed");
             let key = format!("{key}-{wait_replicas}");
-            let claimed = store.claim(samples::claim(&samples::identity("acc-1", &key), samples::owner())).await;
+            let claimed = store.claim(samples::claim_for(&key)).await;
             match wait_replicas {
                 0 => assert_eq!(granted(&claimed), 1),
                 // The script ran, but there are no replicas to acknowledge it.
@@ -95,7 +95,7 @@ async fn demoted_server_rejects_claims_until_promoted() {
     let (server, other) = (server("").await, server("").await);
     let mut options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_secs(2));
     let store = open(options.clone()).await;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     server.command(&["REPLICAOF", "127.0.0.1", &other.address().port().to_string()]).expect("demoted");
     server.wait_for("replication", "master_link_status:up").expect("replication starts");
     let rejected = store.claim(claim.clone()).await;
@@ -122,7 +122,7 @@ async fn claim_waits_for_loading_server() {
             .await;
     let options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_mins(1));
     let store = open(options).await;
-    let persisted = samples::claim(&samples::identity("acc-1", "kept"), samples::owner());
+    let persisted = samples::claim_for("kept");
     granted(&store.claim(persisted.clone()).await);
     for number in 0..50 {
         server.command(&["SET", &format!("filler-{number}"), &"x".repeat(2000)]).expect("set");
@@ -150,7 +150,7 @@ async fn check_full_server(release: RedisRelease) {
     let start = move || RedisServer::start_with(release, "maxmemory-policy noeviction", &[]);
     let server = spawn_blocking(start).await.expect("join task").expect("start server");
     let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
-    let running = samples::claim(&samples::identity("acc-1", "there"), samples::owner());
+    let running = samples::claim_for("there");
     granted(&store.claim(running.clone()).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
     let identity = samples::identity("acc-1", "more");
@@ -174,7 +174,7 @@ async fn control_evicting_server_loses_claims() {
     let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
     let guarantee = store.guarantee().await.expect("read guarantee");
     assert!(guarantee.limits.iter().any(|reason| reason.contains("maxmemory-policy")), "{guarantee:?}");
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
     // Any command triggers eviction.
@@ -232,7 +232,7 @@ async fn sweep_removes_stale_index_entry_of_reclaimed_key() {
     let clock = Arc::new(ManualClock::at(oncekey_store_test::START));
     let prefix = key_prefix();
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     drop_record(&server, &prefix, claim.identity.id());
@@ -252,7 +252,7 @@ async fn timestamps_beyond_lua_precision_are_exact() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(9_007_199_254_740_993)));
     let store = open(options(&server.url()).with_prefix(&key_prefix()).with_clock(clock)).await;
-    let mut claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let mut claim = samples::claim_for("k");
     claim.lifetimes.ttl = Duration::from_micros(3);
     granted(&store.claim(claim.clone()).await);
     let expires = written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);

@@ -5,10 +5,8 @@ use std::sync::Arc;
 use oncekey_store::{Clock, StoreHandle};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
-use oncekey_store_test::Fixture;
+use oncekey_store_test::{Fixture, block_on};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
-use tokio::runtime::Handle;
-use tokio::task::block_in_place;
 
 pub(crate) fn options(url: &str) -> RedisOptions {
     RedisOptions::from_url(url).expect("valid URL")
@@ -18,8 +16,7 @@ pub(crate) fn options(url: &str) -> RedisOptions {
 pub(crate) fn from_url(url: &str) -> Fixture {
     let options = options(url).with_prefix(&key_prefix());
     Fixture::shared((), |(), clock: Arc<dyn Clock>| {
-        let opening = RedisStore::open(options.clone().with_clock(clock));
-        block_in_place(|| Handle::current().block_on(opening)).expect("open store")
+        block_on(RedisStore::open(options.clone().with_clock(clock))).expect("open store")
     })
 }
 

@@ -66,7 +66,7 @@ async fn key_has_no_ttl_while_queued() {
     let size: usize = key_command(&server, &prefix, id, "MEMORY', 'USAGE").parse().expect("numeric size");
     assert!(size < request().0.len(), "the request should be deleted: {size} bytes");
 
-    let failed = samples::claim(&samples::identity("acc-1", "failed"), samples::owner());
+    let failed = samples::claim_for("failed");
     granted(&store.claim(failed.clone()).await);
     written(&store.record_outcome(failed.identity.id(), failed.token, samples::failed()).await);
     let expected = ExpectedRecord { token: failed.token, state: State::Failed, expired: false };

@@ -95,7 +95,7 @@ async fn outcomes_are_recorded_without_publish_permission() {
     let server = server.expect("start Redis 7");
     let url = server.url().replace("redis://", "redis://quiet:p@");
     let store = RedisStore::open(options(&url)).await.expect("open store");
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     oncekey_store_test::written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
 }

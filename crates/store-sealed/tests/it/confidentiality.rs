@@ -28,7 +28,7 @@ async fn fill(store: &StoreHandle) {
         ("unknown", samples::unknown()),
         ("probed", samples::unknown()),
     ] {
-        let mut claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let mut claim = samples::claim_for(key);
         let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);

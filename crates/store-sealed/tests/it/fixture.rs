@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncekey_core::RecordId;
 use oncekey_store::{
-    Clock, ManualClock, MemoryStore, Store, StoreError, StoreHandle, Transaction, TransactionAction, TransactionResult,
+    Clock, ManualClock, MemoryStore, StoreError, StoreHandle, Transaction, TransactionAction, TransactionResult,
 };
 use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store_test::{Fixture, Rows, START, TransactionFixture, granted, samples, written};
+use oncekey_store_test::{Fixture, Rows, START, TransactionFixture};
 use parking_lot::Mutex;
 use rusqlite::Connection;
 use tempfile::TempDir;
@@ -71,14 +70,6 @@ impl TestDatabase {
 
 pub(crate) fn clock() -> Arc<ManualClock> {
     Arc::new(ManualClock::at(START))
-}
-
-/// A completed record with this body.
-pub(crate) async fn completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
-    granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
-    claim.identity.id()
 }
 
 pub(crate) fn transactions() -> TransactionFixture {

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use oncekey_core::State;
 use oncekey_store::{ExpectedRecord, Filter, RecordSnapshot, Store, StoreAdmin};
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
-use oncekey_store_test::{Fault, FaultyStore, Op, granted, samples, written};
+use oncekey_store_test::{Fault, FaultyStore, Op, granted, insert_completed, samples, written};
 use tokio::task::JoinSet;
 
-use crate::fixture::{NEW, OLD, TestDatabase, clock, completed, encrypted, keys};
+use crate::fixture::{NEW, OLD, TestDatabase, clock, encrypted, keys};
 
 /// Runs one full pass, two records at a time.
 async fn rekey_all(store: &EncryptedStore) -> RekeyStats {
@@ -29,7 +29,7 @@ async fn get(store: &dyn Store, key: &str) -> RecordSnapshot {
 }
 
 async fn create_without_response(store: &dyn Store, key: &str, failed: bool) {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = samples::claim_for(key);
     granted(&store.claim(claim.clone()).await);
     if failed {
         written(&store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
@@ -40,13 +40,13 @@ async fn create_without_response(store: &dyn Store, key: &str, failed: bool) {
 async fn reencrypts_old_and_plaintext_records() {
     let database = TestDatabase::new();
     let plaintext = database.open(clock());
-    completed(&*plaintext, "clear", "one").await;
+    insert_completed(&*plaintext, "clear", "one").await;
     create_without_response(&*plaintext, "clear-running", false).await;
     let old = encrypted(plaintext.clone(), &[OLD]);
-    completed(&old, "old", "two").await;
+    insert_completed(&old, "old", "two").await;
     create_without_response(&old, "old-failed", true).await;
     let new = encrypted(plaintext.clone(), &[NEW, OLD]);
-    completed(&new, "new", "three").await;
+    insert_completed(&new, "new", "three").await;
     let before = new.list(&Filter::default(), None, 10).await.expect("listed");
 
     let (dry, _) = new.rekey(None, 10, true).await.expect("rekey succeeds");
@@ -68,8 +68,8 @@ async fn reencrypts_old_and_plaintext_records() {
 async fn unreadable_records_are_counted_and_skipped() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
-    completed(&encrypted(inner.clone(), &[OLD]), "lost", "one").await;
-    completed(&*inner, "clear", "two").await;
+    insert_completed(&encrypted(inner.clone(), &[OLD]), "lost", "one").await;
+    insert_completed(&*inner, "clear", "two").await;
     let dump = database
         .connect()
         .query_row("SELECT group_concat(hex(body)) FROM responses", [], |row| row.get::<_, String>(0));
@@ -87,7 +87,7 @@ async fn concurrent_write_wins() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
     let old = encrypted(inner.clone(), &[OLD]);
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&old.claim(claim.clone()).await);
     written(&old.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
 
@@ -116,7 +116,7 @@ async fn interrupted_rekey_resumes() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
     for key in ["a", "b", "c"] {
-        completed(&encrypted(inner.clone(), &[OLD]), key, "x").await;
+        insert_completed(&encrypted(inner.clone(), &[OLD]), key, "x").await;
     }
     let faulty = Arc::new(FaultyStore::new(inner.clone()));
     let new = encrypted(faulty.clone(), &[NEW, OLD]);
@@ -146,7 +146,7 @@ async fn rotation_under_load_loses_nothing() {
             for number in 0..RECORDS {
                 let (one, two) = if number % 2 == 0 { (&behind, &ahead) } else { (&ahead, &behind) };
                 let key = format!("k-{number}");
-                completed(&**one, &key, "x").await;
+                insert_completed(&**one, &key, "x").await;
                 assert_eq!(get(&**two, &key).await.response, Some(samples::response("x")));
             }
             done.store(true, Ordering::Release);

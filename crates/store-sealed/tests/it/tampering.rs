@@ -5,9 +5,9 @@ use std::sync::Arc;
 use oncekey_core::RecordId;
 use oncekey_store::{ClaimResult, Store, StoreAdmin, StoreError};
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy};
-use oncekey_store_test::{granted, samples, written};
+use oncekey_store_test::{granted, insert_completed, samples, written};
 
-use crate::fixture::{NEW, OLD, TestDatabase, clock, completed, encrypted, keys};
+use crate::fixture::{NEW, OLD, TestDatabase, clock, encrypted, keys};
 
 /// Describes the results of reading and claiming records `one` and `two`. Panics if a claim is granted.
 async fn observe(store: &dyn StoreAdmin) -> [String; 4] {
@@ -41,8 +41,8 @@ async fn observe(store: &dyn StoreAdmin) -> [String; 4] {
 async fn after_tampering(damage: &str, policy: PlaintextPolicy) -> [String; 4] {
     let database = TestDatabase::new();
     let store = encrypted(database.open(clock()), &[OLD]);
-    completed(&store, "one", "1st").await;
-    completed(&store, "two", "2nd").await;
+    insert_completed(&store, "one", "1st").await;
+    insert_completed(&store, "two", "2nd").await;
     drop(store);
     database.connect().execute_batch(damage).expect("table modified");
     observe(&EncryptedStore::new(database.open(clock()), keys(&[OLD]), policy)).await
@@ -117,7 +117,7 @@ async fn rejecting_plaintext_prevents_forgery() {
 async fn response_of_earlier_attempt_is_unreadable() {
     let database = TestDatabase::new();
     let store = encrypted(database.open(clock()), &[OLD]);
-    let first = samples::claim(&samples::identity("acc-1", "one"), samples::owner());
+    let first = samples::claim_for("one");
     let (id, failed) = (first.identity.id(), oncekey_core::State::Failed);
     granted(&store.claim(first.clone()).await);
     let outcome =
@@ -139,8 +139,8 @@ async fn response_of_earlier_attempt_is_unreadable() {
 async fn missing_key_makes_record_unreadable_not_absent() {
     let database = TestDatabase::new();
     let store = encrypted(database.open(clock()), &[OLD]);
-    completed(&store, "one", "1st").await;
-    completed(&encrypted(database.open(clock()), &[NEW]), "two", "2nd").await;
+    insert_completed(&store, "one", "1st").await;
+    insert_completed(&encrypted(database.open(clock()), &[NEW]), "two", "2nd").await;
     assert_eq!(observe(&store).await, ["\"1st\"", "\"1st\"", "unreadable", "unreadable"]);
     assert_eq!(
         observe(&encrypted(database.open(clock()), &[NEW])).await,

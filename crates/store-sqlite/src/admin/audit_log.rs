@@ -20,10 +20,6 @@ pub(crate) struct LogSweep {
 impl Operation for LogSweep {
     type Output = ();
 
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
-
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         let change = AuditChange::Sweep { deleted: self.stats.deleted, marked_unknown: self.stats.marked_unknown };
         let entry = AuditEntry { at: transaction.now(), operator: self.operator.clone(), change };

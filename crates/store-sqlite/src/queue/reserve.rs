@@ -35,10 +35,6 @@ pub(crate) struct Reserved {
 impl Operation for ReserveDue {
     type Output = Vec<Reserved>;
 
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
-
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<Vec<Reserved>, Error> {
         let now = transaction.now();
         let until = now.after(self.reserve_for.max(Duration::from_micros(1)));

@@ -1,6 +1,6 @@
 //! Marks expired claims as unknown and deletes expired records, in limited batches.
 
-use oncekey_core::{Event, RecordId, State, Timestamp, transition};
+use oncekey_core::{Event, State, Timestamp, transition};
 use oncekey_store::SweepStats;
 use rusqlite::{Connection, params};
 
@@ -21,10 +21,6 @@ pub(crate) struct Sweep {
 
 impl Operation for Sweep {
     type Output = SweepStats;
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<SweepStats, Error> {
         let limit = u64::from(self.limit);

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 use rusqlite::Connection;
 
@@ -57,10 +56,6 @@ struct CreateTables(String);
 
 impl Operation for CreateTables {
     type Output = ();
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         let sandbox = transaction.sandbox().clone();

@@ -19,7 +19,7 @@ async fn concurrent_claims_share_commits() {
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
     let mut claims = join_all((0..1000).map(async |n| {
-        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim).await)
     }));
     assert!((&mut claims).now_or_never().is_none(), "the claims should wait for the lock");
@@ -32,7 +32,7 @@ async fn concurrent_claims_share_commits() {
 async fn no_op_calls_do_not_commit() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     assert_eq!(store.commits(), 2);
@@ -52,9 +52,8 @@ async fn full_queue_rejects_immediately() {
     let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
-    let mut claims: FuturesUnordered<_> = (0..5)
-        .map(|n| store.claim(samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner())))
-        .collect();
+    let mut claims: FuturesUnordered<_> =
+        (0..5).map(|n| store.claim(samples::claim_for(&format!("key-{n}")))).collect();
     // At most two are accepted: one by the blocked writer and one by the queue.
     for _ in 0..3 {
         let rejected = claims.next().await.expect("five results");
@@ -64,7 +63,7 @@ async fn full_queue_rejects_immediately() {
     while let Some(result) = claims.next().await {
         assert!(result.is_ok() || matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     }
-    let claim = samples::claim(&samples::identity("acc-1", "later"), samples::owner());
+    let claim = samples::claim_for("later");
     assert_eq!(granted(&store.claim(claim).await), 1, "the store should recover");
 }
 
@@ -75,7 +74,7 @@ async fn busy_timeout_applies_nothing() {
     let store = oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database");
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     let rejected = store.claim(claim.clone()).await;
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
     assert!(store.get(claim.identity.id()).await.expect("reads need no write lock").is_none());

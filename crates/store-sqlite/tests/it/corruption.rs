@@ -9,7 +9,7 @@ use crate::fixture::{TestDatabase, clock};
 async fn corrupted_database(sql: &str) -> (TestDatabase, Claim) {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     drop(store);
@@ -97,7 +97,7 @@ async fn failed_audit_write_rolls_back_change() {
     let store = database.open(clock());
     let mut ids = Vec::new();
     for key in ["k-1", "k-2"] {
-        let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+        let claim = samples::claim_for(key);
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
         ids.push(claim.identity.id());

@@ -39,7 +39,7 @@ async fn drop_finishes_submitted_writes() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
     for n in 0..100 {
-        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let claim = samples::claim_for(&format!("key-{n}"));
         let mut future = store.claim(claim);
         // The first poll submits the claim, so the future can be dropped afterwards.
         assert!(poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx).is_pending())).await);
@@ -53,7 +53,7 @@ async fn drop_finishes_submitted_writes() {
 async fn drop_removes_wal() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("k")).await);
     drop(store);
     let mut wal = database.path().into_os_string();
     wal.push("-wal");
@@ -66,7 +66,7 @@ async fn checkpoints_limit_wal_size() {
     let options = database.options().with_checkpoint_pages(100);
     let store = Arc::new(oncekey_store_sqlite::SqliteStore::open(options, clock()).expect("open database"));
     for n in 0..60 {
-        let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), samples::owner());
+        let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         let body = samples::with_body(vec![n; 200_000].into());
         let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };

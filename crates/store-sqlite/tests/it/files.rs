@@ -28,7 +28,7 @@ fn migration_is_idempotent() {
 #[tokio::test]
 async fn version_2_is_upgraded_in_place() {
     let database = TestDatabase::empty();
-    let claim = |key| samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = |key| samples::claim_for(key);
     let (done, running) = (claim("done"), claim("running"));
     {
         let connection = database.raw();
@@ -167,7 +167,7 @@ fn in_memory_database_is_rejected_without_creating_file() {
 async fn files_are_private_to_owner() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    granted(&store.claim(samples::claim(&samples::identity("acc-1", "k"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("k")).await);
     for suffix in ["", "-wal", "-shm"] {
         let mut file = database.path().into_os_string();
         file.push(suffix);
@@ -180,7 +180,7 @@ async fn files_are_private_to_owner() {
 async fn removed_database_grants_no_claims() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    let claim = |key| samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = |key| samples::claim_for(key);
     granted(&store.claim(claim("before")).await);
     fs::remove_file(database.path()).expect("removed");
     for _ in 0..2 {

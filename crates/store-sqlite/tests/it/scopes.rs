@@ -18,7 +18,7 @@ fn indexes(database: &TestDatabase) -> Vec<String> {
 async fn scope_index_is_created_on_first_count() {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     assert_eq!(indexes(&database), ["records_expiry", "records_open"]);
     let count = async |limit| store.count_scope(claim.identity.namespace(), claim.identity.scope(), limit).await;

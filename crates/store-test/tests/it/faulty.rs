@@ -18,7 +18,7 @@ mod without_faults {
 fn faulty() -> (Arc<FaultyStore>, Arc<MemoryStore>, Claim) {
     let clock = Arc::new(oncekey_store::ManualClock::at(oncekey_store_test::START));
     let inner = Arc::new(MemoryStore::new(clock));
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     (Arc::new(FaultyStore::new(inner.clone())), inner, claim)
 }
 

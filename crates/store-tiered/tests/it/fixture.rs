@@ -7,12 +7,10 @@ use oncekey_store::{Clock, MemoryStore, Store, StoreHandle};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
-use oncekey_store_test::Fixture;
+use oncekey_store_test::{Fixture, block_on};
 use oncekey_store_tiered::{LockModeStore, TieredStore, Timeouts};
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18, REDIS_7, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
 use oncekey_testkit::{Postgres, TEST_TIMEOUT, free_address};
-use tokio::runtime::Handle;
-use tokio::task::block_in_place;
 
 /// The cache TTL of a running record.
 const MAX_STALENESS: Duration = Duration::from_secs(1);
@@ -96,11 +94,6 @@ pub(crate) fn postgres_18_valkey_9() -> Fixture {
 pub(crate) fn postgres_15_without_redis() -> Fixture {
     let unused_address = free_address().expect("a free port");
     on_postgres(&POSTGRES_15, &format!("redis://{unused_address}"))
-}
-
-/// The suite creates fixtures synchronously, on a runtime thread.
-fn block_on<T>(future: impl Future<Output = T>) -> T {
-    block_in_place(|| Handle::current().block_on(future))
 }
 
 /// A database that is dropped after its test, since the suite creates hundreds of several megabytes each.

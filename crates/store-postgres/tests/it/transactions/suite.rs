@@ -6,11 +6,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_store::{Store, StoreError, Transaction, TransactionAction, TransactionResult};
 use oncekey_store_postgres::TransactionOptions;
-use oncekey_store_test::{Fixture, Rows, TransactionFixture};
+use oncekey_store_test::{Fixture, Rows, TransactionFixture, block_on};
 use parking_lot::Mutex;
 
 use super::{Driver, Target, TestTransaction, transactions};
-use crate::fixture::{SqlClient, TestDatabase, block_on, open};
+use crate::fixture::{SqlClient, TestDatabase, open};
 
 /// Gives the suite access to the `ledger` table.
 struct Ledger {

@@ -16,7 +16,9 @@ pub(crate) trait Operation: Send + 'static {
     type Output: Send + 'static;
 
     /// Returns the affected record, if there is exactly one.
-    fn record_id(&self) -> Option<RecordId>;
+    fn record_id(&self) -> Option<RecordId> {
+        None
+    }
 
     /// Returns the number of body bytes that the operation writes.
     fn size(&self) -> usize {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use oncekey_core::RecordId;
 use oncekey_store::{ClaimResult, ManualClock, StoreError, TransactionAction, TransactionResult, WriteResult};
 use oncekey_store_test::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
@@ -53,10 +52,6 @@ struct FnOperation<F>(F);
 
 impl<F: Fn(&mut Transaction<'_>) -> Result<(), Error> + Send + 'static> Operation for FnOperation<F> {
     type Output = ();
-
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         (self.0)(transaction)
