@@ -13,7 +13,7 @@ fn body_with(problem: &Problem, style: &ProblemFormat) -> Value {
     serde_json::from_slice(&problem.body(style)).unwrap()
 }
 
-/// The problem table in `docs/protocol.md`, plus `request-invalid`. Statuses are for the `default`,
+/// The problem table in `docs/protocol.md`. Statuses are for the `default`,
 /// `ietf` and `stripe` profiles.
 #[test]
 fn statuses_and_retry_advice_match_protocol() {
