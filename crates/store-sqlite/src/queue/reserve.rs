@@ -48,7 +48,7 @@ impl Operation for ReserveDue {
                     break;
                 }
                 for (id, queue_token) in candidates {
-                    reserved.extend(reserve_one(transaction, id, queue_token, (now, until))?);
+                    reserved.extend(reserve_one(transaction, id, queue_token, now, until)?);
                 }
             }
         }
@@ -74,7 +74,8 @@ fn reserve_one(
     transaction: &mut Transaction<'_>,
     id: RecordId,
     queue_token: Token,
-    (now, until): (Timestamp, Timestamp),
+    now: Timestamp,
+    until: Timestamp,
 ) -> Result<Option<Reserved>, Error> {
     let stored = match transaction.find(id) {
         Err(error @ Error::Corrupt { .. }) => {
@@ -209,12 +210,12 @@ mod tests {
     #[test]
     fn reused_row_id_does_not_load_wrong_request() {
         TestDatabase::new().steps(|transaction| {
-            let (first, second) = (enqueue("first"), enqueue("second"));
-            first.run(transaction).expect("enqueue");
+            enqueue("first").run(transaction).expect("enqueue");
             let reserved = RESERVE_TEN.run(transaction).expect("reserve");
             assert_eq!(reserved.len(), 1);
-            discard(transaction.connection(), first.id(), first.token()).expect("discard");
-            second.run(transaction).expect("enqueue");
+            let first = &reserved[0];
+            discard(transaction.connection(), first.snapshot.record.identity.id(), first.queue_token).expect("discard");
+            enqueue("second").run(transaction).expect("enqueue");
             let row_id = transaction.connection().query_row("SELECT no FROM accepted", [], |row| row.get(0));
             assert_eq!(row_id, Ok(1), "the row ID should be reused");
             assert!(load_requests(transaction.connection(), reserved).expect("read").is_empty());

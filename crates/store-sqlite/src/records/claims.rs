@@ -34,16 +34,6 @@ impl InsertClaim {
         put(connection, self.id, replaced, record)?;
         self.request.as_ref().map_or(Ok(()), |request| queue::enqueue(connection, self.id, record, request))
     }
-
-    #[cfg(test)]
-    pub(crate) fn id(&self) -> RecordId {
-        self.id
-    }
-
-    #[cfg(test)]
-    pub(crate) fn token(&self) -> oncekey_core::Token {
-        self.claim.token
-    }
 }
 
 impl Operation for InsertClaim {

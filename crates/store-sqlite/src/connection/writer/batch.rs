@@ -28,7 +28,7 @@ pub(super) struct BatchRunner {
 enum BatchResult {
     /// Committed, or there was nothing to commit.
     Committed,
-    /// SQLite rolled back the transaction, or an operation panicked.
+    /// The transaction was aborted, or an operation panicked.
     RolledBack,
     /// A handler callback caused the rollback. It will not run again.
     AbortedByCallback,

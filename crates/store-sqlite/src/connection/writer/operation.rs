@@ -44,11 +44,21 @@ pub(crate) struct Transaction<'a> {
     /// Whether the batch has written anything, including rows that `written` does not track.
     changed: bool,
     has_untracked_changes: bool,
+    /// Whether the batch must not commit, even if SQLite still has the transaction open.
+    aborted: bool,
 }
 
 impl<'a> Transaction<'a> {
     pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock, sandbox: &'a Sandbox) -> Self {
-        Self { connection, clock, sandbox, written: HashSet::new(), changed: false, has_untracked_changes: false }
+        Self {
+            connection,
+            clock,
+            sandbox,
+            written: HashSet::new(),
+            changed: false,
+            has_untracked_changes: false,
+            aborted: false,
+        }
     }
 
     pub(crate) fn now(&self) -> Timestamp {
@@ -97,22 +107,13 @@ impl<'a> Transaction<'a> {
         record_id: Option<RecordId>,
         write: impl FnOnce(&Connection) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let value = match write(self.connection) {
-            Ok(value) => value,
-            Err(error) => {
-                // SQLite rolls back automatically after some errors.
-                if !self.connection.is_autocommit() {
-                    self.connection.execute_batch("ROLLBACK")?;
-                }
-                return Err(error);
-            }
-        };
+        let value = write(self.connection).inspect_err(|_| self.abort())?;
         self.track_change(record_id);
         Ok(value)
     }
 
     /// Runs `write` in a savepoint. An error or `None` rolls back only that savepoint. If `write`
-    /// aborts the batch, no transaction is open afterwards.
+    /// ends the transaction, the batch is [aborted](Self::is_aborted).
     pub(crate) fn write_in_savepoint<T>(
         &mut self,
         record_id: RecordId,
@@ -126,9 +127,7 @@ impl<'a> Transaction<'a> {
         };
         if let Err(error) = self.connection.execute_batch(end) {
             // The savepoint is missing, so any open transaction is no longer the batch's.
-            if !self.connection.is_autocommit() {
-                self.connection.execute_batch("ROLLBACK")?;
-            }
+            self.abort();
             return written.and(Err(error.into()));
         }
         if matches!(written, Ok(Some(_))) {
@@ -137,8 +136,15 @@ impl<'a> Transaction<'a> {
         written
     }
 
+    /// Prevents the batch from committing. The runner then rolls it back, or closes the connection if
+    /// that fails, before it reports the error.
+    fn abort(&mut self) {
+        self.aborted = true;
+    }
+
+    /// Returns `true` after a failed write, or if SQLite has rolled back the transaction by itself.
     pub(crate) fn is_aborted(&self) -> bool {
-        self.connection.is_autocommit()
+        self.aborted || self.connection.is_autocommit()
     }
 
     fn track_change(&mut self, record_id: Option<RecordId>) {
@@ -165,7 +171,7 @@ pub(super) enum JobStatus {
     Replied,
     /// The reply must wait for the COMMIT.
     AwaitingCommit,
-    /// SQLite has rolled back the transaction.
+    /// The transaction is aborted and must not commit.
     RolledBack,
     /// A handler callback caused a rollback. It will not run again, so the rest of the batch can be
     /// retried together.

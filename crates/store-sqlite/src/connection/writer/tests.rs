@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use oncekey_store::{ClaimResult, ManualClock, StoreError, TransactionAction, TransactionResult, WriteResult};
+use oncekey_store::{Claim, ClaimResult, ManualClock, StoreError, TransactionAction, TransactionResult, WriteResult};
 use oncekey_store_test::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
 use tempfile::TempDir;
@@ -14,7 +14,7 @@ use tokio::sync::oneshot::{self, Receiver};
 use super::batch::BatchRunner;
 use super::operation::{Job, Operation, PendingJob, Transaction};
 use crate::connection::DatabaseFile;
-use crate::connection::sandbox::Privilege;
+use crate::connection::sandbox::{Privilege, Sandbox};
 use crate::error::Error;
 use crate::records::claims::InsertClaim;
 use crate::records::outcomes::RecordOutcome;
@@ -22,6 +22,27 @@ use crate::transactions::{FinishTransaction, VerifyCommit};
 use crate::{SqliteOptions, migrate};
 
 type Reply<T> = Receiver<Result<T, StoreError>>;
+
+#[track_caller]
+fn received<T>(mut reply: Reply<T>) -> Result<T, StoreError> {
+    reply.try_recv().expect("the writer has replied")
+}
+
+/// Runs an operation in its own batch.
+fn run_alone<O: Operation>(runner: &mut BatchRunner, operation: O) -> Result<O::Output, StoreError> {
+    let (job, reply) = job(operation);
+    runner.run(vec![job]);
+    received(reply)
+}
+
+/// Opens a second connection, which sees only committed rows.
+fn connect(directory: &TempDir) -> Connection {
+    Connection::open(directory.path().join("records.db")).expect("open database")
+}
+
+fn count_rows(directory: &TempDir, table: &str) -> i64 {
+    connect(directory).query_row(&format!("SELECT count(*) FROM {table}"), [], |row| row.get(0)).expect("count rows")
+}
 
 fn runner(max_pages: Option<u32>) -> (TempDir, BatchRunner) {
     let (directory, runner, _) = runner_and_clock(max_pages);
@@ -45,7 +66,7 @@ fn job<O: Operation>(operation: O) -> (Box<dyn Job>, Reply<O::Output>) {
 }
 
 fn claim(key: &str) -> InsertClaim {
-    InsertClaim::new(samples::claim(&samples::identity("acc-1", key), samples::owner()), None)
+    InsertClaim::new(samples::claim_for(key), None)
 }
 
 struct FnOperation<F>(F);
@@ -74,9 +95,7 @@ fn reply_probe(reply: Reply<ClaimResult>) -> (Box<dyn Job>, Receiver<bool>) {
 #[test]
 fn committed_record_is_returned_before_commit() {
     let (_directory, mut runner) = runner(None);
-    let (first, mut reply) = job(claim("old"));
-    runner.run(vec![first]);
-    granted(&reply.try_recv().expect("store call"));
+    granted(&run_alone(&mut runner, claim("old")));
     let (new, _) = job(claim("new"));
     let (old, reply) = job(claim("old"));
     let (probe, mut replied) = reply_probe(reply);
@@ -92,86 +111,92 @@ fn record_from_same_batch_is_returned_after_commit() {
     let (probe, mut replied) = reply_probe(reply);
     runner.run(vec![first, second, probe]);
     assert_eq!(replied.try_recv(), Ok(false));
-    let (third, mut reply) = job(claim("k"));
-    runner.run(vec![third]);
-    existing_record(reply.try_recv().expect("store call"));
+    existing_record(run_alone(&mut runner, claim("k")));
 }
 
 #[test]
 fn panic_fails_only_its_operation() {
-    let (_directory, mut runner) = runner(None);
-    let (before, mut before_reply) = job(claim("before"));
-    let (poison, mut poison_reply) = job(FnOperation(|_: &mut Transaction<'_>| panic!("injected panic")));
-    let (after, mut after_reply) = job(claim("after"));
-    runner.run(vec![before, poison, after]);
-    granted(&before_reply.try_recv().expect("store call"));
-    granted(&after_reply.try_recv().expect("store call"));
-    let poisoned = poison_reply.try_recv().expect("store call");
-    assert!(matches!(poisoned, Err(StoreError::NotApplied(_))), "{poisoned:?}");
+    assert_failure_is_isolated(|_| panic!("injected panic"));
 }
 
 #[test]
 fn failure_rolls_back_only_its_operation() {
-    let (_directory, mut runner) = runner(None);
-    let (before, mut before_reply) = job(claim("before"));
-    let (failing, mut failing_reply) = job(FnOperation(|transaction: &mut Transaction<'_>| {
-        transaction.write(None, |connection: &Connection| {
+    assert_failure_is_isolated(|transaction| {
+        transaction.write(None, |connection| {
             connection.execute("INSERT INTO nodes VALUES (zeroblob(16), 1)", [])?;
             connection.execute("INSERT INTO nodes VALUES (zeroblob(15), 1)", [])?;
             Ok(())
         })
-    }));
-    runner.run(vec![before, failing]);
-    granted(&before_reply.try_recv().expect("store call"));
-    let failed = failing_reply.try_recv().expect("store call");
-    assert!(matches!(failed, Err(StoreError::NotApplied(_))), "{failed:?}");
-    let (count, mut count_reply) = job(FnOperation(|transaction: &mut Transaction<'_>| {
-        let nodes: i64 = transaction.connection().query_row("SELECT count(*) FROM nodes", [], |row| row.get(0))?;
-        assert_eq!(nodes, 0);
-        Ok(())
-    }));
-    runner.run(vec![count]);
-    count_reply.try_recv().expect("store call").expect("failed write was rolled back");
+    });
 }
 
-fn outcome(claim: &InsertClaim, body: usize) -> RecordOutcome {
+#[test]
+fn failed_rollback_does_not_commit_partial_write() {
+    assert_failure_is_isolated(|transaction| {
+        let sandbox = transaction.sandbox();
+        transaction.write(None, |connection| fail_and_deny_rollback(connection, sandbox))
+    });
+}
+
+#[test]
+fn failed_savepoint_rollback_does_not_commit_partial_write() {
+    let id = samples::identity("acc-1", "k").id();
+    assert_failure_is_isolated(move |transaction| {
+        transaction.write_in_savepoint::<()>(id, fail_and_deny_rollback).map(drop)
+    });
+}
+
+fn fail_and_deny_rollback<T>(connection: &Connection, sandbox: &Sandbox) -> Result<T, Error> {
+    connection.execute("INSERT INTO nodes VALUES (zeroblob(16), 1)", [])?;
+    sandbox.restrict_permanently();
+    Err(Error::Rejected("injected error"))
+}
+
+/// Runs `failing` between two claims. They must commit, and its writes to `nodes` must not.
+fn assert_failure_is_isolated(failing: impl Fn(&mut Transaction<'_>) -> Result<(), Error> + Send + 'static) {
+    let (directory, mut runner) = runner(None);
+    let (before, before_reply) = job(claim("before"));
+    let (failing, failing_reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
+        // Lifts any restrictions that `failing` leaves behind.
+        transaction.sandbox().run(Privilege::Full, Duration::MAX, || failing(transaction))
+    }));
+    let (after, after_reply) = job(claim("after"));
+    runner.run(vec![before, failing, after]);
+    granted(&received(before_reply));
+    granted(&received(after_reply));
+    let failed = received(failing_reply);
+    assert!(matches!(failed, Err(StoreError::NotApplied(_))), "{failed:?}");
+    assert_eq!(count_rows(&directory, "records"), 2);
+    assert_eq!(count_rows(&directory, "nodes"), 0, "the failed write should be rolled back");
+}
+
+fn outcome(claim: &Claim, body: usize) -> RecordOutcome {
     let response = Some(samples::with_body(vec![1; body].into()));
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response };
-    RecordOutcome { id: claim.id(), token: claim.token(), outcome }
+    RecordOutcome { id: claim.identity.id(), token: claim.token, outcome }
 }
 
 #[test]
 fn full_database_rejects_only_writes_that_do_not_fit() {
     let (_directory, mut runner) = runner(Some(40));
-    let (first, second) = (claim("first"), claim("second"));
-    let (large, small) = (outcome(&first, 1_000_000), outcome(&second, 10));
-    let (first, _) = job(first);
-    let (second, _) = job(second);
-    runner.run(vec![first, second]);
-
-    let (large, mut large_reply) = job(large);
-    let (small, mut small_reply) = job(small);
-    let (third, mut third_reply) = job(claim("third"));
-    runner.run(vec![third, large, small]);
-    let rejected: Result<WriteResult, _> = large_reply.try_recv().expect("store call");
-    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
-    written(&small_reply.try_recv().expect("store call"));
-    granted(&third_reply.try_recv().expect("store call"));
-
-    let mut rejected = None;
-    for n in 0..2000 {
-        let (job, mut reply) = job(claim(&format!("key-{n}")));
-        runner.run(vec![job]);
-        if let Err(error) = reply.try_recv().expect("store call") {
-            rejected = Some(error);
-            break;
-        }
+    let [first, second] = ["first", "second"].map(samples::claim_for);
+    for claim in [&first, &second] {
+        granted(&run_alone(&mut runner, InsertClaim::new(claim.clone(), None)));
     }
+
+    let (large, large_reply) = job(outcome(&first, 1_000_000));
+    let (small, small_reply) = job(outcome(&second, 10));
+    let (third, third_reply) = job(claim("third"));
+    runner.run(vec![third, large, small]);
+    let rejected: Result<WriteResult, _> = received(large_reply);
+    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
+    written(&received(small_reply));
+    granted(&received(third_reply));
+
+    let rejected = (0..2000).find_map(|n| run_alone(&mut runner, claim(&format!("key-{n}"))).err());
     assert!(matches!(rejected, Some(StoreError::NotApplied(_))), "the database should fill up: {rejected:?}");
     runner.remove_page_limit();
-    let (job, mut reply) = job(claim("afterwards"));
-    runner.run(vec![job]);
-    granted(&reply.try_recv().expect("store call"));
+    granted(&run_alone(&mut runner, claim("afterwards")));
 }
 
 #[test]
@@ -190,7 +215,7 @@ fn callback_job(
     key: &str,
     work: impl FnOnce(&Connection) -> TransactionAction + Send + 'static,
 ) -> (Box<dyn Job>, Reply<TransactionResult>) {
-    let claim = samples::claim(&samples::identity("acc-1", key), samples::owner());
+    let claim = samples::claim_for(key);
     let callback = Box::new(|connection: &dyn Any| work(connection.downcast_ref().expect("a connection")));
     job(FinishTransaction::new(claim, TransactionAction::BeforeCommit(callback), Duration::from_secs(1)))
 }
@@ -204,7 +229,7 @@ fn complete() -> TransactionAction {
 fn sandbox_prevents_commit_inside_batch() {
     for sandboxed in [true, false] {
         let (_directory, mut runner) = runner(None);
-        let (work, mut reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
+        let (work, reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
             let sandbox = transaction.sandbox().clone();
             let privilege = if sandboxed { Privilege::Rows } else { Privilege::Full };
             transaction.write(None, |connection| {
@@ -213,10 +238,10 @@ fn sandbox_prevents_commit_inside_batch() {
                 Ok(())
             })
         }));
-        let (before, mut before_reply) = job(claim("before"));
+        let (before, before_reply) = job(claim("before"));
         runner.run(vec![before, work]);
-        granted(&before_reply.try_recv().expect("store call"));
-        let result = reply.try_recv().expect("store call");
+        granted(&received(before_reply));
+        let result = received(reply);
         assert_eq!(result.is_ok(), sandboxed, "{result:?}");
     }
 }
@@ -225,11 +250,8 @@ fn sandbox_prevents_commit_inside_batch() {
 #[test]
 fn sandbox_prevents_autocommit_after_rollback() {
     for sandboxed in [true, false] {
-        let (_directory, mut runner) = runner(None);
-        let (tables, _) = job(FnOperation(|transaction: &mut Transaction<'_>| {
-            transaction.write(None, |connection| Ok(connection.execute_batch("CREATE TABLE rows (id UNIQUE)")?))
-        }));
-        runner.run(vec![tables]);
+        let (directory, mut runner) = runner(None);
+        connect(&directory).execute_batch("CREATE TABLE rows (id UNIQUE)").expect("create table");
         let (work, _reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
             let privilege = if sandboxed { Privilege::Rows } else { Privilege::Full };
             let connection = transaction.connection();
@@ -243,63 +265,46 @@ fn sandbox_prevents_autocommit_after_rollback() {
             Err(Error::Rejected("injected error"))
         }));
         runner.run(vec![work]);
-        let (count, mut count_reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
-            let count = "SELECT count(*) FROM rows";
-            let rows: i64 = transaction.connection().query_row(count, [], |row| row.get(0))?;
-            assert_eq!(rows == 0, sandboxed, "{rows} rows");
-            Ok(())
-        }));
-        runner.run(vec![count]);
-        count_reply.try_recv().expect("store call").expect("count");
+        assert_eq!(count_rows(&directory, "rows") == 0, sandboxed);
     }
 }
 
 #[test]
 fn full_disk_in_callback_does_not_fail_others() {
-    let (_directory, mut runner) = runner(Some(60));
-    let (tables, _) = job(FnOperation(|transaction: &mut Transaction<'_>| {
-        transaction.write(None, |connection| Ok(connection.execute_batch("CREATE TABLE rows (id)")?))
-    }));
-    runner.run(vec![tables]);
-    let (before, mut before_reply) = callback_job("before", |connection| {
+    let (directory, mut runner) = runner(Some(60));
+    connect(&directory).execute_batch("CREATE TABLE rows (id)").expect("create table");
+    let (before, before_reply) = callback_job("before", |connection| {
         connection.execute("INSERT INTO rows VALUES (1)", []).expect("insert row");
         complete()
     });
-    let (large, mut large_reply) = callback_job("large", |connection| {
+    let (large, large_reply) = callback_job("large", |connection| {
         let full = connection.execute("INSERT INTO rows VALUES (zeroblob(1000000))", []).expect_err("database is full");
         assert_eq!(full.sqlite_error_code(), Some(rusqlite::ErrorCode::DiskFull));
         TransactionAction::RollBack
     });
-    let (ignores_error, mut ignores_error_reply) = callback_job("heedless", |connection| {
+    let (ignores_error, ignores_error_reply) = callback_job("ignores-error", |connection| {
         connection.execute("INSERT INTO rows VALUES (zeroblob(1000000))", []).expect_err("database is full");
         complete()
     });
-    let (plain, mut plain_reply) = job(claim("plain"));
+    let (plain, plain_reply) = job(claim("plain"));
     let mut remaining = vec![before, large, ignores_error, plain];
     while !remaining.is_empty() {
         remaining = runner.run(remaining);
     }
-    granted(&plain_reply.try_recv().expect("store call"));
-    let before = before_reply.try_recv().expect("store call");
+    granted(&received(plain_reply));
+    let before = received(before_reply);
     assert!(
         matches!(before, Ok(TransactionResult::Recorded { .. } | TransactionResult::RetryableConflict)),
         "{before:?}"
     );
-    let rolled_back = large_reply.try_recv().expect("store call");
+    let rolled_back = received(large_reply);
     assert!(matches!(rolled_back, Ok(TransactionResult::RolledBack)), "{rolled_back:?}");
-    let ignores_error = ignores_error_reply.try_recv().expect("store call");
-    let (count, mut count_reply) = job(FnOperation(move |transaction: &mut Transaction<'_>| {
-        let counts = "SELECT (SELECT count(*) FROM rows), (SELECT count(*) FROM responses)";
-        let (rows, records): (i64, i64) =
-            transaction.connection().query_row(counts, [], |row| Ok((row.get(0)?, row.get(1)?)))?;
-        let committed = i64::from(matches!(before, Ok(TransactionResult::Recorded { .. })));
-        // A callback that ignores the error is recorded, unless the error aborted the batch.
-        let record_only = i64::from(matches!(ignores_error, Ok(TransactionResult::Recorded { .. })));
-        assert_eq!((rows, records), (committed, committed + record_only));
-        Ok(())
-    }));
-    runner.run(vec![count]);
-    count_reply.try_recv().expect("store call").expect("count");
+    let ignores_error = received(ignores_error_reply);
+    let committed = i64::from(matches!(before, Ok(TransactionResult::Recorded { .. })));
+    // A callback that ignores the error is recorded, unless the error aborted the batch.
+    let record_only = i64::from(matches!(ignores_error, Ok(TransactionResult::Recorded { .. })));
+    assert_eq!(count_rows(&directory, "rows"), committed);
+    assert_eq!(count_rows(&directory, "responses"), committed + record_only);
 }
 
 #[test]
@@ -309,26 +314,23 @@ fn callbacks_after_timeout_move_to_next_batch() {
         clock.advance(Duration::from_secs(2));
         complete()
     };
-    let (first, mut first_reply) = callback_job("first", slow);
+    let (first, first_reply) = callback_job("first", slow);
     let (second, mut second_reply) = callback_job("second", |_| complete());
     let remaining = runner.run(vec![first, second]);
-    assert!(matches!(first_reply.try_recv().expect("store call"), Ok(TransactionResult::Recorded { .. })));
+    assert!(matches!(received(first_reply), Ok(TransactionResult::Recorded { .. })));
     assert!(second_reply.try_recv().is_err(), "the second callback should be deferred");
     assert_eq!(remaining.len(), 1);
     assert!(runner.run(remaining).is_empty());
-    assert!(matches!(second_reply.try_recv().expect("store call"), Ok(TransactionResult::Recorded { .. })));
+    assert!(matches!(received(second_reply), Ok(TransactionResult::Recorded { .. })));
 }
 
 #[test]
 fn ambiguous_commit_is_verified_by_token() {
     let (_directory, mut runner) = runner(None);
-    let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
+    let claim = samples::claim_for("k");
     let other = samples::claim(&claim.identity, samples::owner());
-    let verify = |claim: &oncekey_store::Claim, runner: &mut BatchRunner| {
-        let (verify, mut reply) = job(VerifyCommit::new(claim));
-        runner.run(vec![verify]);
-        reply.try_recv().expect("store call").expect("verify commit")
-    };
+    let verify =
+        |claim: &Claim, runner: &mut BatchRunner| run_alone(runner, VerifyCommit::new(claim)).expect("verify commit");
     assert!(verify(&claim, &mut runner).is_none(), "no record");
     let (finish, _) = job(FinishTransaction::new(claim.clone(), complete(), Duration::from_secs(1)));
     runner.run(vec![finish]);
