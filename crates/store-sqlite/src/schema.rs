@@ -97,18 +97,14 @@ pub(crate) fn check(options: &SqliteOptions) -> Result<DatabaseFile, Error> {
 
 /// Returns the schema version, or 0 for an empty database. Rejects foreign and newer databases.
 fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32, Error> {
-    let number = |pragma| connection.pragma_query_value(None, pragma, |row| row.get::<_, i64>(0));
+    // One statement, so that a concurrent migration cannot commit between the reads.
+    let select = "SELECT user_version, application_id, (SELECT count(*) FROM sqlite_schema) \
+                  FROM pragma_user_version, pragma_application_id";
+    let (found, application_id, objects): (i64, i64, i64) = connection.query_row(select, [], |row| row.try_into())?;
     let foreign = || SchemaError::Foreign(database.path.clone());
-    let found = number("user_version")?;
-    match number("application_id")? {
-        APPLICATION_ID => {}
-        0 if found == 0 => {
-            let objects: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
-            if objects > 0 {
-                return Err(foreign().into());
-            }
-        }
-        _ => return Err(foreign().into()),
+    let is_empty = found == 0 && application_id == 0 && objects == 0;
+    if application_id != APPLICATION_ID && !is_empty {
+        return Err(foreign().into());
     }
     let found = u32::try_from(found).map_err(|_| foreign())?;
     if found > VERSION {
