@@ -15,10 +15,7 @@ impl Environment {
 
     /// Returns a variable's value, or `None` if it is unset. Fails if the value is not UTF-8.
     pub fn get(&self, name: &str) -> Result<Option<&str>, String> {
-        match self.0.get(name) {
-            None => Ok(None),
-            Some(value) => value.to_str().map(Some).ok_or_else(|| format!("{name} is not UTF-8")),
-        }
+        self.0.get(name).map(|value| value.to_str().ok_or_else(|| format!("{name} is not UTF-8"))).transpose()
     }
 
     /// Returns whether a variable is set.

@@ -206,13 +206,10 @@ mod tests {
 
     #[test]
     fn dot_segments_are_not_expanded() {
-        for template in ["http://api/o/{key}", "http://api/o/{key}/end", "http://api/o/.{key}", "http://api/{key}?a=b"]
-        {
-            assert_eq!(
-                expand(template, "s", ".."),
-                if template.contains("/.{") { Some("http://api/o/...".into()) } else { None }
-            );
+        for template in ["http://api/o/{key}", "http://api/o/{key}/end", "http://api/{key}?a=b"] {
+            assert_eq!(expand(template, "s", ".."), None, "{template}");
         }
+        assert_eq!(expand("http://api/o/.{key}", "s", ".."), Some("http://api/o/...".to_owned()));
         assert_eq!(expand("http://api/o/.{key}", "s", "."), None);
         assert_eq!(expand("http://api/o?key={key}", "s", ".."), Some("http://api/o?key=..".to_owned()));
     }
@@ -222,7 +219,7 @@ mod tests {
         for (text, expected) in [
             ("/by-key/{key}", "scheme"),
             ("ftp://api/{key}", "must be http or https"),
-            ("http://api?key={key}", "placeholders are not allowed in the host|missing path"),
+            ("http://api?key={key}", "missing path"),
             ("http://{key}/", "not allowed in the host"),
             ("http://user:secret@api/{key}", "credentials"),
             ("http://api/{key}#top", "fragment"),
@@ -235,7 +232,7 @@ mod tests {
             ("http:///{key}", "normalized path and query"),
         ] {
             let error = text.parse::<ProbeUrl>().expect_err(text);
-            assert!(expected.split('|').any(|expected| error.contains(expected)), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
             assert!(!error.contains("secret"), "{error}");
         }
     }
@@ -243,10 +240,8 @@ mod tests {
     #[test]
     fn detects_whether_template_includes_scope() {
         let includes_scope = |text: &str| text.parse::<ProbeUrl>().expect(text).includes_scope();
-        assert!(
-            includes_scope("http://api/{scope}/{key}")
-                && includes_scope("http://api/{operation_id}")
-                && !includes_scope("http://api/{key}")
-        );
+        assert!(includes_scope("http://api/{scope}/{key}"));
+        assert!(includes_scope("http://api/{operation_id}"));
+        assert!(!includes_scope("http://api/{key}"));
     }
 }

@@ -30,10 +30,7 @@ impl FromStr for ScopeConfig {
             None if text == CLIENT_CERTIFICATE => Ok(Self::ClientCertificate),
             Some(("jwt", claim)) if !claim.is_empty() && Scope::new(text, claim).is_ok() => Ok(Self::Jwt(claim.into())),
             Some(("jwt", _)) => Err(format!("`{text}` needs the name of a claim after the colon")),
-            _ => match text.parse() {
-                Ok(source) => Ok(Self::Request(source)),
-                Err(error) => Err(format!("{error}")),
-            },
+            _ => text.parse().map(Self::Request).map_err(|error| error.to_string()),
         }
     }
 }

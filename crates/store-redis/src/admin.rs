@@ -10,14 +10,12 @@ mod index_scan;
 pub(crate) mod listing;
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_core::{RecordId, RecordedResponse, State};
+use oncekey_core::{RecordId, State};
 use oncekey_store::change::{self, CommandChange};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Reencryption,
-    Resolution,
 };
 
 use crate::connection::{Call, Servers};
@@ -80,7 +78,8 @@ enum Plan {
 
 fn plan(id: RecordId, raw: RawRecord, command: &AdminCommand) -> Result<Plan, Error> {
     let fallback = fallback_subject(id, &raw);
-    let (now, alive) = (raw.now, raw.owner_alive);
+    let now = raw.now;
+    let alive = raw.owner_alive;
     let found = match raw.decode(id) {
         Ok(found) => found,
         // Operators must be able to purge corrupt records. The script checks for a live claim.
@@ -96,10 +95,7 @@ fn plan(id: RecordId, raw: RawRecord, command: &AdminCommand) -> Result<Plan, Er
         CommandChange::Unchanged(result) => Plan::Unchanged(result),
         CommandChange::Delete(entry) => Plan::Change(delete_arguments(id, entry.as_ref())),
         CommandChange::Put(record, entry) => {
-            let response: Option<&Arc<RecordedResponse>> = match &command.action {
-                AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(response),
-                AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
-            };
+            let response = command.action.response();
             let [ended, expires] =
                 [record.times.ended, record.times.expires].map(|at| at.map(encode_time).unwrap_or_default());
             let mut arguments = vec![b"put".to_vec()];
@@ -123,7 +119,8 @@ fn delete_arguments(id: RecordId, entry: Option<&AuditEntry>) -> Vec<Vec<u8>> {
 /// Returns the bucket marker, the encoded entry and its score.
 fn audit_arguments(id: RecordId, entry: Option<&AuditEntry>) -> [Vec<u8>; 3] {
     let encoded = entry.map(audit_log::encode).unwrap_or_default();
-    [audit_log::bucket_marker(keys::bucket(id)), encoded, entry.map(audit_log::score).unwrap_or_default().into_bytes()]
+    let score = entry.map(|entry| encode_time(entry.at)).unwrap_or_default();
+    [audit_log::bucket_marker(keys::bucket(id)), encoded, score.into_bytes()]
 }
 
 /// Builds an audit subject from the unvalidated fields of a corrupt record.

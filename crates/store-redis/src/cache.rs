@@ -12,11 +12,13 @@ use futures_util::future::BoxFuture;
 use oncekey_core::{RecordId, Timestamp, Token};
 use oncekey_store::StoreError;
 
+use crate::connection::value::Value;
 use crate::connection::{Call, Servers};
 use crate::error::Error;
 use crate::options::RedisOptions;
 use crate::records::notifications::{self, CompletionListener};
 use crate::schema::keys;
+use crate::schema::record::encode_time;
 use crate::scripts::{CACHE_END, CACHE_GET, CACHE_INVALIDATE, CACHE_PUT, Script};
 
 /// The maximum time between a cache lookup and the write that fills the entry.
@@ -107,7 +109,7 @@ impl RecordCache {
     ) -> Result<bool, Error> {
         let head = [&[entry.kind.tag()][..], &entry.token.as_bytes()[..]].concat();
         let arguments = vec![
-            crate::schema::record::encode_time(lookup_time).into_bytes(),
+            encode_time(lookup_time).into_bytes(),
             MAX_READ_AGE.as_micros().to_string().into_bytes(),
             head,
             entry.bytes,
@@ -131,12 +133,7 @@ impl RecordCache {
         self.run(&CACHE_INVALIDATE, id, arguments).await.map(drop)
     }
 
-    async fn run(
-        &self,
-        script: &'static Script,
-        id: RecordId,
-        arguments: Vec<Vec<u8>>,
-    ) -> Result<crate::connection::value::Value, Error> {
+    async fn run(&self, script: &'static Script, id: RecordId, arguments: Vec<Vec<u8>>) -> Result<Value, Error> {
         // Cache TTLs always use the server's clock, even if the records use a test clock.
         let arguments = std::iter::once(Vec::new()).chain(arguments);
         let call = Call::script(script, keys::bucket(id), [self.servers.keys().cache_entry(id)], arguments);

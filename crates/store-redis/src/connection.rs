@@ -21,11 +21,12 @@ use crate::options::{Address, RedisOptions, Topology};
 use crate::schema::keys::{self, BUCKETS, Keys};
 use crate::scripts::Script;
 
-/// The initial and maximum delay between retries.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+const INITIAL_BACKOFF: Duration = Duration::from_millis(10);
+const MAX_BACKOFF: Duration = Duration::from_millis(250);
 
-/// Initial capacity of a script command, in arguments and bytes.
-const COMMAND_CAPACITY: (usize, usize) = (32, 1024);
+/// Initial capacity of a script command.
+const COMMAND_ARGUMENTS: usize = 32;
+const COMMAND_BYTES: usize = 1024;
 
 /// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
 pub(crate) struct Servers {
@@ -59,7 +60,7 @@ impl Call {
         keys: [impl AsRef<[u8]>; KEYS],
         arguments: impl IntoIterator<Item: AsRef<[u8]>>,
     ) -> Self {
-        let mut command = Cmd::with_capacity(COMMAND_CAPACITY.0, COMMAND_CAPACITY.1);
+        let mut command = Cmd::with_capacity(COMMAND_ARGUMENTS, COMMAND_BYTES);
         command.arg("EVALSHA").arg(script.digest.as_str()).arg(KEYS);
         for key in keys {
             command.arg(key.as_ref());
@@ -88,14 +89,7 @@ impl Servers {
             Topology::Single(_) | Topology::Cluster(_) => Vec::new(),
         };
         let last_refresh = tokio::sync::Mutex::new(None);
-        Ok(Self {
-            options,
-            connect_options,
-            sentinels,
-            nodes: Mutex::default(),
-            map: RwLock::new(Arc::new([])),
-            last_refresh,
-        })
+        Ok(Self { options, connect_options, sentinels, nodes: Mutex::default(), map: RwLock::default(), last_refresh })
     }
 
     /// Returns the client's options.
@@ -118,7 +112,7 @@ impl Servers {
     /// retried after a lost reply, since the scripts recognize their own earlier attempt.
     pub(crate) async fn run(&self, call: Call) -> Result<Value, Error> {
         let deadline = Instant::now() + self.options.timeout;
-        let mut backoff = BACKOFF.0;
+        let mut backoff = INITIAL_BACKOFF;
         // After one ambiguous attempt, a later error does not prove that the write was not applied.
         let mut ambiguous = None;
         loop {
@@ -131,24 +125,18 @@ impl Servers {
             }
             let is_lost = call.at_most_once && ambiguous.is_some();
             if !error.is_transient() || is_lost || Instant::now() + backoff >= deadline {
-                return Err(match ambiguous.unwrap_or(error) {
-                    // A lost reply to a read is not ambiguous.
-                    Error::NoReply { address, cause } if !call.command.writes() => {
-                        Error::Unreachable { address, cause }
-                    }
-                    error => error,
-                });
+                return Err(ambiguous.unwrap_or_else(|| error.into_unambiguous()));
             }
             let moved = matches!(error.code(), Some("MOVED"));
             if !moved {
                 sleep(backoff).await;
-                backoff = (backoff * 2).min(BACKOFF.1);
+                backoff = (backoff * 2).min(MAX_BACKOFF);
             }
             if !matches!(error.code(), Some("LOADING" | "TRYAGAIN" | "BUSY" | "NOREPLICAS"))
                 && !matches!(error, Error::NotReplicated { .. })
             {
                 // If the refresh fails, the next attempt reports the problem.
-                let _ = self.refresh(Some(call.bucket)).await;
+                let _ = self.refresh(call.bucket).await;
             }
         }
     }
@@ -166,7 +154,7 @@ impl Servers {
             Err(Error::Rejected { code, detail }) if code == "MOVED" => match parse_redirect(detail, &node.address) {
                 Some(address) => {
                     let moved = Self::run_on(&self.node_at(address), call, false).await;
-                    let _ = self.refresh(Some(call.bucket)).await;
+                    let _ = self.refresh(call.bucket).await;
                     moved
                 }
                 None => reply,
@@ -209,7 +197,7 @@ impl Servers {
         if let Some(node) = self.map.read().get(usize::from(bucket)) {
             return Ok(Arc::clone(node));
         }
-        self.refresh(None).await?;
+        self.refresh(0).await?;
         let map = self.map.read();
         map.get(usize::from(bucket)).cloned().ok_or_else(|| Error::NoMaster("no server owns the bucket".to_owned()))
     }
@@ -221,9 +209,8 @@ impl Servers {
     }
 
     /// Refreshes the bucket map. Concurrent callers share one refresh.
-    async fn refresh(&self, bucket: Option<u8>) -> Result<(), Error> {
-        let address_in =
-            |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket.unwrap_or(0))).map(|node| node.address.clone());
+    async fn refresh(&self, bucket: u8) -> Result<(), Error> {
+        let address_in = |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket)).map(|node| node.address.clone());
         let before = address_in(&self.map.read());
         let mut last_refresh = self.last_refresh.lock().await;
         let is_fresh = last_refresh.is_some_and(|at: Instant| at.elapsed() < MIN_REFRESH_INTERVAL) && before.is_some();
@@ -265,11 +252,8 @@ impl Servers {
                 Err(error) => last_error = error,
             }
         }
-        Err(match last_error {
-            // Nothing was sent to the master, so no write can have been applied.
-            Error::NoReply { address, cause } => Error::Unreachable { address, cause },
-            error => error,
-        })
+        // Nothing was sent to the master, so no write can have been applied.
+        Err(last_error.into_unambiguous())
     }
 
     async fn query_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Node>>, Error> {
@@ -283,10 +267,7 @@ impl Servers {
                     Some(map) => return Ok(map),
                     None => last_error = Error::NoMaster("the cluster has slots without a master".to_owned()),
                 },
-                Err(Error::NoReply { address: endpoint, cause }) => {
-                    last_error = Error::Unreachable { address: endpoint, cause }
-                }
-                Err(error) => last_error = error,
+                Err(error) => last_error = error.into_unambiguous(),
             }
         }
         Err(last_error)

@@ -110,6 +110,14 @@ impl Error {
         }
     }
 
+    /// Reclassifies a lost reply, for a command that cannot have written anything.
+    pub(crate) fn into_unambiguous(self) -> Self {
+        match self {
+            Self::NoReply { address, cause } => Self::Unreachable { address, cause },
+            error => error,
+        }
+    }
+
     /// Returns the error code if the server rejected the command.
     pub fn code(&self) -> Option<&str> {
         match self {

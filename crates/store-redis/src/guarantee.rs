@@ -10,6 +10,7 @@ use oncekey_store::Guarantee;
 
 use crate::connection::Servers;
 use crate::connection::node::Node;
+use crate::connection::value::Value;
 use crate::error::Error;
 
 /// Declarable settings and their values, strongest first.
@@ -65,21 +66,17 @@ pub(crate) async fn guarantee(servers: &Servers) -> Result<Guarantee, Error> {
 /// Reads settings with CONFIG. If that is not permitted, INFO provides some of them.
 async fn read_settings(master: &Node) -> Result<Settings, Error> {
     let mut settings = Settings::default();
-    let info = query_text(master, redis::cmd("INFO")).await?;
-    let info: HashMap<&str, &str> =
-        info.iter().flat_map(|text| text.lines()).filter_map(|entry| entry.split_once(':')).collect();
+    let info = query(master, &redis::cmd("INFO")).await?.map(Value::bytes).transpose()?.unwrap_or_default();
+    let info = String::from_utf8_lossy(&info);
+    let info: HashMap<&str, &str> = info.lines().filter_map(|entry| entry.split_once(':')).collect();
     let mut config = HashMap::new();
     for name in ["maxmemory-policy", "appendonly", "appendfsync", "min-replicas-to-write"] {
         let mut command = redis::cmd("CONFIG");
         command.arg("GET").arg(name);
-        match master.send(&command, false).await {
-            Ok(reply) => {
-                if let Some((_, value)) = reply.pairs()?.pop() {
-                    config.insert(name, value.text()?.to_owned());
-                }
-            }
-            Err(Error::Rejected { .. }) => {}
-            Err(error) => return Err(error),
+        if let Some(reply) = query(master, &command).await?
+            && let Some((_, value)) = reply.pairs()?.pop()
+        {
+            config.insert(name, value.text()?.to_owned());
         }
     }
     let policy = config.get("maxmemory-policy").map(String::as_str).or(info.get("maxmemory_policy").copied());
@@ -100,9 +97,9 @@ async fn read_settings(master: &Node) -> Result<Settings, Error> {
 }
 
 /// Returns `None` if the server rejects the command.
-async fn query_text(master: &Node, command: redis::Cmd) -> Result<Option<String>, Error> {
-    match master.send(&command, false).await {
-        Ok(reply) => Ok(Some(String::from_utf8_lossy(&reply.bytes()?).into_owned())),
+async fn query(master: &Node, command: &redis::Cmd) -> Result<Option<Value>, Error> {
+    match master.send(command, false).await {
+        Ok(reply) => Ok(Some(reply)),
         Err(Error::Rejected { .. }) => Ok(None),
         Err(error) => Err(error),
     }

@@ -92,25 +92,12 @@ fn invalid<T>(reason: &str) -> Result<T, UrlError> {
     Err(UrlError(reason.to_owned()))
 }
 
-const SCHEMES: [(&str, Scheme); 4] = [
-    ("redis", Scheme::Single),
-    ("rediss", Scheme::SingleTls),
-    ("redis-cluster", Scheme::Cluster),
-    ("redis-sentinel", Scheme::Sentinel),
-];
-
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scheme {
     Single,
     SingleTls,
     Cluster,
     Sentinel,
-}
-
-impl Scheme {
-    fn default_port(self) -> u16 {
-        if self == Self::Sentinel { 26379 } else { 6379 }
-    }
 }
 
 impl RedisOptions {
@@ -130,18 +117,23 @@ impl RedisOptions {
     /// The user, password and parameter values are percent-decoded.
     pub fn from_url(url: &str) -> Result<Self, UrlError> {
         let Some((scheme, rest)) = url.split_once("://") else { return invalid("missing scheme") };
-        let Some((_, kind)) = SCHEMES.iter().find(|(known, _)| *known == scheme) else {
-            return invalid("unsupported scheme; use redis://, rediss://, redis-cluster:// or redis-sentinel://");
+        let kind = match scheme {
+            "redis" => Scheme::Single,
+            "rediss" => Scheme::SingleTls,
+            "redis-cluster" => Scheme::Cluster,
+            "redis-sentinel" => Scheme::Sentinel,
+            _ => return invalid("unsupported scheme; use redis://, rediss://, redis-cluster:// or redis-sentinel://"),
         };
+        let default_port = if kind == Scheme::Sentinel { 26379 } else { 6379 };
         let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let (credentials, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
         let addresses =
-            hosts.split(',').map(|host| parse_address(host, kind.default_port())).collect::<Result<Vec<_>, _>>()?;
-        let (topology, database) = parse_topology(*kind, addresses, path)?;
+            hosts.split(',').map(|host| parse_address(host, default_port)).collect::<Result<Vec<_>, _>>()?;
+        let (topology, database) = parse_topology(kind, addresses, path)?;
         let mut options = Self {
             topology,
-            encryption: if *kind == Scheme::SingleTls { Encryption::Tls(None) } else { Encryption::None },
+            encryption: if kind == Scheme::SingleTls { Encryption::Tls(None) } else { Encryption::None },
             credentials: parse_credentials(credentials)?,
             sentinel_credentials: Credentials::default(),
             database,

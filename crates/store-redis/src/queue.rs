@@ -172,9 +172,9 @@ fn decode_reserved(now: &Value, entry: Value) -> Option<ReservedOperation> {
     let decode = || -> Result<ReservedOperation, Error> {
         let [id, alive, values, queue_token, request] = entry.into_array()?;
         let id = RecordId::from_bytes(decode_id(id)?);
-        let found = RawRecord::new(now, &alive, Fields::from_hmget(&METADATA_FIELDS, values)?)?.decode(id)?;
+        let snapshot = RawRecord::new(now, &alive, Fields::from_hmget(&METADATA_FIELDS, values)?)?.decode(id)?;
         Ok(ReservedOperation {
-            snapshot: found,
+            snapshot,
             request: QueuedRequest(request.bytes()?.into()),
             queue_token: Token::from_bytes(decode_id(queue_token)?),
         })

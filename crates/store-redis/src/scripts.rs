@@ -16,7 +16,7 @@ pub(crate) struct Script {
 }
 
 macro_rules! script {
-    ($name:ident, $($file:literal)+, $writes:literal) => {
+    ($name:ident, $($file:literal)+, writes: $writes:literal) => {
         pub(crate) static $name: Script = Script {
             text: concat!(include_str!("scripts/common.lua"), $(include_str!(concat!("scripts/", $file))),+),
             digest: LazyLock::new(|| Source::new($name.text).get_hash().to_owned()),
@@ -25,26 +25,26 @@ macro_rules! script {
     };
 }
 
-script!(CLAIM, "queue.lua" "claim.lua", true);
-script!(OUTCOME, "queue.lua" "outcome.lua", true);
-script!(WITHDRAW, "withdraw.lua", true);
-script!(GET, "get.lua", false);
-script!(EXPIRE_CLAIM, "expire_claim.lua", true);
-script!(DELETE_EXPIRED, "queue.lua" "delete_expired.lua", true);
-script!(APPLY, "queue.lua" "apply.lua", true);
-script!(LOG_SWEEP, "log_sweep.lua", true);
-script!(HEARTBEAT, "heartbeat.lua", true);
-script!(DELETE_LEASE, "delete_lease.lua", true);
-script!(REPLAYS, "replays.lua", true);
-script!(READY, "queue.lua" "ready.lua", false);
-script!(RESERVE_DUE, "queue.lua" "reserve_due.lua", true);
-script!(RESCHEDULE, "queue.lua" "reschedule.lua", true);
-script!(DISCARD, "queue.lua" "discard.lua", true);
-script!(GAUGES, "queue.lua" "gauges.lua", false);
-script!(REENCRYPT, "reencrypt.lua", true);
-script!(SHADOW, "shadow.lua", true);
-script!(PREFLIGHT, "preflight.lua", true);
-script!(CACHE_GET, "cache_get.lua", false);
-script!(CACHE_PUT, "cache_put.lua", true);
-script!(CACHE_END, "cache_end.lua", true);
-script!(CACHE_INVALIDATE, "cache_invalidate.lua", true);
+script!(CLAIM, "queue.lua" "claim.lua", writes: true);
+script!(OUTCOME, "queue.lua" "outcome.lua", writes: true);
+script!(WITHDRAW, "withdraw.lua", writes: true);
+script!(GET, "get.lua", writes: false);
+script!(EXPIRE_CLAIM, "expire_claim.lua", writes: true);
+script!(DELETE_EXPIRED, "queue.lua" "delete_expired.lua", writes: true);
+script!(APPLY, "queue.lua" "apply.lua", writes: true);
+script!(LOG_SWEEP, "log_sweep.lua", writes: true);
+script!(HEARTBEAT, "heartbeat.lua", writes: true);
+script!(DELETE_LEASE, "delete_lease.lua", writes: true);
+script!(REPLAYS, "replays.lua", writes: true);
+script!(READY, "queue.lua" "ready.lua", writes: false);
+script!(RESERVE_DUE, "queue.lua" "reserve_due.lua", writes: true);
+script!(RESCHEDULE, "queue.lua" "reschedule.lua", writes: true);
+script!(DISCARD, "queue.lua" "discard.lua", writes: true);
+script!(GAUGES, "queue.lua" "gauges.lua", writes: false);
+script!(REENCRYPT, "reencrypt.lua", writes: true);
+script!(SHADOW, "shadow.lua", writes: true);
+script!(PREFLIGHT, "preflight.lua", writes: true);
+script!(CACHE_GET, "cache_get.lua", writes: false);
+script!(CACHE_PUT, "cache_put.lua", writes: true);
+script!(CACHE_END, "cache_end.lua", writes: true);
+script!(CACHE_INVALIDATE, "cache_invalidate.lua", writes: true);

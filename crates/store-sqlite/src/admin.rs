@@ -9,7 +9,6 @@ use oncekey_core::{Record, RecordId, RecordedResponse, State};
 use oncekey_store::change::{self, CommandChange};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Reencryption,
-    Resolution,
 };
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
@@ -61,10 +60,7 @@ impl Operation for ApplyCommand {
 
 impl ApplyCommand {
     fn response(&self) -> Option<&RecordedResponse> {
-        match &self.command.action {
-            AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(response),
-            AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
-        }
+        self.command.action.response().map(AsRef::as_ref)
     }
 
     fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
@@ -108,9 +104,8 @@ impl ApplyCommand {
                 // Like an expired claim, an unreadable state is logged as unknown.
                 let before = before.unwrap_or(State::Unknown);
                 let change = AuditChange::Record { subject, before, after: None, response_status: None };
-                let entry =
-                    |operator: &oncekey_store::Operator| AuditEntry { at: now, operator: operator.clone(), change };
-                Step::Delete { seq, entry: self.command.operator.as_ref().map(entry) }
+                let entry = self.command.operator.clone().map(|operator| AuditEntry { at: now, operator, change });
+                Step::Delete { seq, entry }
             }
         })
     }

@@ -82,14 +82,11 @@ impl Error {
     }
 
     pub(crate) fn into_open_error(self) -> StoreError {
-        match &self {
-            Self::Sqlite(error) if is_busy(error) => self.not_applied(),
-            Self::Sqlite(error) if is_corrupt(error) => self.not_applied(),
-            _ => match self {
-                // Make the schema error the direct source, so that callers can downcast to it.
-                Self::Schema(error) => StoreError::Misconfigured(error.into()),
-                other => StoreError::Misconfigured(other.into()),
-            },
+        match self {
+            Self::Sqlite(ref error) if is_busy(error) || is_corrupt(error) => self.not_applied(),
+            // Make the schema error the direct source, so that callers can downcast to it.
+            Self::Schema(error) => StoreError::Misconfigured(error.into()),
+            other => StoreError::Misconfigured(other.into()),
         }
     }
 

@@ -39,17 +39,8 @@ pub(crate) fn get_metadata(
     ids: &[RecordId],
     now: Timestamp,
 ) -> Result<Vec<RecordSnapshot>, Error> {
-    const GET_METADATA: &str =
-        concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1");
-    let mut statement = connection.prepare_cached(GET_METADATA)?;
-    let mut snapshots = Vec::with_capacity(ids.len());
-    for id in ids {
-        let mut rows = statement.query([id.as_bytes()])?;
-        if let Some(row) = rows.next()? {
-            snapshots.push(row::decode(row)?.into_snapshot(now));
-        }
-    }
-    Ok(snapshots)
+    let found = ids.iter().filter_map(|id| row::find(connection, *id).transpose());
+    found.map(|stored| Ok(stored?.into_snapshot(now))).collect()
 }
 
 /// See [`oncekey_store::Store::heartbeat`].

@@ -23,10 +23,6 @@ pub(crate) struct SaveCounts {
 impl Operation for SaveCounts {
     type Output = ();
 
-    fn record_id(&self) -> Option<oncekey_core::RecordId> {
-        None
-    }
-
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
         transaction.write(None, |connection| {
             connection.execute_batch(CREATE)?;

@@ -65,8 +65,8 @@ impl SqliteStore {
         let database = schema::check(&options)?;
         let commits = Arc::new(AtomicU64::new(0));
         // Two threads, so that one large body does not delay all other replays.
-        let lookups = Arc::new(ReaderPool::start(&database, &options, "oncekey-reader", 2)?);
-        let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1)?;
+        let lookups = Arc::new(ReaderPool::start(&database, &options, "oncekey-reader", 2, None)?);
+        let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1, None)?;
         let writer = Arc::new(Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?);
         let (queries, scopes_indexed) = (OnceCell::new(), OnceCell::new());
         let locked_ids = Arc::default();

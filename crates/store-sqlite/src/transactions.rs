@@ -275,7 +275,8 @@ impl FinishTransaction {
         outcome: &Outcome,
     ) -> Result<TransactionResult, Error> {
         check_event(outcome.event)?;
-        let (GrantedClaim { record, stored, now }, response) = (granted, outcome.response.as_deref());
+        let GrantedClaim { record, stored, now } = granted;
+        let response = outcome.response.as_deref();
         let status = response.map(|response| response.status.as_u16());
         let OutcomeChange::Put(ended) = change::on_outcome(record, self.claim.token, outcome.event, status, *now)
         else {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::{Identity, OwnerId, RecordId, Timestamp};
 use oncekey_store::{
-    Claim, Clock, ManualClock, OperationQueue, RecordSnapshot, ShadowStats, Store, StoreAdmin, StoreHandle,
+    Claim, Clock, ManualClock, OperationQueue, Outcome, RecordSnapshot, ShadowStats, Store, StoreAdmin, StoreHandle,
 };
 
 use crate::{granted, samples, written};
@@ -100,6 +100,18 @@ impl Fixture {
         let claim = samples::claim(&samples::identity(scope, key), self.owner().await);
         assert_eq!(granted(&self.store.claim(claim.clone()).await), 1, "a first claim is the first attempt");
         claim
+    }
+
+    /// Like [`claimed`](Self::claimed), and then records `outcome`.
+    pub async fn finished(&self, scope: &str, key: &str, outcome: Outcome) -> Claim {
+        let claim = self.claimed(scope, key).await;
+        self.finish(&claim, outcome).await;
+        claim
+    }
+
+    /// Records an outcome, asserts that it is written, and returns the record's expiry time.
+    pub async fn finish(&self, claim: &Claim, outcome: Outcome) -> Timestamp {
+        written(&self.store.record_outcome(claim.identity.id(), claim.token, outcome).await)
     }
 
     /// Reads a record.

@@ -230,34 +230,25 @@ impl Transaction for ScriptedTransaction {
 
     async fn finish(self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
         let fault = self.shared.finish_faults.lock().pop_front();
-        match fault {
-            None => self.apply(action).await,
-            // A real store runs the callback before the commit can fail.
-            Some(
-                fault @ (FinishFault::RetryableConflict
-                | FinishFault::RolledBack
-                | FinishFault::NotApplied
-                | FinishFault::RequestLost),
-            ) => {
-                if let TransactionAction::BeforeCommit(callback) = action {
-                    let connection: &dyn Any = &*self.buffer;
-                    let _ = callback(connection);
-                }
-                match fault {
-                    FinishFault::RetryableConflict => Ok(TransactionResult::RetryableConflict),
-                    FinishFault::RolledBack => Ok(TransactionResult::RolledBack),
-                    FinishFault::NotApplied => Err(StoreError::NotApplied("injected into finish".into())),
-                    _ => Err(StoreError::MayHaveBeenApplied("injected into finish".into())),
-                }
+        let result = match fault {
+            None => return self.apply(action).await,
+            Some(FinishFault::Held(gate)) => {
+                gate.pass().await;
+                return self.apply(action).await;
             }
             Some(FinishFault::ReplyLost) => {
                 self.apply(action).await?;
-                Err(StoreError::MayHaveBeenApplied("injected into finish".into()))
+                return Err(StoreError::MayHaveBeenApplied("injected into finish".into()));
             }
-            Some(FinishFault::Held(gate)) => {
-                gate.pass().await;
-                self.apply(action).await
-            }
+            Some(FinishFault::RetryableConflict) => Ok(TransactionResult::RetryableConflict),
+            Some(FinishFault::RolledBack) => Ok(TransactionResult::RolledBack),
+            Some(FinishFault::NotApplied) => Err(StoreError::NotApplied("injected into finish".into())),
+            Some(FinishFault::RequestLost) => Err(StoreError::MayHaveBeenApplied("injected into finish".into())),
+        };
+        // A real store runs the callback before the commit can fail.
+        if let TransactionAction::BeforeCommit(callback) = action {
+            callback(&*self.buffer);
         }
+        result
     }
 }

@@ -169,13 +169,7 @@ macro_rules! suite {
         }
     };
     (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {
-        $crate::suite!(@groups $fixture, $($group [$($case)+])+);
-    };
-    (@groups $fixture:path, $($group:ident $cases:tt)+) => {
-        $($crate::suite!(@group $fixture, $group $cases);)+
-    };
-    (@group $fixture:path, $group:ident [$($case:ident)+]) => {
-        mod $group {
+        $(mod $group {
             #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
             use super::*;
             $(
@@ -184,7 +178,7 @@ macro_rules! suite {
                     $crate::cases::$group::$case($fixture()).await;
                 }
             )+
-        }
+        })+
     };
 }
 

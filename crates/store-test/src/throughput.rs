@@ -38,7 +38,8 @@ pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> 
     }
     for tasks in [1, 32, 128] {
         for workload in [Workload::Claim, Workload::ClaimAndRecord, Workload::Duplicate, Workload::Read] {
-            let (started, before) = (Instant::now(), usage());
+            let started = Instant::now();
+            let before = usage();
             let mut running = JoinSet::new();
             for _ in 0..tasks {
                 let (store, next) = (Arc::clone(store), Arc::clone(&next));
@@ -84,7 +85,8 @@ async fn run_once(store: &dyn Store, workload: Workload, number: usize, run_id: 
         Workload::Claim => _ = store.claim(new_claim()).await.expect("granted"),
         Workload::ClaimAndRecord => {
             let claim = new_claim();
-            let (id, token) = (claim.identity.id(), claim.token);
+            let id = claim.identity.id();
+            let token = claim.token;
             store.claim(claim).await.expect("granted");
             let response = with_body(Bytes::from_static(&[b'x'; 600]));
             let outcome = Outcome { event: Event::Complete, response: Some(response) };

@@ -80,6 +80,11 @@ impl TransactionFixture {
         self.rows.write_and_finish(transaction, row, action).await
     }
 
+    /// Writes `row` and commits it with a response containing `body`. Panics on a store error.
+    pub async fn commit(&self, transaction: Box<dyn Transaction>, row: &str, body: &'static str) -> TransactionResult {
+        self.finish(transaction, row, TransactionAction::Commit(samples::completed(body))).await.expect("commit")
+    }
+
     /// Returns the record that blocks `claim`. Panics if there is none.
     pub async fn expect_existing(&self, claim: &Claim) -> RecordSnapshot {
         match self.transactions.begin(claim.clone()).await {

@@ -232,6 +232,16 @@ pub enum AdminAction {
     Purge,
 }
 
+impl AdminAction {
+    /// Returns the response that the action stores, if any.
+    pub fn response(&self) -> Option<&Arc<RecordedResponse>> {
+        match self {
+            Self::Resolve(Resolution::Completed { response, .. }) => Some(response),
+            Self::Resolve(Resolution::Failed) | Self::Purge => None,
+        }
+    }
+}
+
 /// An administrative action and the operator who requested it.
 #[derive(Clone, Debug)]
 pub struct AdminCommand {

@@ -152,8 +152,8 @@ impl Store for MemoryStore {
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let table = self.table.lock();
         let now = self.clock.now();
-        let entry = ids.iter().filter_map(|id| table.get(*id));
-        Ok(entry.map(|entry| RecordSnapshot { response: None, ..snapshot(&table, entry, now) }).collect())
+        let entries = ids.iter().filter_map(|id| table.get(*id));
+        Ok(entries.map(|entry| RecordSnapshot { response: None, ..snapshot(&table, entry, now) }).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {

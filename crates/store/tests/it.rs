@@ -6,7 +6,7 @@ use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, GuaranteeLevel};
 use oncekey_store::{MemoryStore, Outcome};
-use oncekey_store_test::{Fixture, samples, suite, written};
+use oncekey_store_test::{Fixture, samples, suite};
 
 fn memory() -> Fixture {
     Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))
@@ -29,7 +29,7 @@ async fn stored_response_releases_read_buffer() {
     let mut response = (*samples::response("done")).clone();
     response.headers.insert("x-request", HeaderValue::from_maybe_shared(buffer.slice(..4)).expect("a value"));
     let outcome = Outcome { event: Event::Complete, response: Some(Arc::new(response)) };
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    f.finish(&claim, outcome).await;
     assert!(buffer.is_unique());
     let snapshot = f.get(&claim.identity).await.expect("record exists");
     assert_eq!(snapshot.response.expect("a response").headers["x-request"], "xxxx");

@@ -11,7 +11,6 @@ use crate::connection::value::Value;
 use crate::connection::{Call, Servers};
 use crate::error::Error;
 use crate::records::sweep;
-use crate::schema::record::encode_time;
 use crate::scripts::LOG_SWEEP;
 
 /// Length of the unique prefix of each member: the server time in digits and the bucket marker.
@@ -20,8 +19,8 @@ const TIEBREAK_LEN: usize = 17;
 /// The bucket for sweep entries, which have no record.
 const SWEEP_BUCKET: u8 = 0;
 
-/// The number of parts in a record entry and in a sweep entry.
-const PART_COUNTS: (usize, usize) = (14, 8);
+const RECORD_ENTRY_PARTS: usize = 14;
+const SWEEP_ENTRY_PARTS: usize = 8;
 
 /// Returns the byte between a member's timestamp and its encoded entry.
 pub(crate) fn bucket_marker(bucket: u8) -> Vec<u8> {
@@ -41,8 +40,8 @@ pub(crate) fn encode(entry: &AuditEntry) -> Vec<u8> {
         text(&operator.call_id),
     ];
     match &entry.change {
-        AuditChange::Sweep { deleted, marked_unknown: lapsed } => {
-            parts.extend([text("sweep"), text(&deleted.to_string()), text(&lapsed.to_string())]);
+        AuditChange::Sweep { deleted, marked_unknown } => {
+            parts.extend([text("sweep"), text(&deleted.to_string()), text(&marked_unknown.to_string())]);
         }
         AuditChange::Record { subject, before, after, response_status } => parts.extend([
             Some(subject.id.as_bytes().to_vec()),
@@ -94,9 +93,9 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
     };
     let operator =
         Operator { name: required(0)?, via: required(1)?, address: text(2)?, reason: text(3)?, call_id: required(4)? };
-    let change = if parts.len() == PART_COUNTS.1 {
+    let change = if parts.len() == SWEEP_ENTRY_PARTS {
         AuditChange::Sweep { deleted: number(6)?, marked_unknown: number(7)? }
-    } else if parts.len() == PART_COUNTS.0 {
+    } else if parts.len() == RECORD_ENTRY_PARTS {
         let id = parts[5].and_then(|id| id.try_into().ok()).map(RecordId::from_bytes).ok_or(Error::UnexpectedReply)?;
         let (namespace, scope_source, scope) = (required(6)?, required(7)?, required(8)?);
         let subject = AuditSubject { id, namespace, scope_source, scope, key: required(9)?, route: required(10)? };
@@ -168,8 +167,4 @@ pub(crate) async fn trim(servers: &Servers, now: Timestamp, limit: usize) -> Res
     });
     servers.run_all(calls).await.into_iter().try_for_each(|removed| removed.map(drop))?;
     Ok(oldest.len())
-}
-
-pub(crate) fn score(entry: &AuditEntry) -> String {
-    encode_time(entry.at)
 }

@@ -81,10 +81,8 @@ impl<'a> IndexScan<'a> {
     /// Returns the next member and its position.
     pub(crate) async fn next(&mut self) -> Result<Option<(Position, Vec<u8>)>, Error> {
         self.fetch().await?;
-        let newest = self.scans.iter_mut().max_by(|left, right| {
-            let first = |scan: &BucketScan| scan.fetched.front().map(|(position, _)| position.clone());
-            first(left).cmp(&first(right))
-        });
+        let newest =
+            self.scans.iter_mut().max_by_key(|scan| scan.fetched.front().map(|(position, _)| position.clone()));
         Ok(newest.and_then(|scan| scan.fetched.pop_front()))
     }
 

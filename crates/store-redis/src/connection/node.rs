@@ -63,7 +63,7 @@ pub(crate) struct ConnectOptions {
     credentials: Credentials,
     database: i64,
     /// The response timeout, after which the connection is dropped.
-    timeout: Duration,
+    pub(crate) timeout: Duration,
     connections: usize,
     /// Whether to reject connections to replicas.
     masters_only: bool,
@@ -90,10 +90,6 @@ impl ConnectOptions {
 
     pub(crate) fn allow_replicas(&self) -> Self {
         Self { masters_only: false, connections: 1, ..self.clone() }
-    }
-
-    pub(crate) fn timeout(&self) -> Duration {
-        self.timeout
     }
 
     fn info(&self) -> RedisConnectionInfo {
@@ -134,12 +130,8 @@ impl Node {
         })
     }
 
-    fn display_address(&self) -> String {
-        self.address.to_string()
-    }
-
     fn unreachable(&self, cause: impl std::fmt::Display) -> Error {
-        Error::Unreachable { address: self.display_address(), cause: cause.to_string().into() }
+        Error::Unreachable { address: self.address.to_string(), cause: cause.to_string().into() }
     }
 
     /// Runs a command. Set `asking` to follow an ASK redirect during a slot migration.
@@ -175,7 +167,7 @@ impl Node {
         };
         match sent {
             Ok(raw) => decode_reply(raw),
-            Err(error) => Err(self.handle_error(index, Error::from_connection(&error, &self.display_address()))),
+            Err(error) => Err(self.handle_error(index, Error::from_connection(&error, &self.address.to_string()))),
         }
     }
 
@@ -218,10 +210,7 @@ impl Node {
         let connected = timeout(connect_timeout, connected).await.map_err(|_| timed_out())?.map_err(|_| timed_out())?;
         // Only the handshake was sent, so no write can have been applied.
         let mut connection =
-            connected.map_err(|error| match Error::from_connection(&error, &self.display_address()) {
-                Error::NoReply { cause, .. } => self.unreachable(cause),
-                rejected => rejected,
-            })?;
+            connected.map_err(|error| Error::from_connection(&error, &self.address.to_string()).into_unambiguous())?;
         if self.options.masters_only {
             self.reject_replica(&mut connection).await?;
         }

@@ -79,7 +79,7 @@ async fn send(
     };
     let required = node.options().wait_replicas;
     // WAIT must return before the connection's response timeout.
-    let wait_timeout = node.options().timeout() / 2;
+    let wait_timeout = node.options().timeout / 2;
     let mut pipeline = Pipeline::new();
     for job in &mut *batch {
         if job.asking {

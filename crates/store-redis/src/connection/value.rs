@@ -8,13 +8,9 @@ use crate::error::Error;
 /// A simplified Redis reply. Accessors return [`Error::UnexpectedReply`] on a type mismatch.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Value {
-    /// Nil.
     Nil,
-    /// A binary string.
     Bytes(Vec<u8>),
-    /// An integer.
     Number(i64),
-    /// An array.
     Array(Vec<Self>),
 }
 

@@ -20,12 +20,10 @@ pub(crate) async fn record_outcome(
 ) -> Result<WriteResult, Error> {
     let event = outcome.event;
     let response = outcome.response.as_deref();
-    if !matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown) {
-        return Err(Error::InvalidArgument("the event is not a valid outcome"));
-    }
-    let Ok(state) = transition(Some(State::Processing), event, true) else {
-        return Err(Error::InvalidArgument("the event is not a valid outcome"));
-    };
+    let state = transition(Some(State::Processing), event, true)
+        .ok()
+        .filter(|_| matches!(event, Event::Complete | Event::Fail | Event::MarkUnknown))
+        .ok_or(Error::InvalidArgument("the event is not a valid outcome"))?;
     let source_states = State::ALL.into_iter().filter(|before| transition(Some(*before), event, true).is_ok());
     let [status, head, has_body, body] = response_arguments(response);
     let [channel, message] = notifications::script_arguments(servers.keys(), id);

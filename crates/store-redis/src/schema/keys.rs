@@ -168,7 +168,8 @@ mod tests {
 
     #[test]
     fn bucket_keys_share_hash_tag() {
-        let (keys, id) = (Keys::new("oncekey"), RecordId::from_bytes([65; 16]));
+        let keys = Keys::new("oncekey");
+        let id = RecordId::from_bytes([65; 16]);
         for key in keys.for_record(id) {
             assert!(key.starts_with(b"{oncekey:1}:"), "{}", String::from_utf8_lossy(&key));
         }

@@ -4,7 +4,6 @@ use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::StoreError;
 
 use crate::RedisOptions;
-use crate::connection::value::Value;
 use crate::connection::{Call, Servers};
 use crate::error::Error;
 use crate::schema::keys::BUCKETS;
@@ -40,7 +39,6 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
         for rejected in rejected.into_vec()? {
             let known = CHECKED_COMMANDS.iter().find(|name| rejected.is(name.as_bytes()));
             if let Some(name) = known
-                && matches!(rejected, Value::Bytes(_))
                 && !report.missing.contains(name)
             {
                 report.missing.push(name);

@@ -41,8 +41,8 @@ async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     }
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
-    let (ids, command) =
-        ([samples::identity("acc-1", "unknown").id()], samples::command(AdminAction::Resolve(resolution)));
+    let ids = [samples::identity("acc-1", "unknown").id()];
+    let command = samples::command(AdminAction::Resolve(resolution));
     assert_eq!(store.apply(&ids, &command).await.expect("resolve"), [ActionResult::Done]);
     for key in ["completed", "failed", "unknown"] {
         let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Event, State};
-use oncekey_store::{ClaimResult, Outcome, Store, StoreAdmin, StoreError, WriteResult};
+use oncekey_core::State;
+use oncekey_store::{ClaimResult, Store, StoreAdmin, StoreError};
 use oncekey_store_redis::{RedisOptions, RedisStore, keys};
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::key_prefix;
@@ -57,10 +57,8 @@ async fn execute(store: &RedisStore, key: &str, on_error: OnClaimError, executio
     }
     executions.add(key);
     for _ in 0..100 {
-        let outcome = Outcome { event: Event::Complete, response: Some(samples::response("x")) };
-        match store.record_outcome(claim.identity.id(), claim.token, outcome).await {
-            Ok(WriteResult::Written { .. } | WriteResult::Fenced(_)) => return,
-            Err(_) => {}
+        if store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await.is_ok() {
+            return;
         }
     }
 }
@@ -75,8 +73,9 @@ struct Workload {
 
 impl Workload {
     fn start(store: &Arc<RedisStore>, on_error: OnClaimError) -> Self {
-        let (done, stop, executions) =
-            (watch::Sender::new(0), watch::Sender::new(false), Arc::new(Executions::default()));
+        let done = watch::Sender::new(0);
+        let stop = watch::Sender::new(false);
+        let executions = Arc::new(Executions::default());
         let mut clients = JoinSet::new();
         for client in 0..CLIENTS {
             let (store, done, stop, executions) =
@@ -99,11 +98,9 @@ impl Workload {
     }
 
     /// Waits for the clients to finish and returns [`Executions::summary`].
-    async fn stop(mut self) -> (usize, u32) {
+    async fn stop(self) -> (usize, u32) {
         self.stop.send_replace(true);
-        while let Some(client) = self.clients.join_next().await {
-            client.expect("join task");
-        }
+        self.clients.join_all().await;
         self.executions.summary()
     }
 }
@@ -178,7 +175,7 @@ async fn control_assuming_claim_granted_executes_twice() {
 async fn sentinel_failover_preserves_replicated_claims() {
     let sentinels = spawn_blocking(|| RedisSentinels::start(RedisRelease::Redis7, 2, "")).await.expect("join task");
     let sentinels = Arc::new(sentinels.expect("sentinels start"));
-    let options = options(&sentinels.url()).with_prefix(&key_prefix()).with_wait_replicas(1);
+    let options = options(&sentinels.url()).with_wait_replicas(1).with_timeout(Duration::from_secs(5));
     let store = open(options).await;
     let workload = Workload::start(&store, OnClaimError::Retry);
     workload.wait_for_operations(200).await;

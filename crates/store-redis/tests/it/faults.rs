@@ -3,24 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_core::{State, Timestamp};
 use oncekey_store::{ClaimResult, Clock as _, Filter, ManualClock, Store, StoreAdmin, StoreError, SweepStats};
-use oncekey_store_redis::{RedisOptions, RedisStore};
+use oncekey_store_redis::RedisStore;
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::key_prefix;
-use oncekey_testkit::{CloseMode, Direction, FaultProxy, Redis, RedisRelease, RedisServer};
+use oncekey_testkit::{CloseMode, Direction, FaultProxy, RedisRelease, RedisServer, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 
-use crate::fixture::options;
-
-pub(crate) async fn server(settings: &'static str) -> Arc<RedisServer> {
-    let start = move || RedisServer::start_with(RedisRelease::Redis7, settings, &[]);
-    Arc::new(spawn_blocking(start).await.expect("join task").expect("start Redis 7"))
-}
-
-async fn open(options: RedisOptions) -> RedisStore {
-    RedisStore::open(options).await.expect("open store")
-}
+use crate::fixture::{drop_record, open, options, server, start_server};
 
 fn call_count(server: &RedisServer, command: &str) -> u32 {
     let stats = server.command(&["INFO", "commandstats"]).expect("stats");
@@ -34,8 +25,8 @@ fn call_count(server: &RedisServer, command: &str) -> u32 {
 async fn claim_recovers_from_lost_reply() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix());
-    let store = Arc::new(open(options).await);
+    let options = options(&format!("redis://{}", proxy.address()));
+    let store = open(options).await;
     let owner = samples::owner();
     store.heartbeat(owner, Duration::from_mins(1)).await.expect("heartbeat");
     // Load the script and open both connections.
@@ -43,19 +34,16 @@ async fn claim_recovers_from_lost_reply() {
         granted(&store.claim(samples::claim(&samples::identity("acc-1", key), owner)).await);
     }
     let claim = samples::claim(&samples::identity("acc-1", "lost"), owner);
-    let (before, sent) = (call_count(&server, "evalsha"), proxy.bytes(Direction::Up));
+    let before = call_count(&server, "evalsha");
+    let sent = proxy.bytes(Direction::Up);
     server.pause(true).expect("pause server");
-    let claim_task = {
-        let (store, claim) = (Arc::clone(&store), claim.clone());
-        async move { store.claim(claim).await }
-    };
     let disconnect = async {
         proxy.wait_for_bytes(Direction::Up, sent + 500).await;
         // The command is in the server's socket buffer, so only the reply is lost.
         proxy.cut(CloseMode::Fin);
         server.pause(false).expect("resume server");
     };
-    let (result, ()) = tokio::join!(claim_task, disconnect);
+    let (result, ()) = tokio::join!(store.claim(claim.clone()), disconnect);
     assert_eq!(granted(&result), 1, "the retry should not count as a second attempt");
     assert!(call_count(&server, "evalsha") >= before + 2, "the script ran twice");
     // Control: a claim with a different token is not granted.
@@ -67,14 +55,8 @@ async fn claim_recovers_from_lost_reply() {
 #[tokio::test]
 async fn flushed_scripts_are_reloaded() {
     let server = server("").await;
-    let mut options = options(&server.url()).with_prefix(&key_prefix());
-    for wait_replicas in [0, 1] {
-        options = options.with_wait_replicas(wait_replicas).with_timeout(Duration::from_secs(if wait_replicas == 0 {
-            60
-        } else {
-            3
-        }));
-        let store = open(options.clone()).await;
+    for (wait_replicas, timeout) in [(0, TEST_TIMEOUT), (1, Duration::from_secs(3))] {
+        let store = open(options(&server.url()).with_wait_replicas(wait_replicas).with_timeout(timeout)).await;
         for key in ["a", "b"] {
             server.command(&["SCRIPT", "FLUSH"]).expect("flushed");
             let key = format!("{key}-{wait_replicas}");
@@ -93,7 +75,7 @@ async fn flushed_scripts_are_reloaded() {
 #[tokio::test]
 async fn demoted_server_rejects_claims_until_promoted() {
     let (server, other) = (server("").await, server("").await);
-    let mut options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_secs(2));
+    let options = options(&server.url()).with_timeout(Duration::from_secs(2));
     let store = open(options.clone()).await;
     let claim = samples::claim_for("k");
     server.command(&["REPLICAOF", "127.0.0.1", &other.address().port().to_string()]).expect("demoted");
@@ -102,12 +84,8 @@ async fn demoted_server_rejects_claims_until_promoted() {
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
     let opened = RedisStore::open(options.clone()).await;
     assert!(matches!(opened, Err(StoreError::NotApplied(_))), "opening a replica should fail: {opened:?}");
-    options = options.with_timeout(Duration::from_secs(30));
-    let retrying = {
-        // The store reconnects until the server is a master again.
-        let claim = claim.clone();
-        async move { open(options).await.claim(claim).await }
-    };
+    // The store reconnects until the server is a master again.
+    let retrying = async { open(options.with_timeout(TEST_TIMEOUT)).await.claim(claim).await };
     let promoted = Arc::clone(&server);
     let promoting = spawn_blocking(move || promoted.command(&["REPLICAOF", "NO", "ONE"]));
     let (result, promoted) = tokio::join!(retrying, promoting);
@@ -120,7 +98,7 @@ async fn claim_waits_for_loading_server() {
     let server =
         server("appendonly yes\nappendfsync no\nkey-load-delay 20000\nloading-process-events-interval-bytes 1024")
             .await;
-    let options = options(&server.url()).with_prefix(&key_prefix()).with_timeout(Duration::from_mins(1));
+    let options = options(&server.url());
     let store = open(options).await;
     let persisted = samples::claim_for("kept");
     granted(&store.claim(persisted.clone()).await);
@@ -147,9 +125,8 @@ async fn full_server_rejects_claims_but_records_outcomes() {
 }
 
 async fn check_full_server(release: RedisRelease) {
-    let start = move || RedisServer::start_with(release, "maxmemory-policy noeviction", &[]);
-    let server = spawn_blocking(start).await.expect("join task").expect("start server");
-    let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
+    let server = start_server(release, "maxmemory-policy noeviction").await;
+    let store = open(options(&server.url())).await;
     let running = samples::claim_for("there");
     granted(&store.claim(running.clone()).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
@@ -171,7 +148,7 @@ async fn check_full_server(release: RedisRelease) {
 #[tokio::test]
 async fn control_evicting_server_loses_claims() {
     let server = server("maxmemory-policy allkeys-random").await;
-    let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
+    let store = open(options(&server.url())).await;
     let guarantee = store.guarantee().await.expect("read guarantee");
     assert!(guarantee.limits.iter().any(|reason| reason.contains("maxmemory-policy")), "{guarantee:?}");
     let claim = samples::claim_for("k");
@@ -184,29 +161,16 @@ async fn control_evicting_server_loses_claims() {
     assert_eq!(granted(&store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
 }
 
-/// Runs a command on a record's key. It goes through Lua because the key is binary.
-pub(crate) fn key_command(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
-    let key = oncekey_store_redis::keys::Keys::new(prefix).record(id);
-    let text: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
-    let script = format!("return redis.call('{command}', '{}')", text.concat());
-    server.command(&["EVAL", &script, "0"]).expect("run script")
-}
-
-/// Simulates the eviction of a record.
-pub(crate) fn drop_record(server: &Redis, prefix: &str, id: RecordId) {
-    assert_eq!(key_command(server, prefix, id, "DEL"), "1");
-}
-
 #[tokio::test]
 async fn sweep_removes_index_entries_of_evicted_records() {
     let server = server("").await;
-    let (prefix, clock) = (key_prefix(), Arc::new(ManualClock::at(oncekey_store_test::START)));
+    let prefix = key_prefix();
+    let clock = Arc::new(ManualClock::at(oncekey_store_test::START));
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let owner = samples::owner();
     store.heartbeat(owner, Duration::from_secs(30)).await.expect("heartbeat");
-    let (running, done) = ("running", "done");
     let mut claims = Vec::new();
-    for key in [running, done] {
+    for key in ["running", "done"] {
         let claim = samples::claim(&samples::identity("acc-1", key), owner);
         granted(&store.claim(claim.clone()).await);
         claims.push(claim);
@@ -251,7 +215,7 @@ async fn sweep_removes_stale_index_entry_of_reclaimed_key() {
 async fn timestamps_beyond_lua_precision_are_exact() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(9_007_199_254_740_993)));
-    let store = open(options(&server.url()).with_prefix(&key_prefix()).with_clock(clock)).await;
+    let store = open(options(&server.url()).with_clock(clock)).await;
     let mut claim = samples::claim_for("k");
     claim.lifetimes.ttl = Duration::from_micros(3);
     granted(&store.claim(claim.clone()).await);
@@ -267,7 +231,7 @@ async fn timestamps_beyond_lua_precision_are_exact() {
 async fn one_claim_is_granted_despite_connection_resets() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let options = options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix());
+    let options = options(&format!("redis://{}", proxy.address()));
     let stores = [Arc::new(open(options.clone()).await), Arc::new(open(options).await)];
     let owner = samples::owner();
     for round in 0..10 {

@@ -2,22 +2,53 @@
 
 use std::sync::Arc;
 
-use oncekey_store::{Clock, StoreHandle};
+use oncekey_core::RecordId;
+use oncekey_store::StoreHandle;
 use oncekey_store_redis::{RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
 use oncekey_store_test::{Fixture, block_on};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
+use oncekey_testkit::{Redis, RedisRelease, RedisServer, TEST_TIMEOUT};
+use tokio::task::spawn_blocking;
 
+/// Returns options with a unique key prefix, and a timeout that a loaded machine does not reach.
 pub(crate) fn options(url: &str) -> RedisOptions {
-    RedisOptions::from_url(url).expect("valid URL")
+    RedisOptions::from_url(url).expect("valid URL").with_prefix(&key_prefix()).with_timeout(TEST_TIMEOUT)
+}
+
+pub(crate) async fn open(options: RedisOptions) -> RedisStore {
+    RedisStore::open(options).await.expect("open store")
+}
+
+/// Starts a private Redis 7 server.
+pub(crate) async fn server(settings: &'static str) -> Arc<RedisServer> {
+    Arc::new(start_server(RedisRelease::Redis7, settings).await)
+}
+
+pub(crate) async fn start_server(release: RedisRelease, settings: &'static str) -> RedisServer {
+    spawn_blocking(move || RedisServer::start_with(release, settings, &[]))
+        .await
+        .expect("join task")
+        .expect("start server")
+}
+
+/// Runs a command on a record's key. It goes through Lua because the key is binary.
+pub(crate) fn key_command(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
+    let key = oncekey_store_redis::keys::Keys::new(prefix).record(id);
+    let text: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
+    let script = format!("return redis.call('{command}', '{}')", text.concat());
+    server.command(&["EVAL", &script, "0"]).expect("run script")
+}
+
+/// Simulates the eviction of a record.
+pub(crate) fn drop_record(server: &Redis, prefix: &str, id: RecordId) {
+    assert_eq!(key_command(server, prefix, id, "DEL"), "1");
 }
 
 /// Opens two handles to an empty store with a manual clock.
 pub(crate) fn from_url(url: &str) -> Fixture {
-    let options = options(url).with_prefix(&key_prefix());
-    Fixture::shared((), |(), clock: Arc<dyn Clock>| {
-        block_on(RedisStore::open(options.clone().with_clock(clock))).expect("open store")
-    })
+    let options = options(url);
+    Fixture::shared((), |(), clock| block_on(open(options.clone().with_clock(clock))))
 }
 
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";

@@ -8,19 +8,14 @@ use oncekey_store::{
     Claim, Clock as _, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule,
     Store as _, StoreAdmin, StoreError,
 };
-use oncekey_store_redis::{RedisOptions, RedisStore, keys};
+use oncekey_store_redis::{RedisStore, keys};
 use oncekey_store_test::{LEASE, START, granted, samples, written};
 use oncekey_testkit::shared::key_prefix;
-use oncekey_testkit::{Direction, FaultProxy, RedisCluster, RedisRelease, RedisServer, TEST_TIMEOUT};
+use oncekey_testkit::{Direction, FaultProxy, RedisCluster, RedisRelease, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::faults::{drop_record, key_command, server};
-use crate::fixture::options;
-
-async fn open(options: RedisOptions) -> RedisStore {
-    RedisStore::open(options).await.expect("open store")
-}
+use crate::fixture::{drop_record, key_command, open, options, server, start_server};
 
 fn request() -> QueuedRequest {
     QueuedRequest(vec![b'x'; 100_000].into())
@@ -33,7 +28,7 @@ async fn enqueue(store: &RedisStore, key: &str) -> Identity {
 }
 
 async fn reserve(store: &RedisStore) -> Vec<ReservedOperation> {
-    store.reserve_due(100, LEASE).await.expect("reserve due operations")
+    store.reserve_due(100, LEASE).await.expect("reserve")
 }
 
 async fn start(store: &RedisStore, due: &ReservedOperation) -> Claim {
@@ -48,7 +43,8 @@ async fn start(store: &RedisStore, due: &ReservedOperation) -> Claim {
 
 #[tokio::test]
 async fn key_has_no_ttl_while_queued() {
-    let (server, prefix) = (server("").await, key_prefix());
+    let server = server("").await;
+    let prefix = key_prefix();
     let store = open(options(&server.url()).with_prefix(&prefix)).await;
     let id = enqueue(&store, "k").await.id();
     let expires = || key_command(&server, &prefix, id, "PTTL") != "-1";
@@ -60,7 +56,7 @@ async fn key_has_no_ttl_while_queued() {
     let schedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
     assert!(store.reschedule(id, claim.token, schedule).await.expect("reschedule"));
     assert!(!expires(), "rescheduled");
-    let claim = start(&store, &store.reserve_due(1, LEASE).await.expect("reserve due operations")[0]).await;
+    let claim = start(&store, &reserve(&store).await[0]).await;
     written(&store.record_outcome(id, claim.token, samples::completed("x")).await);
     assert!(expires(), "completed");
     let size: usize = key_command(&server, &prefix, id, "MEMORY', 'USAGE").parse().expect("numeric size");
@@ -79,14 +75,14 @@ async fn key_has_no_ttl_while_queued() {
 async fn scopes_alternate_within_bucket() {
     let server = server("").await;
     for (many, few) in [("a", "b"), ("b", "a")] {
-        let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
+        let store = open(options(&server.url())).await;
         for (scope, count) in [(many, 10), (few, 2)] {
             let identities = (0..).map(|key| samples::identity(scope, &format!("k-{key}")));
             for identity in identities.filter(|identity| keys::bucket(identity.id()) == 0).take(count) {
                 granted(&store.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), request()).await);
             }
         }
-        let next = store.reserve_due(4, LEASE).await.expect("reserve due operations");
+        let next = store.reserve_due(4, LEASE).await.expect("reserve");
         let is_few = |due: &&ReservedOperation| due.snapshot.record.identity.scope().value() == few;
         assert_eq!((next.len(), next.iter().filter(is_few).count()), (4, 2), "busy scope: {many}");
     }
@@ -96,7 +92,7 @@ async fn scopes_alternate_within_bucket() {
 async fn reads_do_not_transfer_queued_request() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
-    let store = open(options(&format!("redis://{}", proxy.address())).with_prefix(&key_prefix())).await;
+    let store = open(options(&format!("redis://{}", proxy.address()))).await;
     let identity = enqueue(&store, "k").await;
     let before = proxy.bytes(Direction::Down);
     assert!(store.get(identity.id()).await.expect("read").expect("record exists").record.is_queued());
@@ -110,9 +106,8 @@ async fn reads_do_not_transfer_queued_request() {
 #[tokio::test]
 async fn full_server_rejects_enqueue_but_drains_queue() {
     for release in [RedisRelease::Redis7, RedisRelease::Valkey9] {
-        let start_server = move || RedisServer::start_with(release, "maxmemory-policy noeviction", &[]);
-        let server = spawn_blocking(start_server).await.expect("join task").expect("start server");
-        let store = open(options(&server.url()).with_prefix(&key_prefix())).await;
+        let server = start_server(release, "maxmemory-policy noeviction").await;
+        let store = open(options(&server.url())).await;
         let id = enqueue(&store, "there").await.id();
         server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
         let more = samples::claim(&samples::identity("acc-1", "more"), OwnerId::UNASSIGNED);
@@ -131,18 +126,18 @@ async fn full_server_rejects_enqueue_but_drains_queue() {
 #[tokio::test]
 async fn enqueue_requires_replica_acknowledgement() {
     let server = server("").await;
-    let mut options =
-        options(&server.url()).with_prefix(&key_prefix()).with_wait_replicas(1).with_timeout(Duration::from_secs(2));
+    let options = options(&server.url()).with_wait_replicas(1).with_timeout(Duration::from_secs(2));
     let claim = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
     let result = open(options.clone()).await.enqueue(claim.clone(), request()).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-    options = options.with_wait_replicas(0);
+    let options = options.with_wait_replicas(0).with_timeout(TEST_TIMEOUT);
     assert_eq!(granted(&open(options).await.enqueue(claim, request()).await), 0, "control: no replicas required");
 }
 
 #[tokio::test]
 async fn dropped_and_expired_records_leave_queue() {
-    let (server, prefix) = (server("").await, key_prefix());
+    let server = server("").await;
+    let prefix = key_prefix();
     let clock = Arc::new(ManualClock::at(START));
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let backlog = async || store.gauges().await.expect("gauges").backlog;
@@ -163,7 +158,7 @@ async fn dropped_and_expired_records_leave_queue() {
 async fn request_of_expired_operation_is_not_reserved() {
     let server = server("").await;
     let clock = Arc::new(ManualClock::at(START));
-    let store = open(options(&server.url()).with_prefix(&key_prefix()).with_clock(clock.clone())).await;
+    let store = open(options(&server.url()).with_clock(clock.clone())).await;
     enqueue(&store, "k").await;
     let old = start(&store, &reserve(&store).await[0]).await;
     written(&store.record_outcome(old.identity.id(), old.token, samples::unknown()).await);
@@ -193,7 +188,7 @@ async fn hung_master_does_not_block_other_queues() {
     let reserve_all = async {
         // A slow server is skipped until the next call.
         while due.len() < others {
-            due.extend(store.reserve_due(100, LEASE).await.expect("reserve due operations"));
+            due.extend(store.reserve_due(100, LEASE).await.expect("reserve"));
         }
     };
     timeout(TEST_TIMEOUT, reserve_all).await.expect("the hung master should not block the others");

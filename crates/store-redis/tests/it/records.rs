@@ -16,12 +16,13 @@ use oncekey_testkit::{RedisServer, TEST_TIMEOUT, wait_until};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::fixture::options;
+use crate::fixture::{open, options};
 
 #[tokio::test]
 async fn withdraw_fully_removes_only_own_claim() {
-    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&key_prefix())).await.expect("open store");
-    let (owner, identity) = (samples::owner(), samples::identity("acc-1", "k"));
+    let store = open(options(&REDIS_7.url())).await;
+    let owner = samples::owner();
+    let identity = samples::identity("acc-1", "k");
     let id = identity.id();
     store.heartbeat(owner, LEASE).await.expect("heartbeat");
     let first = samples::claim(&identity, owner);
@@ -53,8 +54,10 @@ async fn times_come_from_server_clock() {
     const AHEAD: Duration = Duration::from_hours(10 * 24);
     let server = spawn_blocking(|| RedisServer::start_with_clock_offset(AHEAD)).await.expect("join task");
     let server = server.expect("start server");
-    let store = RedisStore::open(options(&server.url())).await.expect("open store");
-    let (owner, identity, before) = (samples::owner(), samples::identity("acc-1", "k"), SystemClock.now());
+    let store = open(options(&server.url())).await;
+    let owner = samples::owner();
+    let identity = samples::identity("acc-1", "k");
+    let before = SystemClock.now();
     store.heartbeat(owner, LEASE).await.expect("heartbeat");
     let claim = samples::claim(&identity, owner);
     granted(&store.claim(claim.clone()).await);
@@ -74,9 +77,10 @@ async fn deadlines_and_expiries_are_exact() {
     for (offset, span) in [(0, 1), (1, 999_999), (999_999, 1), (999_999, 999_999), (123_456, 7_500_000_000_999_999)] {
         let clock = Arc::new(ManualClock::at(START));
         clock.advance(micros(offset));
-        let options = options(&REDIS_7.url()).with_prefix(&key_prefix()).with_clock(clock.clone());
-        let store = RedisStore::open(options).await.expect("open store");
-        let (owner, identity) = (samples::owner(), samples::identity("acc-1", "k"));
+        let options = options(&REDIS_7.url()).with_clock(clock.clone());
+        let store = open(options).await;
+        let owner = samples::owner();
+        let identity = samples::identity("acc-1", "k");
         let lifetimes = Lifetimes { run: micros(span), ttl: micros(span + 1), unknown_ttl: micros(1) };
         let claim = Claim { lifetimes, ..samples::claim(&identity, owner) };
         granted(&store.claim(claim.clone()).await);
@@ -91,7 +95,7 @@ async fn deadlines_and_expiries_are_exact() {
 #[tokio::test]
 async fn listener_subscribes_only_while_waiters_exist() {
     let prefix = key_prefix();
-    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
+    let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
     let owner = samples::owner();
     store.heartbeat(owner, LEASE).await.expect("heartbeat");
     let channel = format!("{prefix}:ended");
@@ -122,7 +126,7 @@ async fn other_layout_version_is_rejected() {
     let report = migrate(options.clone()).await.expect("migrate");
     assert_eq!(report, MigrationReport { from: 0, to: 2 });
     assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 2, to: 2 });
-    RedisStore::open(options.clone()).await.expect("open store");
+    open(options.clone()).await;
     for other in ["1", "3"] {
         REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("set");
         for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {

@@ -3,11 +3,10 @@
 use oncekey_core::Namespace;
 use oncekey_store::shadow::SHADOW_RETENTION_DAYS;
 use oncekey_store::{ShadowCount, ShadowStats};
-use oncekey_store_redis::RedisStore;
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
-use crate::fixture::options;
+use crate::fixture::{open, options};
 
 fn count(kind: &str, day: u32, count: u64) -> ShadowCount {
     ShadowCount { namespace: Namespace::default(), route: "/orders".to_owned(), kind: kind.to_owned(), day, count }
@@ -17,7 +16,7 @@ fn count(kind: &str, day: u32, count: u64) -> ShadowCount {
 async fn old_days_leave_no_keys() {
     const DAY: u32 = 20_000;
     let prefix = key_prefix();
-    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
+    let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
     let keys = || REDIS_7.command(&["KEYS", &format!("*{prefix}:*")]).expect("keys").lines().count();
     let owner = samples::owner();
     for day in DAY..DAY + 10 {
@@ -37,7 +36,7 @@ async fn old_days_leave_no_keys() {
 /// Two owners each save the same totals twice, and there are more than one HSCAN call returns.
 #[tokio::test]
 async fn large_day_is_read_in_batches() {
-    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&key_prefix())).await.expect("open store");
+    let store = open(options(&REDIS_7.url())).await;
     let counts: Vec<_> = (0..2500).map(|number| count(&format!("kind-{number}"), 20_000, number + 1)).collect();
     for owner in [samples::owner(), samples::owner()] {
         for _ in 0..2 {

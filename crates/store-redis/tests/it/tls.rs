@@ -1,18 +1,18 @@
 //! TLS, authentication and least-privilege ACLs.
 
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use oncekey_store::{Store as _, StoreError};
-use oncekey_store_redis::{RedisOptions, RedisStore, preflight};
-use oncekey_store_test::{Fixture, granted, samples};
-use oncekey_testkit::shared::key_prefix;
-use oncekey_testkit::{RedisRelease, RedisServer};
+use oncekey_store_redis::{RedisStore, preflight};
+use oncekey_store_test::{Fixture, insert_completed};
+use oncekey_testkit::{RedisRelease, RedisServer, TEST_TIMEOUT};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
-use crate::fixture;
+use crate::fixture::{from_url, open, options, server};
 
 /// The permissions listed in the user guide.
-pub(crate) const PERMISSIONS: &str = "resetchannels -@all +@connection +@scripting +@read +@write -@dangerous +role +info +config|get +wait +time \
+const PERMISSIONS: &str = "resetchannels -@all +@connection +@scripting +@read +@write -@dangerous +role +info +config|get +wait +time \
      +memory|usage +publish +subscribe +cluster|slots";
 
 /// A server that requires TLS and a password, and grants only [`PERMISSIONS`].
@@ -46,12 +46,8 @@ fn url(user: &str, host: &str, roots: &str) -> String {
     format!("rediss://{user}@{host}:{}?tls_ca={}", SECURED.address().port(), roots.display())
 }
 
-fn options(url: &str) -> RedisOptions {
-    fixture::options(url).with_prefix(&key_prefix()).with_timeout(std::time::Duration::from_secs(2))
-}
-
 pub(crate) fn secured() -> Fixture {
-    fixture::from_url(&url("oncekey:p%40ss", "localhost", "ours.pem"))
+    from_url(&url("oncekey:p%40ss", "localhost", "ours.pem"))
 }
 
 #[tokio::test]
@@ -59,7 +55,7 @@ async fn documented_permissions_are_sufficient() {
     let options = options(&url("oncekey:p%40ss", "localhost", "ours.pem"));
     let report = preflight(options.clone()).await.expect("run preflight check");
     assert_eq!(report.missing, Vec::<&str>::new());
-    let guarantee = RedisStore::open(options).await.expect("open store").guarantee().await.expect("read guarantee");
+    let guarantee = open(options).await.guarantee().await.expect("read guarantee");
     assert!(!guarantee.limits.iter().any(|reason| reason.contains("cannot be read")), "{guarantee:?}");
 }
 
@@ -82,7 +78,8 @@ async fn wrong_password_or_certificate_is_rejected() {
         ("oncekey:p%40ss", "localhost", "other.pem", false),
         ("oncekey:p%40ss", "127.0.0.1", "ours.pem", false),
     ] {
-        let error = RedisStore::open(options(&url(user, host, roots))).await.expect_err(host);
+        let timeout = if is_permanent { TEST_TIMEOUT } else { Duration::from_secs(2) };
+        let error = RedisStore::open(options(&url(user, host, roots)).with_timeout(timeout)).await.expect_err(host);
         assert_eq!(matches!(error, StoreError::Misconfigured(_)), is_permanent, "{user} {host} {roots}: {error:?}");
         assert!(!error.to_string().contains("p@ss"), "{error}");
     }
@@ -91,11 +88,8 @@ async fn wrong_password_or_certificate_is_rejected() {
 /// Waiters fall back to polling.
 #[tokio::test]
 async fn outcomes_are_recorded_without_publish_permission() {
-    let server = RedisServer::start_with(RedisRelease::Redis7, "user quiet on >p ~* resetchannels +@all\n", &[]);
-    let server = server.expect("start Redis 7");
+    let server = server("user quiet on >p ~* resetchannels +@all").await;
     let url = server.url().replace("redis://", "redis://quiet:p@");
-    let store = RedisStore::open(options(&url)).await.expect("open store");
-    let claim = samples::claim_for("k");
-    granted(&store.claim(claim.clone()).await);
-    oncekey_store_test::written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    let store = open(options(&url)).await;
+    insert_completed(&store, "k", "x").await;
 }

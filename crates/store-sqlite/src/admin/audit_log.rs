@@ -30,7 +30,7 @@ impl Operation for LogSweep {
 /// Appends an entry. Call this in the transaction of the change that it describes.
 pub(crate) fn append(connection: &Connection, entry: &AuditEntry) -> Result<(), Error> {
     let AuditEntry { at, operator, change } = entry;
-    let (actor, via, origin) = (&operator.name, &operator.via, &operator.address);
+    let Operator { name, via, address, reason, call_id } = operator;
     match change {
         AuditChange::Record { subject, before, after, response_status } => connection
             .prepare_cached(
@@ -50,13 +50,13 @@ pub(crate) fn append(connection: &Connection, entry: &AuditEntry) -> Result<(), 
                 before.name(),
                 after.map(State::name),
                 response_status,
-                actor,
+                name,
                 via,
-                origin,
-                operator.reason,
-                operator.call_id,
+                address,
+                reason,
+                call_id,
             ])?,
-        AuditChange::Sweep { deleted, marked_unknown: lapsed } => connection
+        AuditChange::Sweep { deleted, marked_unknown } => connection
             .prepare_cached(
                 "INSERT INTO audit (at, action, deleted, lapsed, who, via, origin, reason, call) \
                  VALUES (?1, 'sweep', ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
@@ -64,12 +64,12 @@ pub(crate) fn append(connection: &Connection, entry: &AuditEntry) -> Result<(), 
             .execute(params![
                 at.as_micros(),
                 i64::try_from(*deleted).unwrap_or(i64::MAX),
-                i64::try_from(*lapsed).unwrap_or(i64::MAX),
-                actor,
+                i64::try_from(*marked_unknown).unwrap_or(i64::MAX),
+                name,
                 via,
-                origin,
-                operator.reason,
-                operator.call_id,
+                address,
+                reason,
+                call_id,
             ])?,
     };
     Ok(())
@@ -159,7 +159,8 @@ pub(crate) fn find_excess(connection: &Connection, now: Timestamp, limit: u32) -
     let cutoff = newest.saturating_sub(i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX));
     let mut oldest = connection.prepare_cached("SELECT no, at FROM audit ORDER BY no LIMIT ?1")?;
     let mut rows = oldest.query([limit])?;
-    let (mut last, mut count) = (None, 0);
+    let mut last = None;
+    let mut count = 0;
     while let Some(row) = rows.next()? {
         let (number, at): (i64, i64) = (row.get(0)?, row.get(1)?);
         if number > cutoff && Timestamp::from_micros(at).after(AUDIT_RETENTION) > now {

@@ -4,6 +4,7 @@
 //! a limit and estimated from samples beyond it. Exact stored counters would add a page to every
 //! commit.
 
+use std::path::Path;
 use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
@@ -21,16 +22,11 @@ const SAMPLES: i64 = 200;
 const SAMPLE_SIZE: i64 = 50;
 
 /// See [`oncekey_store::StoreAdmin::gauges`]. The size includes the write-ahead log.
-pub(crate) fn gauges(connection: &Connection, database: &std::path::Path, now: Timestamp) -> Result<Gauges, Error> {
+pub(crate) fn gauges(connection: &Connection, database: &Path, now: Timestamp) -> Result<Gauges, Error> {
     gauges_with_limit(connection, database, now, SCAN_LIMIT)
 }
 
-fn gauges_with_limit(
-    connection: &Connection,
-    database: &std::path::Path,
-    now: Timestamp,
-    limit: i64,
-) -> Result<Gauges, Error> {
+fn gauges_with_limit(connection: &Connection, database: &Path, now: Timestamp, limit: i64) -> Result<Gauges, Error> {
     let (live, expired, oldest) = count_running(connection, now, limit)?;
     let ([completed, failed, unknown], [queued, backlog]) = count_inactive(connection, limit)?;
     let records = [
@@ -74,7 +70,8 @@ fn count_running(connection: &Connection, now: Timestamp, limit: i64) -> Result<
 /// Returns `([completed, failed, unknown], [queued, backlog])`. The backlog also includes dequeued
 /// operations that have not finished.
 fn count_inactive(connection: &Connection, limit: i64) -> Result<([i64; 3], [i64; 2]), Error> {
-    let (mut ended, [mut queued, mut backlog]) = (count_ended(connection, limit)?, count_queued(connection, limit)?);
+    let mut ended = count_ended(connection, limit)?;
+    let [mut queued, mut backlog] = count_queued(connection, limit)?;
     let many_ended = ended.iter().sum::<i64>() >= limit;
     if many_ended || queued >= limit {
         let [completed, failed, sampled] = estimate_counts(connection)?;
@@ -131,7 +128,8 @@ fn estimate_counts(connection: &Connection) -> Result<[i64; 3], Error> {
         "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), \
              count(*) FILTER (WHERE waits) FROM records WHERE seq >= ?1 AND seq < ?2",
     )?;
-    let (mut total, mut scanned) = ([0; 3], 0);
+    let mut total = [0; 3];
+    let mut scanned = 0;
     for sample in 0..span.div_euclid(stratum).min(SAMPLES) {
         let offset = (sample * 618 % 1000) * (stratum - SAMPLE_SIZE) / 1000;
         let from = first + sample * stratum + offset;
@@ -156,15 +154,12 @@ mod tests {
         let path = directory.path().join("records.db");
         crate::migrate(&SqliteOptions::new(&path)).expect("open database");
         let connection = Connection::open(&path).expect("open store");
-        let fill = "INSERT INTO records SELECT value, randomblob(16), 'n', 's', 's', value, \
+        let fill = "WITH RECURSIVE series(value) AS (SELECT 1 UNION ALL SELECT value + 1 FROM series LIMIT 240000) \
+            INSERT INTO records SELECT value, randomblob(16), 'n', 's', 's', value, \
             CASE WHEN value % 40000 = 7 THEN 'unknown' WHEN value % 10 = 0 THEN 'failed' ELSE 'completed' END, \
             zeroblob(16), zeroblob(16), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, 1, 1, 1000 + value, NULL, 1, 0 \
-            FROM generate_series(1, 240000) WHERE value NOT BETWEEN 60001 AND 100000";
-        let series = "WITH RECURSIVE generate_series(value) AS (SELECT 1 UNION ALL SELECT value + 1 FROM generate_series \
-            WHERE value < 240000) ";
-        connection
-            .execute_batch(&format!("{series}{}", fill.replace("generate_series(1, 240000)", "generate_series")))
-            .expect("filled");
+            FROM series WHERE value NOT BETWEEN 60001 AND 100000";
+        connection.execute_batch(fill).expect("insert records");
         let gauges = gauges_with_limit(&connection, &path, Timestamp::from_micros(0), 10_000).expect("gauges");
         let count = |state: State| gauges.stats.records[state.name()];
         assert!(count(State::Completed).abs_diff(179_995) < 180_000 / 20, "{gauges:?}");

@@ -26,18 +26,8 @@ pub(crate) struct ReaderPool {
 }
 
 impl ReaderPool {
-    /// Starts `count` threads on a database whose schema was checked.
+    /// Starts `count` threads on a database whose schema was checked. `sandbox` restricts their SQL.
     pub(crate) fn start(
-        database: &DatabaseFile,
-        options: &SqliteOptions,
-        name: &str,
-        count: usize,
-    ) -> Result<Self, Error> {
-        Self::start_sandboxed(database, options, name, count, None)
-    }
-
-    /// Like [`start`](Self::start), but installs `sandbox` on each connection.
-    pub(crate) fn start_sandboxed(
         database: &DatabaseFile,
         options: &SqliteOptions,
         name: &str,

@@ -71,14 +71,10 @@ impl Sandbox {
     /// Runs `work` with `privilege`, interrupting its SQL after `timeout`. The restrictions are
     /// lifted afterwards, even on panic.
     pub(crate) fn run<T>(&self, privilege: Privilege, timeout: Duration, work: impl FnOnce() -> T) -> T {
-        let _guard = self.enter(privilege, timeout);
-        work()
-    }
-
-    fn enter(&self, privilege: Privilege, timeout: Duration) -> SandboxGuard<'_> {
         self.0.deadline.store(micros(self.0.clock.elapsed().saturating_add(timeout)), Ordering::Relaxed);
         self.0.privilege.store(privilege as u8, Ordering::Relaxed);
-        SandboxGuard(&self.0)
+        let _guard = SandboxGuard(&self.0);
+        work()
     }
 
     pub(crate) fn restrict_permanently(&self) {

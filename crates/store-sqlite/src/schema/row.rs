@@ -10,8 +10,8 @@ use oncekey_core::{
     Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
 };
 use oncekey_store::{RecordSnapshot, stored};
-use rusqlite::Row;
 use rusqlite::types::FromSql;
+use rusqlite::{Connection, Row};
 
 use crate::error::Error;
 
@@ -44,6 +44,12 @@ impl StoredRecord {
     pub(crate) fn into_snapshot(self, now: Timestamp) -> RecordSnapshot {
         RecordSnapshot { owner_alive: self.owner_alive(now), record: self.record, response: None, now }
     }
+}
+
+/// Reads a record without its response.
+pub(crate) fn find(connection: &Connection, id: RecordId) -> Result<Option<StoredRecord>, Error> {
+    const FIND: &str = concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1");
+    connection.prepare_cached(FIND)?.query([id.as_bytes()])?.next()?.map(decode).transpose()
 }
 
 /// Reads the [`columns`] of a row.

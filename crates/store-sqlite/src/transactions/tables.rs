@@ -48,7 +48,7 @@ impl SqliteStore {
     fn start_queries(&self) -> Result<ReaderPool, Error> {
         let sandbox = Sandbox::new(self.clock.clone());
         sandbox.restrict_permanently();
-        ReaderPool::start_sandboxed(&self.database, &self.options, "oncekey-query", 2, Some(&sandbox))
+        ReaderPool::start(&self.database, &self.options, "oncekey-query", 2, Some(&sandbox))
     }
 }
 
@@ -58,7 +58,7 @@ impl Operation for CreateTables {
     type Output = ();
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
-        let sandbox = transaction.sandbox().clone();
+        let sandbox = transaction.sandbox();
         transaction.write(None, |connection| {
             Ok(sandbox.run(Privilege::Tables, Duration::MAX, || connection.execute_batch(&self.0))?)
         })

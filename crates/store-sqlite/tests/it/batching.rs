@@ -9,12 +9,11 @@ use oncekey_store::{Store, StoreAdmin, StoreError};
 use oncekey_store_test::{existing_record, granted, samples, written};
 use tokio::task::JoinSet;
 
-use crate::fixture::{TestDatabase, clock};
+use crate::fixture::{TestDatabase, clock, new_store};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_claims_share_commits() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     // Claims accumulate while another connection holds the write lock.
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
@@ -30,8 +29,7 @@ async fn concurrent_claims_share_commits() {
 
 #[tokio::test]
 async fn no_op_calls_do_not_commit() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (_database, store) = new_store();
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);

@@ -3,12 +3,11 @@
 use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, Store, StoreAdmin, StoreError};
 use oncekey_store_test::{granted, samples, written};
 
-use crate::fixture::{TestDatabase, clock};
+use crate::fixture::{TestDatabase, clock, new_store};
 
 /// Creates a database with one completed record, then runs `sql` on it.
 async fn corrupted_database(sql: &str) -> (TestDatabase, Claim) {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
@@ -33,7 +32,8 @@ async fn corrupt_record_fails_everything_but_purge() {
         "UPDATE records SET response_status = 70000",
     ] {
         let (database, claim) = corrupted_database(sql).await;
-        let (store, id) = (database.open(clock()), claim.identity.id());
+        let store = database.open(clock());
+        let id = claim.identity.id();
         let retry = samples::claim(&claim.identity, samples::owner());
         let corrupt = [
             store.claim(retry).await.map(drop),
@@ -93,8 +93,7 @@ async fn corrupt_record_does_not_block_sweep() {
 
 #[tokio::test]
 async fn failed_audit_write_rolls_back_change() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     let mut ids = Vec::new();
     for key in ["k-1", "k-2"] {
         let claim = samples::claim_for(key);

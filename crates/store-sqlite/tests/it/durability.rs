@@ -1,14 +1,13 @@
 //! Persistence across restarts, and limits on file growth.
 
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::Poll;
 
+use futures_util::FutureExt;
 use oncekey_core::State;
-use oncekey_store::{AuditFilter, Clock, Filter, MAX_AUDIT_ENTRIES, Store, StoreAdmin, SweepStats};
-use oncekey_store_test::{LEASE, existing_record, granted, samples, written};
+use oncekey_store::{AuditFilter, Filter, MAX_AUDIT_ENTRIES, Store, StoreAdmin, SweepStats};
+use oncekey_store_test::{LEASE, START, existing_record, granted, samples, written};
 
-use crate::fixture::{TestDatabase, clock};
+use crate::fixture::{TestDatabase, clock, new_store};
 
 #[tokio::test]
 async fn records_survive_reopen() {
@@ -36,14 +35,14 @@ async fn records_survive_reopen() {
 
 #[tokio::test]
 async fn drop_finishes_submitted_writes() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
+    let other = database.raw();
+    other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
     for n in 0..100 {
-        let claim = samples::claim_for(&format!("key-{n}"));
-        let mut future = store.claim(claim);
         // The first poll submits the claim, so the future can be dropped afterwards.
-        assert!(poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx).is_pending())).await);
+        assert!(store.claim(samples::claim_for(&format!("key-{n}"))).now_or_never().is_none());
     }
+    other.execute_batch("COMMIT").expect("release write lock");
     drop(store);
     let listed = database.open(clock()).list(&Filter::default(), None, 1000).await.expect("list");
     assert_eq!(listed.records.len(), 100);
@@ -51,13 +50,10 @@ async fn drop_finishes_submitted_writes() {
 
 #[tokio::test]
 async fn drop_removes_wal() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     granted(&store.claim(samples::claim_for("k")).await);
     drop(store);
-    let mut wal = database.path().into_os_string();
-    wal.push("-wal");
-    assert!(!std::path::Path::new(&wal).exists());
+    assert!(!database.wal_path().exists());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -72,23 +68,20 @@ async fn checkpoints_limit_wal_size() {
         let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     }
-    let mut wal = database.path().into_os_string();
-    wal.push("-wal");
-    let size = std::fs::metadata(&wal).expect("a log").len();
+    let size = std::fs::metadata(database.wal_path()).expect("the log exists").len();
     assert!(size < 4_000_000, "12 MB were written, and the log has {size} bytes");
 }
 
 /// The size limit is based on entry numbers, so the test can skip ahead.
 #[tokio::test]
 async fn sweep_trims_oversized_audit_log() {
-    let database = TestDatabase::migrated();
-    let (store, clock) = (database.open(clock()), clock());
+    let (database, store) = new_store();
     for call in ["first", "second", "third"] {
         store.log_sweep(SweepStats::default(), &samples::operator(call)).await.expect("log sweep");
     }
     let newest = i64::try_from(MAX_AUDIT_ENTRIES).expect("a number") + 2;
     database.raw().execute("UPDATE audit SET no = ?1 WHERE call = 'third'", [newest]).expect("renumber entry");
-    while store.sweep(clock.now(), 1).await.expect("sweep").has_more {}
+    while store.sweep(START, 1).await.expect("sweep").has_more {}
     let remaining = store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries;
     assert_eq!(remaining.iter().map(|entry| &*entry.operator.call_id).collect::<Vec<_>>(), ["third"]);
 }

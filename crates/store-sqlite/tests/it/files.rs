@@ -11,11 +11,15 @@ use oncekey_store_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteSt
 use oncekey_store_test::{LEASE, START, granted, samples};
 use rusqlite::{Connection, params};
 
-use crate::fixture::{TestDatabase, clock};
+use crate::fixture::{TestDatabase, clock, new_store};
 
 fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaError {
-    let Err(StoreError::Misconfigured(cause)) = result else { panic!("expected Misconfigured, got {result:?}") };
-    cause.downcast_ref::<SchemaError>().unwrap_or_else(|| panic!("no schema error: {cause}")).clone()
+    let Err(error @ StoreError::Misconfigured(_)) = result else { panic!("expected Misconfigured, got {result:?}") };
+    error.source().and_then(|cause| cause.downcast_ref()).cloned().unwrap_or_else(|| panic!("no schema error: {error}"))
+}
+
+fn open_error(database: &TestDatabase) -> SchemaError {
+    schema_error(&SqliteStore::open(database.options(), clock()))
 }
 
 #[test]
@@ -28,8 +32,7 @@ fn migration_is_idempotent() {
 #[tokio::test]
 async fn version_2_is_upgraded_in_place() {
     let database = TestDatabase::empty();
-    let claim = |key| samples::claim_for(key);
-    let (done, running) = (claim("done"), claim("running"));
+    let (done, running) = (samples::claim_for("done"), samples::claim_for("running"));
     {
         let connection = database.raw();
         for migration in
@@ -41,7 +44,7 @@ async fn version_2_is_upgraded_in_place() {
         insert_as_version_2(&connection, &done, true);
         insert_as_version_2(&connection, &running, false);
     }
-    let error = schema_error(&SqliteStore::open(database.options(), clock()));
+    let error = open_error(&database);
     assert!(matches!(error, SchemaError::Older { found: 2, supported: 3, .. }), "{error:?}");
     assert_eq!(migrate(&database.options()).expect("upgraded"), MigrationReport { from: 2, to: 3 });
 
@@ -53,11 +56,12 @@ async fn version_2_is_upgraded_in_place() {
     assert_eq!((found.record.state, found.record.token), (State::Unknown, running.token));
     let queued = samples::claim(&samples::identity("acc-1", "later"), OwnerId::UNASSIGNED);
     assert_eq!(granted(&store.enqueue(queued, QueuedRequest("a request".into())).await), 0);
-    assert_eq!(store.reserve_due(10, LEASE).await.expect("reserve due operations").len(), 1);
+    assert_eq!(store.reserve_due(10, LEASE).await.expect("reserve").len(), 1);
 }
 
 fn insert_as_version_2(connection: &Connection, claim: &Claim, is_done: bool) {
-    let (identity, response) = (&claim.identity, samples::response("x"));
+    let identity = &claim.identity;
+    let response = samples::response("x");
     connection
         .execute(
             "INSERT INTO records VALUES (NULL, ?1, ?2, ?3, ?4, ?5, iif(?10, 'completed', 'processing'), ?6, ?7, zeroblob(32), 'v1', \
@@ -105,10 +109,7 @@ fn foreign_database_is_not_modified() {
         database.raw().execute_batch(sql).expect("a foreign database");
         let before = fs::read(database.path()).expect("read");
         assert!(matches!(schema_error(&migrate(&database.options())), SchemaError::Foreign(_)), "{name}");
-        assert!(
-            matches!(schema_error(&SqliteStore::open(database.options(), clock())), SchemaError::Foreign(_)),
-            "{name}"
-        );
+        assert!(matches!(open_error(&database), SchemaError::Foreign(_)), "{name}");
         assert_eq!(fs::read(database.path()).expect("read"), before, "{name}");
     }
 }
@@ -126,9 +127,7 @@ fn non_database_file_is_not_modified() {
 fn newer_schema_is_rejected() {
     let database = TestDatabase::migrated();
     database.raw().pragma_update(None, "user_version", 4).expect("a later version");
-    for error in
-        [schema_error(&migrate(&database.options())), schema_error(&SqliteStore::open(database.options(), clock()))]
-    {
+    for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
         assert!(matches!(error, SchemaError::Newer { found: 4, supported: 3, .. }), "{error:?}");
     }
 }
@@ -136,11 +135,12 @@ fn newer_schema_is_rejected() {
 #[test]
 fn open_rejects_missing_schema() {
     let database = TestDatabase::empty();
-    let missing = schema_error(&SqliteStore::open(database.options(), clock()));
+    let missing = open_error(&database);
+    assert!(missing.to_string().ends_with("run `oncekey migrate`"), "{missing}");
     assert!(matches!(missing, SchemaError::Older { found: 0, supported: 3, .. }), "{missing:?}");
     assert!(!database.path().exists(), "open should not create a file");
     drop(database.raw().execute_batch("VACUUM"));
-    let empty = schema_error(&SqliteStore::open(database.options(), clock()));
+    let empty = open_error(&database);
     assert!(matches!(empty, SchemaError::Older { found: 0, supported: 3, .. }), "{empty:?}");
 }
 
@@ -165,8 +165,7 @@ fn in_memory_database_is_rejected_without_creating_file() {
 
 #[tokio::test]
 async fn files_are_private_to_owner() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     granted(&store.claim(samples::claim_for("k")).await);
     for suffix in ["", "-wal", "-shm"] {
         let mut file = database.path().into_os_string();
@@ -178,13 +177,11 @@ async fn files_are_private_to_owner() {
 
 #[tokio::test]
 async fn removed_database_grants_no_claims() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
-    let claim = |key| samples::claim_for(key);
-    granted(&store.claim(claim("before")).await);
+    let (database, store) = new_store();
+    granted(&store.claim(samples::claim_for("before")).await);
     fs::remove_file(database.path()).expect("removed");
     for _ in 0..2 {
-        let result = store.claim(claim("after")).await;
+        let result = store.claim(samples::claim_for("after")).await;
         let Err(StoreError::NotApplied(cause)) = &result else { panic!("{result:?}") };
         assert!(cause.to_string().contains("removed or replaced"), "{cause}");
         // A replacement file must also be detected.
@@ -194,8 +191,7 @@ async fn removed_database_grants_no_claims() {
 
 #[tokio::test]
 async fn store_reports_path_and_guarantee() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (_database, store) = new_store();
     assert!(store.describe().starts_with("sqlite:/") && store.describe().ends_with("/records.db"));
     let guarantee = store.guarantee().await.expect("read guarantee");
     // Only the test machine's file system may lower the guarantee level.
@@ -212,12 +208,4 @@ async fn tmpfs_is_best_effort() {
     let guarantee = store.guarantee().await.expect("read guarantee");
     assert_eq!(guarantee.level, oncekey_core::GuaranteeLevel::BestEffort);
     assert!(guarantee.limits[0].contains("tmpfs"), "{guarantee:?}");
-}
-
-#[test]
-fn missing_schema_error_suggests_migrate() {
-    let database = TestDatabase::empty();
-    let error = SqliteStore::open(database.options(), clock()).expect_err("there is no database");
-    let cause = error.source().expect("a cause").to_string();
-    assert!(cause.ends_with("run `oncekey migrate`"), "{cause}");
 }

@@ -32,6 +32,10 @@ impl TestDatabase {
         self.0.path().join("records.db")
     }
 
+    pub(crate) fn wal_path(&self) -> PathBuf {
+        self.0.path().join("records.db-wal")
+    }
+
     pub(crate) fn options(&self) -> SqliteOptions {
         SqliteOptions::new(self.path())
     }
@@ -40,10 +44,24 @@ impl TestDatabase {
         SqliteStore::open(self.options(), clock).expect("open database")
     }
 
+    /// Returns the first column of each row.
+    pub(crate) fn strings(&self, select: &str) -> Vec<String> {
+        let connection = self.raw();
+        let mut select = connection.prepare(select).expect("prepare statement");
+        select.query_map([], |row| row.get(0)).and_then(Iterator::collect).expect("read rows")
+    }
+
     /// Opens a connection that bypasses the store.
     pub(crate) fn raw(&self) -> Connection {
         Connection::open(self.path()).expect("a connection")
     }
+}
+
+/// Opens a store on a new database.
+pub(crate) fn new_store() -> (TestDatabase, SqliteStore) {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock());
+    (database, store)
 }
 
 pub(crate) fn clock() -> Arc<ManualClock> {
@@ -52,7 +70,8 @@ pub(crate) fn clock() -> Arc<ManualClock> {
 
 /// Like [`fixture`], with transactions and an application table.
 pub(crate) fn transaction_fixture() -> TransactionFixture {
-    let (database, stores) = (TestDatabase::migrated(), Mutex::new(Vec::new()));
+    let database = TestDatabase::migrated();
+    let stores = Mutex::new(Vec::new());
     database.raw().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("create table");
     let rows = Arc::new(CallbackRows(database.path()));
     let base = Fixture::shared(database, |database, clock| {

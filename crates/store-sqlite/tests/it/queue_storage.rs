@@ -12,14 +12,10 @@ use oncekey_store::{
 use oncekey_store_sqlite::SqliteStore;
 use oncekey_store_test::{LEASE, granted, samples, written};
 
-use crate::fixture::{TestDatabase, clock};
-
-fn queued_claim(key: &str) -> Claim {
-    samples::claim(&samples::identity("acc-1", key), OwnerId::UNASSIGNED)
-}
+use crate::fixture::{TestDatabase, clock, new_store};
 
 async fn enqueue(store: &SqliteStore, key: &str) -> Claim {
-    let claim = queued_claim(key);
+    let claim = samples::claim(&samples::identity("acc-1", key), OwnerId::UNASSIGNED);
     granted(&store.enqueue(claim.clone(), QueuedRequest("a request".into())).await);
     claim
 }
@@ -32,8 +28,7 @@ fn row_counts(database: &TestDatabase) -> (i64, i64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_enqueues_share_commits() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     enqueue(&store, "alone").await;
     assert_eq!(store.commits(), 1);
     let other = database.raw();
@@ -48,9 +43,8 @@ async fn concurrent_enqueues_share_commits() {
 
 #[tokio::test]
 async fn polling_empty_queue_does_not_commit() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
-    assert!(store.reserve_due(10, LEASE).await.expect("reserve due operations").is_empty());
+    let (_database, store) = new_store();
+    assert!(store.reserve_due(10, LEASE).await.expect("reserve").is_empty());
     assert_eq!(store.commits(), 0);
 }
 
@@ -58,13 +52,7 @@ async fn polling_empty_queue_does_not_commit() {
 async fn queue_survives_reopen() {
     let database = TestDatabase::migrated();
     let claim = enqueue(&database.open(clock()), "k").await;
-    let due = database
-        .open(clock())
-        .reserve_due(10, LEASE)
-        .await
-        .expect("reserve due operations")
-        .pop()
-        .expect("queued operation");
+    let due = database.open(clock()).reserve_due(10, LEASE).await.expect("reserve").pop().expect("queued operation");
     assert_eq!((due.queue_token, due.request), (claim.token, QueuedRequest("a request".into())));
 }
 
@@ -102,8 +90,7 @@ async fn request_is_deleted_with_record() {
 /// The operation would stay queued forever. The caller must record an outcome instead.
 #[tokio::test]
 async fn discarded_request_is_not_rescheduled() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (_database, store) = new_store();
     let claim = enqueue(&store, "k").await;
     store.discard(claim.identity.id(), claim.token).await.expect("discard");
     let schedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
@@ -112,13 +99,12 @@ async fn discarded_request_is_not_rescheduled() {
 
 #[tokio::test]
 async fn corrupt_record_does_not_block_queue() {
-    let database = TestDatabase::migrated();
-    let store = database.open(clock());
+    let (database, store) = new_store();
     for key in ["damaged", "sound"] {
         enqueue(&store, key).await;
     }
     database.raw().execute("UPDATE records SET recipe = 'v9' WHERE key = 'damaged'", []).expect("corrupt record");
-    let due = store.reserve_due(1, LEASE).await.expect("reserve due operations").pop().expect("the intact operation");
+    let due = store.reserve_due(1, LEASE).await.expect("reserve").pop().expect("the intact operation");
     assert_eq!(due.snapshot.record.identity.key().as_str(), "sound");
     assert_eq!(row_counts(&database), (2, 2));
 }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use oncekey_core::{Event, Identity, State};
+use oncekey_core::{Event, State};
 use oncekey_store::{
     BeforeCommit, BeginResult, Claim, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, Store, StoreError,
     Transaction, TransactionAction, TransactionResult, TransactionalStore,
 };
 use oncekey_store_sqlite::SqliteStore;
-use oncekey_store_test::{granted, samples};
+use oncekey_store_test::{expect_open, granted, samples};
 use rusqlite::Connection;
 use tokio::task::JoinSet;
 
@@ -23,22 +23,24 @@ pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (
     id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, parent INTEGER REFERENCES orders (id) DEFERRABLE INITIALLY DEFERRED
 ) STRICT";
 
-/// Opens a store with an application table.
-async fn open_store(database: &TestDatabase, clock: Arc<ManualClock>) -> Arc<SqliteStore> {
-    let store = Arc::new(database.open(clock));
+/// Creates a database with an application table.
+async fn open_store(clock: Arc<ManualClock>) -> (TestDatabase, SqliteStore) {
+    let database = TestDatabase::migrated();
+    let store = database.open(clock);
     store.create_tables(TABLE).await.expect("create table");
-    store
+    (database, store)
 }
 
-fn identity(key: &str) -> Identity {
-    samples::identity("acc-1", key)
+fn commit() -> TransactionAction {
+    TransactionAction::Commit(samples::completed("done"))
 }
 
 async fn begin(store: &SqliteStore, claim: Claim) -> Box<dyn Transaction> {
-    match store.begin(claim).await.expect("begin") {
-        BeginResult::Open { transaction, .. } => transaction,
-        _ => panic!("expected an open transaction"),
-    }
+    expect_open(store.begin(claim).await).1
+}
+
+async fn transact(store: &SqliteStore, key: &str, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+    begin(store, samples::claim_for(key)).await.finish(action).await
 }
 
 fn callback(work: impl FnOnce(&Connection) -> TransactionAction + Send + 'static) -> TransactionAction {
@@ -54,7 +56,7 @@ fn insert(connection: &Connection, key: &str) -> rusqlite::Result<usize> {
 fn insert_and_commit(key: &'static str) -> TransactionAction {
     callback(move |connection| {
         insert(connection, key).expect("insert row");
-        TransactionAction::Commit(samples::completed("done"))
+        commit()
     })
 }
 
@@ -70,55 +72,53 @@ fn expect_existing(result: Result<TransactionResult, StoreError>) -> RecordSnaps
     }
 }
 
-/// Returns the keys of the application's rows and of completed records, from a new connection.
-fn committed_keys(database: &TestDatabase) -> (Vec<String>, Vec<String>) {
-    let connection = database.raw();
-    let keys = |sql| {
-        let mut select = connection.prepare(sql).expect("prepare statement");
-        let keys = select.query_map([], |row| row.get(0)).expect("rows").collect::<Result<_, _>>();
-        keys.expect("keys")
-    };
-    (
-        keys("SELECT key FROM orders ORDER BY key"),
-        keys("SELECT key FROM records WHERE state = 'completed' ORDER BY key"),
-    )
+/// Checks the keys of the application's rows and of completed records, from a new connection.
+#[track_caller]
+fn assert_committed(database: &TestDatabase, rows: &[&str], records: &[&str]) {
+    assert_eq!(database.strings("SELECT key FROM orders ORDER BY key"), rows);
+    assert_eq!(database.strings("SELECT key FROM records WHERE state = 'completed' ORDER BY key"), records);
 }
 
 /// Submits all actions while the writer is blocked, and returns their results in order.
 async fn finish_in_one_batch(
-    store: &Arc<SqliteStore>,
+    store: &SqliteStore,
     actions: Vec<(&'static str, TransactionAction)>,
 ) -> Vec<Result<TransactionResult, StoreError>> {
     let mut transactions = Vec::new();
     for (key, action) in actions {
-        transactions.push((begin(store, samples::claim(&identity(key), samples::owner())).await, action));
+        transactions.push((begin(store, samples::claim_for(key)).await, action));
     }
+    let futures = transactions.into_iter().map(|(transaction, action)| transaction.finish(action));
+    while_writer_is_busy(store, futures_util::future::join_all(futures)).await
+}
+
+/// Blocks the writer until `calls` has been polled once, so that its writes share a batch.
+async fn while_writer_is_busy<T>(store: &SqliteStore, calls: impl Future<Output = T>) -> T {
     let (notify_started, started) = tokio::sync::oneshot::channel();
     let (release, released) = std::sync::mpsc::channel::<()>();
-    let busy = begin(store, samples::claim(&identity("busy"), samples::owner())).await.finish(callback(move |_| {
+    let busy = begin(store, samples::claim_for("busy")).await.finish(callback(move |_| {
         notify_started.send(()).expect("signal test");
         released.recv().expect("wait for release");
         TransactionAction::RollBack
     }));
     let batch = async {
         started.await.expect("the writer is busy");
-        let futures = transactions.into_iter().map(|(transaction, action)| transaction.finish(action));
         let release = async { release.send(()).expect("the writer is busy") };
-        tokio::join!(biased; futures_util::future::join_all(futures), release).0
+        tokio::join!(biased; calls, release).0
     };
     tokio::join!(busy, batch).1
 }
 
 #[tokio::test]
 async fn rows_and_record_share_one_commit() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    let claim = samples::claim(&identity("k"), samples::owner());
+    let (database, store) = open_store(clock()).await;
+    let claim = samples::claim_for("k");
     let before = store.commits();
     let transaction = begin(&store, claim.clone()).await;
     assert_eq!((store.commits(), store.get(claim.identity.id()).await.unwrap().is_none()), (before, true));
     assert_recorded(transaction.finish(insert_and_commit("k")).await);
-    assert_eq!((store.commits(), committed_keys(&database)), (before + 1, (vec!["k".into()], vec!["k".into()])));
+    assert_eq!(store.commits(), before + 1);
+    assert_committed(&database, &["k"], &["k"]);
     let found = store.get(claim.identity.id()).await.unwrap().expect("record outcome");
     assert_eq!((found.record.state, found.record.token, found.record.attempts), (State::Completed, claim.token, 1));
     assert!(found.response.is_some());
@@ -127,25 +127,19 @@ async fn rows_and_record_share_one_commit() {
 
 #[tokio::test]
 async fn finish_without_callback_records_outcome() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    for (key, action) in [
-        ("a", TransactionAction::Commit(samples::completed("done"))),
-        ("b", TransactionAction::CommitRecord(samples::completed("done"))),
-    ] {
-        assert_recorded(begin(&store, samples::claim(&identity(key), samples::owner())).await.finish(action).await);
+    let (database, store) = open_store(clock()).await;
+    for (key, action) in [("a", commit()), ("b", TransactionAction::CommitRecord(samples::completed("done")))] {
+        assert_recorded(transact(&store, key, action).await);
     }
-    let rolled_back =
-        begin(&store, samples::claim(&identity("c"), samples::owner())).await.finish(TransactionAction::RollBack).await;
+    let rolled_back = transact(&store, "c", TransactionAction::RollBack).await;
     assert!(matches!(rolled_back, Ok(TransactionResult::RolledBack)), "{rolled_back:?}");
-    assert_eq!(committed_keys(&database), (vec![], vec!["a".into(), "b".into()]));
+    assert_committed(&database, &[], &["a", "b"]);
 }
 
 /// Each forbidden statement fails by itself, and the callback can continue.
 #[tokio::test]
 async fn callback_is_limited_to_application_rows() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     let action = callback(|connection| {
         for rejected in [
             "COMMIT",
@@ -180,11 +174,11 @@ async fn callback_is_limited_to_application_rows() {
         connection.unchecked_transaction().expect_err("nested transaction");
         connection.execute_batch("SAVEPOINT mine; INSERT INTO orders (key) VALUES ('no'); ROLLBACK TO mine").unwrap();
         insert(connection, "k").unwrap();
-        TransactionAction::Commit(samples::completed("done"))
+        commit()
     });
-    assert_recorded(begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(action).await);
-    assert_eq!(committed_keys(&database), (vec!["k".into()], vec!["k".into()]));
-    granted(&store.claim(samples::claim(&identity("later"), samples::owner())).await);
+    assert_recorded(transact(&store, "k", action).await);
+    assert_committed(&database, &["k"], &["k"]);
+    granted(&store.claim(samples::claim_for("later")).await);
 }
 
 const LONG_QUERY: &str = "WITH RECURSIVE n(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM n LIMIT 200000) ";
@@ -200,7 +194,7 @@ fn slow(clock: &Arc<ManualClock>, times_out: bool, sql: String) -> TransactionAc
             connection.prepare("SELECT 1").expect_err("timed out");
         }
         match statement.query_row([], |_| Ok(())) {
-            Ok(()) | Err(rusqlite::Error::QueryReturnedNoRows) => TransactionAction::Commit(samples::completed("done")),
+            Ok(()) | Err(rusqlite::Error::QueryReturnedNoRows) => commit(),
             Err(error) => {
                 assert_eq!(error.sqlite_error_code(), Some(rusqlite::ErrorCode::OperationInterrupted), "{error}");
                 TransactionAction::RollBack
@@ -211,46 +205,40 @@ fn slow(clock: &Arc<ManualClock>, times_out: bool, sql: String) -> TransactionAc
 
 #[tokio::test]
 async fn callback_is_interrupted_after_timeout() {
-    let database = TestDatabase::migrated();
     let clock = clock();
-    let store = open_store(&database, clock.clone()).await;
+    let (database, store) = open_store(clock.clone()).await;
     let reading = format!("{LONG_QUERY} SELECT max(n) FROM n");
     let writing = format!("{LONG_QUERY} INSERT INTO orders (key) SELECT 'n-' || n FROM n WHERE n > 199990 RETURNING 1");
-    for (n, sql) in [reading, writing].into_iter().enumerate() {
-        let next: &str = ["next-0", "next-1"][n];
+    for (sql, next) in [(reading, "next-0"), (writing, "next-1")] {
         let result =
             finish_in_one_batch(&store, vec![("slow", slow(&clock, true, sql)), (next, insert_and_commit(next))]).await;
         let [slow, next] = result.try_into().expect("two results");
         assert!(matches!(slow, Ok(TransactionResult::RolledBack)), "{slow:?}");
         assert_recorded(next);
     }
-    assert_eq!(
-        committed_keys(&database),
-        (vec!["next-0".into(), "next-1".into()], vec!["next-0".into(), "next-1".into()])
-    );
+    assert_committed(&database, &["next-0", "next-1"], &["next-0", "next-1"]);
 }
 
 #[tokio::test]
 async fn callback_within_timeout_commits() {
-    let database = TestDatabase::migrated();
     let clock = clock();
-    let store = open_store(&database, clock.clone()).await;
+    let (database, store) = open_store(clock.clone()).await;
     let slow = slow(&clock, false, format!("{LONG_QUERY} SELECT max(n) FROM n"));
-    assert_recorded(begin(&store, samples::claim(&identity("slow"), samples::owner())).await.finish(slow).await);
-    assert_eq!(committed_keys(&database), (vec!["slow".into()], vec!["slow".into()]));
+    assert_recorded(transact(&store, "slow", slow).await);
+    assert_committed(&database, &["slow"], &["slow"]);
 }
 
 /// Both processes run the handler, and the loser receives the winner's response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_one_of_two_processes_commits() {
-    let database = TestDatabase::migrated();
-    let stores = [open_store(&database, clock()).await, open_store(&database, clock()).await];
+    let (database, store) = open_store(clock()).await;
+    let stores = [store, database.open(clock())];
     let (mut transactions, mut expected) = (Vec::new(), Vec::new());
     for n in 0..40 {
         let key: &'static str = format!("key-{n:02}").leak();
-        expected.push(key.to_owned());
+        expected.push(key);
         for store in &stores {
-            transactions.push((key, begin(store, samples::claim(&identity(key), samples::owner())).await));
+            transactions.push((key, begin(store, samples::claim_for(key)).await));
         }
     }
     let mut tasks = JoinSet::new();
@@ -268,17 +256,15 @@ async fn only_one_of_two_processes_commits() {
         }
     }
     assert_eq!((committed, others), (40, 40));
-    assert_eq!(committed_keys(&database), (expected.clone(), expected));
+    assert_committed(&database, &expected, &expected);
 }
 
 #[tokio::test]
 async fn existing_record_includes_large_response() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    let claims = [0, 1].map(|_| samples::claim(&identity("k"), samples::owner()));
-    let [first, second] = claims;
+    let (database, store) = open_store(clock()).await;
     let other = database.open(clock());
-    let (first, second) = (begin(&store, first).await, begin(&other, second).await);
+    let first = begin(&store, samples::claim_for("k")).await;
+    let second = begin(&other, samples::claim_for("k")).await;
     let large = samples::with_body(vec![7; 100_000].into());
     let outcome = Outcome { event: Event::Complete, response: Some(large.clone()) };
     assert_recorded(first.finish(TransactionAction::Commit(outcome)).await);
@@ -288,9 +274,8 @@ async fn existing_record_includes_large_response() {
 
 #[tokio::test]
 async fn expired_record_is_replaced_only_once() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    let first = samples::claim(&identity("k"), samples::owner());
+    let (database, store) = open_store(clock()).await;
+    let first = samples::claim_for("k");
     assert_recorded(begin(&store, first.clone()).await.finish(insert_and_commit("one")).await);
     let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
     let retry = || samples::retry(&first.identity, samples::owner(), expected);
@@ -298,28 +283,25 @@ async fn expired_record_is_replaced_only_once() {
     let (second, third) = (begin(&store, retry()).await, begin(&other, retry()).await);
     assert_recorded(second.finish(insert_and_commit("two")).await);
     expect_existing(third.finish(insert_and_commit("three")).await);
-    assert_eq!(committed_keys(&database), (vec!["one".into(), "two".into()], vec!["k".into()]));
+    assert_committed(&database, &["one", "two"], &["k"]);
 }
 
 #[tokio::test]
 async fn cancelled_finish_still_commits() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
-    let mut finish =
-        begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(insert_and_commit("k"));
+    let mut finish = begin(&store, samples::claim_for("k")).await.finish(insert_and_commit("k"));
     assert!((&mut finish).now_or_never().is_none(), "the call should wait for the lock");
     drop(finish);
     other.execute_batch("COMMIT").expect("release write lock");
     store.heartbeat(samples::owner(), Duration::from_secs(1)).await.expect("wait for the writer");
-    assert_eq!(committed_keys(&database), (vec!["k".into()], vec!["k".into()]));
+    assert_committed(&database, &["k"], &["k"]);
 }
 
 #[tokio::test]
 async fn create_tables_is_atomic_and_sandboxed() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     for rejected in [
         "CREATE TABLE IF NOT EXISTS records (id)",
         "ALTER TABLE records ADD COLUMN mine",
@@ -349,19 +331,13 @@ async fn create_tables_is_atomic_and_sandboxed() {
     ] {
         store.create_tables(allowed).await.expect(allowed);
     }
-    assert!(
-        database.raw().query_row("SELECT id FROM half", [], |_| Ok(())).is_err(),
-        "the table should be rolled back"
-    );
+    assert!(database.raw().prepare("SELECT id FROM half").is_err(), "the table should be rolled back");
 }
 
 #[tokio::test]
 async fn query_only_reads_application_tables() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    assert_recorded(
-        begin(&store, samples::claim(&identity("k"), samples::owner())).await.finish(insert_and_commit("k")).await,
-    );
+    let (_database, store) = open_store(clock()).await;
+    assert_recorded(transact(&store, "k", insert_and_commit("k")).await);
     let query =
         |sql: &'static str| store.query(move |connection| connection.query_row(sql, [], |row| row.get::<_, String>(0)));
     assert_eq!(query("SELECT key FROM orders").await.expect("run query"), Ok("k".to_owned()));

@@ -9,7 +9,7 @@ use oncekey_store::{
     ResolveResult, StoreError,
 };
 
-use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
+use crate::{Fixture, LEASE, existing_record, fenced, granted, samples};
 
 fn completed() -> Resolution {
     Resolution::Completed { response: samples::response("operator"), token: samples::token() }
@@ -17,9 +17,8 @@ fn completed() -> Resolution {
 
 /// Retries get the operator's response, which has the normal TTL.
 pub async fn resolve_completed_stores_response(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
+    let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     f.clock.advance(LEASE);
     let token = samples::token();
     let resolution = Resolution::Completed { response: samples::response("operator"), token };
@@ -39,9 +38,8 @@ pub async fn resolve_completed_stores_response(f: Fixture) {
 
 /// The next claim is granted as the next attempt.
 pub async fn resolve_failed_allows_retry(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
+    let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     assert_eq!(f.store.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
     let record = f.snapshot(&claim.identity).await.record;
     assert_eq!((record.state, record.token), (State::Failed, claim.token));
@@ -73,7 +71,7 @@ pub async fn only_unknown_records_are_resolved(f: Fixture) {
         let claim = f.claimed("acc-1", state.name()).await;
         let id = claim.identity.id();
         if let Some(outcome) = outcome {
-            written(&f.store.record_outcome(id, claim.token, outcome).await);
+            f.finish(&claim, outcome).await;
         }
         let before = f.snapshot(&claim.identity).await;
         for resolution in [completed(), Resolution::Failed] {
@@ -88,9 +86,8 @@ pub async fn only_unknown_records_are_resolved(f: Fixture) {
 pub async fn absent_record_is_not_resolved(f: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();
     assert_eq!(f.store.resolve(absent, completed()).await.expect("store call"), ResolveResult::NotFound);
-    let claim = f.claimed("acc-1", "k").await;
+    let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     f.clock.advance(claim.lifetimes.unknown_ttl);
     assert_eq!(f.store.resolve(id, Resolution::Failed).await.expect("store call"), ResolveResult::NotFound);
     assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Unknown);
@@ -100,9 +97,8 @@ pub async fn absent_record_is_not_resolved(f: Fixture) {
 pub async fn purge_deletes_record(f: Fixture) {
     let outcomes = [samples::completed("x"), samples::failed(), samples::unknown()];
     for (n, outcome) in outcomes.into_iter().enumerate() {
-        let claim = f.claimed("acc-1", &format!("key-{n}")).await;
+        let claim = f.finished("acc-1", &format!("key-{n}"), outcome).await;
         let id = claim.identity.id();
-        written(&f.store.record_outcome(id, claim.token, outcome).await);
         assert_eq!(f.other_admin().purge(id).await.expect("purge"), PurgeResult::Done);
         assert!(f.get(&claim.identity).await.is_none());
         assert_eq!(f.admin().purge(id).await.expect("purge"), PurgeResult::NotFound);
@@ -122,10 +118,8 @@ pub async fn live_claim_is_not_purged(f: Fixture) {
 
 /// A bulk command returns independent results in the order of its IDs.
 pub async fn command_reports_result_per_record(f: Fixture) {
-    let unknown = f.claimed("acc-1", "unknown").await;
-    written(&f.store.record_outcome(unknown.identity.id(), unknown.token, samples::unknown()).await);
-    let done = f.claimed("acc-1", "completed").await;
-    written(&f.store.record_outcome(done.identity.id(), done.token, samples::completed("own")).await);
+    let unknown = f.finished("acc-1", "unknown", samples::unknown()).await;
+    let done = f.finished("acc-1", "completed", samples::completed("own")).await;
     let running = f.claimed("acc-1", "running").await;
     let absent = samples::identity("acc-1", "absent").id();
     let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
@@ -155,8 +149,7 @@ pub async fn command_rechecks_filter(f: Fixture) {
     let purge = AdminCommand { filter: Some(old_failed), ..samples::command(AdminAction::Purge) };
     let mut ids = Vec::new();
     for (scope, key) in [("acc-1", "again"), ("acc-1", "still"), ("acc-1", "ended"), ("acc-2", "other")] {
-        let claim = f.claimed(scope, key).await;
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+        let claim = f.finished(scope, key, samples::failed()).await;
         ids.push(claim.identity.id());
     }
     f.clock.advance(Duration::from_mins(10));
@@ -166,7 +159,7 @@ pub async fn command_rechecks_filter(f: Fixture) {
         let expected = ExpectedRecord { token: current.token, state: current.state, expired: false };
         let retry = samples::retry(&identity, f.owner().await, expected);
         granted(&f.store.claim(retry.clone()).await);
-        written(&f.store.record_outcome(identity.id(), retry.token, outcome).await);
+        f.finish(&retry, outcome).await;
     }
     let results = f.admin().apply(&ids, &purge).await.expect("apply command");
     assert_eq!(
@@ -182,7 +175,7 @@ pub async fn oversized_command_is_rejected(f: Fixture) {
     let ids = join_all((0..=MAX_ADMIN_BATCH).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("k-{n}")), owner);
         assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+        f.finish(&claim, samples::failed()).await;
         claim.identity.id()
     }))
     .await;
@@ -203,7 +196,7 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(f: Fixture) {
     let reversed: Vec<_> = ids.iter().rev().copied().collect();
     let complete = async {
         for claim in &claims {
-            written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+            f.finish(claim, samples::completed("x")).await;
         }
     };
     let purge = |ids: Vec<_>| {
@@ -236,8 +229,7 @@ pub async fn token_of_purged_record_is_fenced(f: Fixture) {
 
 /// If the expected record no longer exists, the claim is attempt 1.
 pub async fn reclaim_of_purged_record_is_first_attempt(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.finished("acc-1", "k", samples::failed()).await;
     assert_eq!(f.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let second = samples::retry(&first.identity, f.owner().await, expected);

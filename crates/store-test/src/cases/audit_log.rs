@@ -8,7 +8,7 @@ use oncekey_store::{
     Cursor, Filter, Resolution, SweepStats,
 };
 
-use crate::{Fixture, LEASE, samples, written};
+use crate::{Fixture, LEASE, samples};
 
 fn completed() -> AdminAction {
     AdminAction::Resolve(Resolution::Completed { response: samples::response("operator"), token: samples::token() })
@@ -26,9 +26,7 @@ fn subject(scope: &str, key: &str) -> AuditSubject {
 }
 
 async fn unknown(f: &Fixture, scope: &str, key: &str) -> RecordId {
-    let claim = f.claimed(scope, key).await;
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
-    claim.identity.id()
+    f.finished(scope, key, samples::unknown()).await.identity.id()
 }
 
 async fn apply(f: &Fixture, id: RecordId, action: AdminAction) -> ActionResult {
@@ -81,14 +79,10 @@ pub async fn no_op_and_unaudited_commands_are_not_logged(f: Fixture) {
     let other = Filter { scope: Some("acc-2".to_owned()), ..Filter::default() };
     let command = AdminCommand { filter: Some(other), ..samples::command(AdminAction::Purge) };
     assert_eq!(f.admin().apply(&[lost], &command).await.expect("apply command"), [ActionResult::Unmatched]);
-    assert_eq!(
-        f.admin().apply(&[lost], &AdminCommand::unaudited(completed())).await.expect("apply command"),
-        [ActionResult::Done]
-    );
-    assert_eq!(
-        f.admin().apply(&[lost], &AdminCommand::unaudited(AdminAction::Purge)).await.expect("apply command"),
-        [ActionResult::Done]
-    );
+    for action in [completed(), AdminAction::Purge] {
+        let results = f.admin().apply(&[lost], &AdminCommand::unaudited(action)).await.expect("apply command");
+        assert_eq!(results, [ActionResult::Done]);
+    }
     assert_eq!(entries(&f).await, []);
 }
 
@@ -114,7 +108,8 @@ pub async fn audit_log_is_paginated(f: Fixture) {
     for batch in [&ids[..3], &ids[3..]] {
         f.admin().apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
     }
-    let (mut seen, mut cursor) = (Vec::new(), None);
+    let mut seen = Vec::new();
+    let mut cursor = None;
     loop {
         let page = f.admin().audit_log(&AuditFilter::default(), cursor.take(), 3).await.expect("read audit log");
         assert!(page.entries.len() <= 3);

@@ -9,7 +9,7 @@ use oncekey_store::{Claim, ClaimResult};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
-use crate::{Fixture, START, existing_record, granted, samples};
+use crate::{Fixture, START, existing_record, fenced, granted, samples};
 
 /// The first claim is attempt 1 and creates a matching record.
 pub async fn first_claim_is_granted(f: Fixture) {
@@ -81,7 +81,8 @@ pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
         let mut tasks = JoinSet::new();
         for number in 0..64 {
             let store = if number % 2 == 0 { f.store.clone() } else { f.other.clone() };
-            let (barrier, claim) = (barrier.clone(), samples::claim(&identity, owner));
+            let barrier = barrier.clone();
+            let claim = samples::claim(&identity, owner);
             tasks.spawn(async move {
                 barrier.wait().await;
                 (claim.token, store.claim(claim).await.expect("claim"))
@@ -167,6 +168,5 @@ pub async fn unclaimed_record_is_absent(f: Fixture) {
     assert!(f.get(&samples::identity("acc-1", "other")).await.is_none());
     let absent = samples::identity("acc-2", "k").id();
     assert!(f.store.get_metadata(&[absent]).await.expect("get metadata").is_empty());
-    assert!(matches!(f.store.record_outcome(absent, samples::token(), samples::failed()).await, Ok(recorded) if
-        matches!(recorded, oncekey_store::WriteResult::Fenced(None))));
+    assert!(fenced(f.store.record_outcome(absent, samples::token(), samples::failed()).await).is_none());
 }

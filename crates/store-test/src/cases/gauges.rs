@@ -5,7 +5,7 @@ use std::time::Duration;
 use oncekey_core::{GuaranteeLevel, State};
 use oncekey_store::ExpectedRecord;
 
-use crate::{Fixture, granted, samples, written};
+use crate::{Fixture, granted, samples};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -13,7 +13,7 @@ const SECOND: Duration = Duration::from_secs(1);
 pub async fn replays_accumulate(f: Fixture) {
     let (one, two) = (f.claimed("acc-1", "one").await, f.claimed("acc-1", "two").await);
     let absent = samples::identity("acc-1", "absent").id();
-    written(&f.store.record_outcome(one.identity.id(), one.token, samples::completed("x")).await);
+    f.finish(&one, samples::completed("x")).await;
     let before = f.snapshot(&one.identity).await;
     f.store.add_replays(&[(one.identity.id(), 2), (absent, 9), (two.identity.id(), 1)]).await.expect("count");
     f.other.add_replays(&[(one.identity.id(), 3)]).await.expect("count");
@@ -54,8 +54,8 @@ pub async fn scope_count_follows_record_lifecycle(f: Fixture) {
     let count = async || f.store.count_scope(identity.namespace(), identity.scope(), 100).await.expect("count");
     let (a, b) = (f.claimed("acc-1", "a").await, f.claimed("acc-1", "b").await);
     assert_eq!(count().await, 2);
-    written(&f.store.record_outcome(a.identity.id(), a.token, samples::completed("x")).await);
-    written(&f.store.record_outcome(b.identity.id(), b.token, samples::failed()).await);
+    f.finish(&a, samples::completed("x")).await;
+    f.finish(&b, samples::failed()).await;
     let expected = ExpectedRecord { token: b.token, state: State::Failed, expired: false };
     assert_eq!(granted(&f.store.claim(samples::retry(&b.identity, f.owner().await, expected)).await), 2);
     assert_eq!(count().await, 2);
@@ -71,18 +71,11 @@ pub async fn stats_count_by_state(f: Fixture) {
     let empty = f.admin().stats().await.expect("stats");
     assert_eq!(empty.records.len(), State::ALL.len());
     assert!(empty.records.values().all(|count| *count == 0));
-    for (key, outcome) in [
-        ("a", Some(samples::completed("x"))),
-        ("b", Some(samples::completed("x"))),
-        ("c", Some(samples::failed())),
-        ("d", None),
-        ("e", None),
-        ("f", None),
-    ] {
-        let claim = f.claimed("acc-1", key).await;
-        if let Some(outcome) = outcome {
-            written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
-        }
+    for (key, outcome) in [("a", samples::completed("x")), ("b", samples::completed("x")), ("c", samples::failed())] {
+        f.finished("acc-1", key, outcome).await;
+    }
+    for key in ["d", "e", "f"] {
+        f.claimed("acc-1", key).await;
     }
     let stats = f.other_admin().stats().await.expect("stats");
     let expected = [("processing", 3), ("completed", 2), ("failed", 1), ("unknown", 0)];
@@ -99,7 +92,7 @@ pub async fn stats_report_size(f: Fixture) {
     let before = f.admin().stats().await.expect("stats").bytes;
     let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    f.finish(&claim, outcome).await;
     let after = f.admin().stats().await.expect("stats").bytes;
     assert!(after >= before + 1024 * 1024, "{before} then {after}");
 }
@@ -108,17 +101,11 @@ pub async fn stats_report_size(f: Fixture) {
 pub async fn gauges_agree_with_stats(f: Fixture) {
     let gauges = f.admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 0), ("failed", 0), ("unknown", 0)].into());
-    for (key, outcome) in [
-        ("a", Some(samples::completed("x"))),
-        ("b", Some(samples::failed())),
-        ("c", Some(samples::unknown())),
-        ("d", None),
-        ("e", None),
-    ] {
-        let claim = f.claimed("acc-1", key).await;
-        if let Some(outcome) = outcome {
-            written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
-        }
+    for (key, outcome) in [("a", samples::completed("x")), ("b", samples::failed()), ("c", samples::unknown())] {
+        f.finished("acc-1", key, outcome).await;
+    }
+    for key in ["d", "e"] {
+        f.claimed("acc-1", key).await;
     }
     let abandoned = f.claimed("acc-1", "f").await;
     f.other.release_lease(abandoned.owner).await.expect("release lease");
@@ -140,7 +127,7 @@ pub async fn gauges_report_oldest_claim(f: Fixture) {
     f.claimed("acc-1", "b").await;
     f.clock.advance(SECOND);
     assert_eq!(oldest().await, Some(2 * SECOND));
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::completed("x")).await);
+    f.finish(&first, samples::completed("x")).await;
     assert_eq!(oldest().await, Some(SECOND));
     f.clock.advance(crate::LEASE);
     assert_eq!(oldest().await, None, "an expired claim is not running");
@@ -150,8 +137,7 @@ pub async fn gauges_report_oldest_claim(f: Fixture) {
 pub async fn gauges_report_sweep_lag(f: Fixture) {
     let lag = async || f.admin().gauges().await.expect("gauges").oldest_expired;
     for key in ["a", "b"] {
-        let claim = f.claimed("acc-1", key).await;
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        f.finished("acc-1", key, samples::completed("x")).await;
         f.clock.advance(SECOND);
     }
     assert_eq!(lag().await, None);

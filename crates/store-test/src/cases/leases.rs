@@ -76,8 +76,7 @@ pub async fn claim_expires_at_deadline(f: Fixture) {
 /// The caller, not the store, decides to treat an expired record as absent.
 pub async fn expired_record_is_still_returned(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    let id = claim.identity.id();
-    let expires = crate::written(&f.store.record_outcome(id, claim.token, samples::completed("old")).await);
+    let expires = f.finish(&claim, samples::completed("old")).await;
     f.clock.advance(claim.lifetimes.ttl);
     let found = f.snapshot(&claim.identity).await;
     assert_eq!((found.now, found.record.times.expires), (expires, Some(expires)));
@@ -93,7 +92,7 @@ pub async fn get_metadata_omits_responses(f: Fixture) {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owners[n % owners.len()]);
         assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
         if n % 2 == 0 {
-            crate::written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+            f.finish(&claim, samples::completed("x")).await;
         }
         claim.identity.id()
     }))

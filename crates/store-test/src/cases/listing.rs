@@ -5,11 +5,12 @@ use std::time::Duration;
 use oncekey_core::State;
 use oncekey_store::{Claim, ExpectedRecord, Filter, Resolution};
 
-use crate::{Fixture, LEASE, granted, samples, written};
+use crate::{Fixture, LEASE, granted, samples};
 
 /// Returns the keys of all matching records, fetched in pages of `limit`.
 async fn keys(f: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
-    let (mut keys, mut cursor) = (Vec::new(), None);
+    let mut keys = Vec::new();
+    let mut cursor = None;
     loop {
         let page = f.other_admin().list(filter, cursor, limit).await.expect("list page");
         assert!(page.records.len() <= usize::try_from(limit).expect("small"), "a page stays within its limit");
@@ -42,7 +43,7 @@ pub async fn newest_claim_comes_first(f: Fixture) {
     f.clock.advance(Duration::from_secs(1));
     f.claimed("acc-1", "third").await;
     assert_eq!(keys(&f, &Filter::default(), 10).await, ["third", "second", "first"]);
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    f.finish(&first, samples::failed()).await;
     assert_eq!(
         keys(&f, &Filter::default(), 10).await,
         ["third", "second", "first"],
@@ -58,7 +59,7 @@ pub async fn newest_claim_comes_first(f: Fixture) {
 
 /// Filters match exactly and can be combined.
 pub async fn filters_apply(f: Fixture) {
-    claim_with(&f, "plain", |_| {}).await;
+    f.claimed("acc-1", "plain").await;
     claim_with(&f, "namespace", |claim| {
         claim.identity = claim.identity.with_namespace("staging".parse().expect("valid"));
     })
@@ -67,7 +68,7 @@ pub async fn filters_apply(f: Fixture) {
     claim_with(&f, "route", |claim| claim.origin.route = "/refunds/{id}".into()).await;
     claim_with(&f, "100%", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "%")).await;
     f.clock.advance(Duration::from_mins(1));
-    claim_with(&f, "young", |claim| claim.identity = samples::with_key(&claim.identity, "young")).await;
+    f.claimed("acc-1", "young").await;
 
     let some = |text: &str| Some(text.to_owned());
     let cases = [
@@ -97,27 +98,21 @@ pub async fn filters_apply(f: Fixture) {
 
 /// An expired claim matches `unknown`, and an expired record matches no state.
 pub async fn state_filter_uses_effective_state(f: Fixture) {
-    let finish = |key: &'static str, outcome| {
-        let f = &f;
-        async move {
-            let claim = f.claimed("acc-1", key).await;
-            written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
-        }
-    };
+    let finish = |key, outcome| f.finished("acc-1", key, outcome);
     finish("expired", samples::completed("x")).await;
     finish("expired-failed", samples::failed()).await;
     f.clock.advance(samples::LIFETIMES.ttl);
     finish("completed", samples::completed("x")).await;
     finish("failed", samples::failed()).await;
     finish("unknown", samples::unknown()).await;
-    f.claimed("acc-1", "lapsed").await;
+    f.claimed("acc-1", "abandoned").await;
     f.clock.advance(LEASE);
     f.claimed("acc-1", "processing").await;
     for (state, expected) in [
         (State::Processing, vec!["processing"]),
         (State::Completed, vec!["completed"]),
         (State::Failed, vec!["failed"]),
-        (State::Unknown, vec!["lapsed", "unknown"]),
+        (State::Unknown, vec!["abandoned", "unknown"]),
     ] {
         assert_eq!(keys(&f, &Filter { state: Some(state), ..Filter::default() }, 1).await, expected, "{state}");
     }

@@ -21,7 +21,7 @@ async fn record_in(f: &Fixture, key: &str, state: State) -> oncekey_store::Claim
         State::Failed => Event::Fail,
         State::Unknown => Event::MarkUnknown,
     };
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome(event)).await);
+    f.finish(&claim, outcome(event)).await;
     claim
 }
 
@@ -83,7 +83,7 @@ pub async fn non_outcome_events_are_rejected(f: Fixture) {
 /// A retry after a lost reply succeeds and keeps the original expiry and response.
 pub async fn repeated_outcome_is_written_once(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
-    let expires = written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("first")).await);
+    let expires = f.finish(&claim, samples::completed("first")).await;
     f.clock.advance(std::time::Duration::from_mins(1));
     let repeated = f.other.record_outcome(claim.identity.id(), claim.token, samples::completed("second")).await;
     assert_eq!(written(&repeated), expires);
@@ -94,10 +94,7 @@ pub async fn repeated_outcome_is_written_once(f: Fixture) {
 pub async fn late_outcome_is_written_after_claim_expiry(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     f.clock.advance(claim.lifetimes.run);
-    assert_eq!(
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("late")).await),
-        f.now().after(claim.lifetimes.ttl)
-    );
+    assert_eq!(f.finish(&claim, samples::completed("late")).await, f.now().after(claim.lifetimes.ttl));
     assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
@@ -106,26 +103,24 @@ pub async fn late_outcome_is_written_after_sweep(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     f.clock.advance(claim.lifetimes.run);
     assert_eq!(f.other.sweep(f.now(), 10).await.expect("sweep").marked_unknown, 1);
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("late")).await);
+    f.finish(&claim, samples::completed("late")).await;
     let found = f.snapshot(&claim.identity).await;
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("late"))));
 }
 
 /// Resolving as failed keeps the token valid until a retry claims the record.
 pub async fn late_outcome_is_written_after_resolve_failed(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
+    let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     assert_eq!(f.other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
-    written(&f.store.record_outcome(id, claim.token, samples::completed("late")).await);
+    f.finish(&claim, samples::completed("late")).await;
     assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
 /// Resolving as completed replaces the token, so the operator's response is final.
 pub async fn resolve_completed_fences_late_outcome(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
+    let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::unknown()).await);
     let resolution = Resolution::Completed { response: samples::response("operator"), token: samples::token() };
     assert_eq!(f.other.resolve(id, resolution).await.expect("resolve"), ResolveResult::Done);
     for late in [samples::completed("late"), samples::failed(), samples::unknown()] {

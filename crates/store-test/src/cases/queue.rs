@@ -10,7 +10,7 @@ use oncekey_store::{
     Resolution, RetrySchedule,
 };
 
-use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
+use crate::{Fixture, LEASE, existing_record, fenced, granted, samples};
 
 const RESERVE: Duration = Duration::from_secs(10);
 
@@ -33,7 +33,7 @@ async fn enqueue(f: &Fixture, scope: &str, key: &str) -> Claim {
 }
 
 async fn reserve(f: &Fixture) -> Vec<ReservedOperation> {
-    f.queue().reserve_due(100, RESERVE).await.expect("reserve due operations")
+    f.queue().reserve_due(100, RESERVE).await.expect("reserve")
 }
 
 async fn reserve_keys(f: &Fixture) -> Vec<String> {
@@ -70,13 +70,7 @@ pub async fn queued_request_round_trips(f: Fixture) {
     let bytes: Vec<u8> = (0..=255_u8).cycle().take(700_001).collect();
     let request = QueuedRequest(bytes.into());
     assert_eq!(granted(&f.queue().enqueue(claim.clone(), request.clone()).await), 0);
-    let due = f
-        .other_queue()
-        .reserve_due(10, RESERVE)
-        .await
-        .expect("reserve due operations")
-        .pop()
-        .expect("queued operation");
+    let due = f.other_queue().reserve_due(10, RESERVE).await.expect("reserve").pop().expect("queued operation");
     assert_eq!((due.request, due.queue_token), (request, claim.token));
     assert_eq!((due.snapshot.record.identity, due.snapshot.record.fingerprint), (claim.identity, claim.fingerprint));
 }
@@ -96,7 +90,7 @@ pub async fn enqueue_is_idempotent(f: Fixture) {
 pub async fn reservation_hides_operation(f: Fixture) {
     enqueue(&f, "acc-1", "k").await;
     assert_eq!(reserve(&f).await.len(), 1);
-    assert_eq!(f.other_queue().reserve_due(100, RESERVE).await.expect("reserve due operations").len(), 0);
+    assert_eq!(f.other_queue().reserve_due(100, RESERVE).await.expect("reserve").len(), 0);
     f.clock.advance(RESERVE);
     assert_eq!(reserve(&f).await.len(), 1, "the reservation should expire");
 }
@@ -128,7 +122,7 @@ pub async fn known_outcome_discards_request(f: Fixture) {
         let claim = enqueue(&f, "acc-1", key).await;
         let started = start_claim(&f, &reserve(&f).await.pop().expect("queued operation")).await;
         assert_eq!(granted(&f.store.claim(started.clone()).await), 1);
-        written(&f.store.record_outcome(claim.identity.id(), started.token, outcome).await);
+        f.finish(&started, outcome).await;
         f.clock.advance(RESERVE);
         assert_eq!(reserve_keys(&f).await, if is_retained { vec![key] } else { vec![] }, "{key}");
         f.queue().discard(claim.identity.id(), claim.token).await.expect("discard");
@@ -159,14 +153,13 @@ pub async fn rescheduled_operation_is_retried(f: Fixture) {
     assert_eq!(granted(&f.store.claim(next.clone()).await), 2);
     fenced(f.store.record_outcome(id, started.token, samples::completed("late")).await);
     assert!(!f.queue().reschedule(id, started.token, schedule).await.expect("fenced"), "token of an earlier attempt");
-    written(&f.store.record_outcome(id, next.token, samples::completed("done")).await);
+    f.finish(&next, samples::completed("done")).await;
     assert!(!f.queue().reschedule(id, next.token, schedule).await.expect("fenced"), "already completed");
 }
 
 /// A failed operation keeps its record and takes the new request.
 pub async fn failed_operation_can_be_enqueued_again(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.finished("acc-1", "k", samples::failed()).await;
     f.clock.advance(Duration::from_secs(1));
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let claim = Claim { replaces: Some(expected), ..queued_claim(&first.identity) };
@@ -208,7 +201,7 @@ pub async fn busy_scope_does_not_starve_others(f: Fixture) {
         enqueue(&f, "few", &format!("f-{n}")).await;
     }
     // The limit is generous because a store may shard its queue and order each shard separately.
-    let next = f.queue().reserve_due(130, RESERVE).await.expect("reserve due operations");
+    let next = f.queue().reserve_due(130, RESERVE).await.expect("reserve");
     let few = next.iter().filter(|due| due.snapshot.record.identity.scope().value() == "few").count();
     assert_eq!((next.len(), few), (130, 5));
     let mut seen: HashSet<_> = next.iter().map(|due| due.snapshot.record.identity.id()).collect();
@@ -224,9 +217,10 @@ pub async fn every_operation_starts_once(f: Fixture) {
         enqueue(&f, &format!("acc-{}", n % 7), &format!("k-{n}")).await;
     }
     let drain = async |store: &dyn OperationQueue| {
-        let (owner, mut started) = (f.owner().await, 0);
+        let owner = f.owner().await;
+        let mut started = 0;
         loop {
-            let due = store.reserve_due(16, RESERVE).await.expect("reserve due operations");
+            let due = store.reserve_due(16, RESERVE).await.expect("reserve");
             if due.is_empty() {
                 return started;
             }

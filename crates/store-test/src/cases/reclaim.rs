@@ -3,13 +3,12 @@
 use oncekey_core::State;
 use oncekey_store::ExpectedRecord;
 
-use crate::{Fixture, LEASE, existing_record, fenced, granted, samples, written};
+use crate::{Fixture, LEASE, existing_record, fenced, granted, samples};
 
 /// Reclaiming a failed record starts the next attempt at the same operation.
 pub async fn failed_record_is_retried(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
+    let first = f.finished("acc-1", "k", samples::failed()).await;
     let id = first.identity.id();
-    written(&f.store.record_outcome(id, first.token, samples::failed()).await);
     f.store.add_replays(&[(id, 3)]).await.expect("count");
     let before = f.snapshot(&first.identity).await.record;
     f.clock.advance(LEASE);
@@ -34,8 +33,7 @@ pub async fn failed_record_is_retried(f: Fixture) {
 
 /// The next attempt keeps the original fingerprint and recipe.
 pub async fn retry_keeps_fingerprint(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let mut second = samples::retry(&first.identity, f.owner().await, expected);
     second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
@@ -45,9 +43,8 @@ pub async fn retry_keeps_fingerprint(f: Fixture) {
 
 /// The new record inherits nothing from the expired one.
 pub async fn expired_record_is_replaced(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
+    let first = f.finished("acc-1", "k", samples::completed("old")).await;
     let id = first.identity.id();
-    written(&f.store.record_outcome(id, first.token, samples::completed("old")).await);
     f.store.add_replays(&[(id, 3)]).await.expect("count");
     f.clock.advance(first.lifetimes.ttl);
 
@@ -64,10 +61,8 @@ pub async fn expired_record_is_replaced(f: Fixture) {
 
 /// A late outcome under the same token is not overwritten.
 pub async fn changed_state_blocks_reclaim(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    let id = first.identity.id();
-    written(&f.store.record_outcome(id, first.token, samples::unknown()).await);
-    written(&f.store.record_outcome(id, first.token, samples::completed("late")).await);
+    let first = f.finished("acc-1", "k", samples::unknown()).await;
+    f.finish(&first, samples::completed("late")).await;
     let expected = ExpectedRecord { token: first.token, state: State::Unknown, expired: false };
     let found = existing_record(f.store.claim(samples::retry(&first.identity, f.owner().await, expected)).await);
     assert_eq!(found.record.state, State::Completed);
@@ -75,8 +70,7 @@ pub async fn changed_state_blocks_reclaim(f: Fixture) {
 
 /// Only one of two claims that expect the same record replaces it.
 pub async fn changed_token_blocks_reclaim(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let second = samples::retry(&first.identity, f.owner().await, expected);
     let third = samples::retry(&first.identity, f.owner().await, expected);

@@ -13,9 +13,8 @@ fn reencryption(claim: &Claim, state: State, body: Option<&'static str>) -> Reen
 }
 
 async fn completed(f: &Fixture, key: &str) -> (Claim, RecordId) {
-    let claim = f.claimed("acc-1", key).await;
+    let claim = f.finished("acc-1", key, samples::completed("old")).await;
     let id = claim.identity.id();
-    written(&f.store.record_outcome(id, claim.token, samples::completed("kept")).await);
     (claim, id)
 }
 
@@ -25,20 +24,19 @@ pub async fn reencrypt_replaces_only_fingerprint_and_response(f: Fixture) {
     f.store.add_replays(&[(id, 3)]).await.expect("count");
     let before = f.snapshot(&claim.identity).await;
     f.clock.advance(crate::LEASE);
-    let update = reencryption(&claim, State::Completed, Some("anew"));
+    let update = reencryption(&claim, State::Completed, Some("new"));
     assert!(f.admin().reencrypt(id, update.clone()).await.expect("reencrypt"));
     let after = f.other.get(id).await.expect("read").expect("record exists");
     assert_eq!(after.record, Record { fingerprint: update.fingerprint, ..before.record });
-    assert_eq!(after.response, Some(samples::response("anew")));
+    assert_eq!(after.response, Some(samples::response("new")));
 }
 
 /// An update without a response neither removes nor adds one.
 pub async fn omitted_response_is_unchanged(f: Fixture) {
     let (claim, id) = completed(&f, "k").await;
     assert!(f.admin().reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
-    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("kept")));
-    let bare = f.claimed("acc-1", "bare").await;
-    written(&f.store.record_outcome(bare.identity.id(), bare.token, samples::failed()).await);
+    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("old")));
+    let bare = f.finished("acc-1", "bare", samples::failed()).await;
     assert!(
         f.admin().reencrypt(bare.identity.id(), reencryption(&bare, State::Failed, None)).await.expect("reencrypt")
     );
@@ -52,7 +50,7 @@ pub async fn changed_record_is_not_reencrypted(f: Fixture) {
     let (claim, id) = completed(&f, "k").await;
     let before = f.snapshot(&claim.identity).await;
     let another = Claim { token: samples::token(), ..claim.clone() };
-    for stale in [reencryption(&another, State::Completed, Some("anew")), reencryption(&claim, State::Processing, None)]
+    for stale in [reencryption(&another, State::Completed, Some("new")), reencryption(&claim, State::Processing, None)]
     {
         assert!(!f.admin().reencrypt(id, stale).await.expect("store call"));
     }
@@ -67,7 +65,7 @@ pub async fn running_record_completes_after_reencrypt(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let id = claim.identity.id();
     assert!(f.admin().reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
-    written(&f.store.record_outcome(id, claim.token, samples::completed("done")).await);
+    f.finish(&claim, samples::completed("done")).await;
     assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
 
@@ -77,7 +75,8 @@ pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
     let mut claims = Vec::new();
     for number in 0..32 {
         let claim = f.claimed("acc-1", &format!("k-{number}")).await;
-        let (id, token) = (claim.identity.id(), claim.token);
+        let id = claim.identity.id();
+        let token = claim.token;
         let store = f.store.clone();
         let other = f.other.admin().expect("store capability").clone();
         let update = reencryption(&claim, State::Processing, None);
@@ -85,9 +84,7 @@ pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
         tasks.spawn(async move { _ = other.reencrypt(id, update).await.expect("store call") });
         claims.push(claim);
     }
-    while let Some(done) = tasks.join_next().await {
-        done.expect("join task");
-    }
+    tasks.join_all().await;
     for claim in claims {
         let found = f.snapshot(&claim.identity).await;
         assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("done"))));

@@ -8,13 +8,13 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{Event, RecordedResponse, TraceContext};
 use oncekey_store::Outcome;
 
-use crate::{Fixture, existing_record, samples, written};
+use crate::{Fixture, existing_record, samples};
 
 /// Records `response` and checks it through every read path.
 async fn round_trip(f: &Fixture, key: &str, event: Event, response: Arc<RecordedResponse>) {
     let claim = f.claimed("acc-1", key).await;
     let outcome = Outcome { event, response: Some(response.clone()) };
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    f.finish(&claim, outcome).await;
     for store in [&f.store, &f.other] {
         let read = store.get(claim.identity.id()).await.expect("read").expect("record exists");
         assert_eq!(read.response.as_deref(), Some(&*response), "{key}, read");
@@ -112,7 +112,7 @@ pub async fn large_body_round_trips(f: Fixture) {
 pub async fn later_response_replaces_earlier(f: Fixture) {
     let claim = f.claimed("acc-1", "k").await;
     let failed = Outcome { event: Event::Fail, response: Some(samples::response("busy")) };
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, failed).await);
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("done")).await);
+    f.finish(&claim, failed).await;
+    f.finish(&claim, samples::completed("done")).await;
     assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }

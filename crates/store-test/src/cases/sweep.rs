@@ -8,7 +8,7 @@ use oncekey_core::{EffectiveState, State, effective_state};
 use oncekey_store::{ClaimResult, ExpectedRecord, SweepStats};
 use tokio::task::JoinSet;
 
-use crate::{Fixture, LEASE, granted, samples, written};
+use crate::{Fixture, LEASE, granted, samples};
 
 const MICRO: Duration = Duration::from_micros(1);
 
@@ -18,8 +18,7 @@ async fn sweep(f: &Fixture, limit: u32) -> SweepStats {
 
 /// A record is deleted at its expiry time and not earlier.
 pub async fn only_expired_records_are_deleted(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    let claim = f.finished("acc-1", "k", samples::completed("x")).await;
     f.clock.advance(claim.lifetimes.ttl.saturating_sub(MICRO));
     assert_eq!(sweep(&f, 10).await, SweepStats::default());
     f.clock.advance(MICRO);
@@ -31,8 +30,7 @@ pub async fn only_expired_records_are_deleted(f: Fixture) {
 /// The sweep uses the caller's trusted time, since the store's clock may have jumped ahead.
 pub async fn sweep_uses_given_time(f: Fixture) {
     let trusted = f.now();
-    let done = f.claimed("acc-1", "done").await;
-    written(&f.store.record_outcome(done.identity.id(), done.token, samples::completed("x")).await);
+    let done = f.finished("acc-1", "done", samples::completed("x")).await;
     let running = f.claimed("acc-1", "running").await;
     f.clock.jump(Duration::from_hours(365 * 24));
     assert_eq!(f.store.sweep(trusted, 10).await.expect("sweep"), SweepStats::default());
@@ -89,13 +87,14 @@ pub async fn sweep_respects_limit(f: Fixture) {
     for n in 0..25 {
         let claim = samples::claim(&samples::identity("acc-1", &format!("done-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        f.finish(&claim, samples::completed("x")).await;
     }
     f.clock.advance(samples::LIFETIMES.ttl);
     for n in 0..25 {
         granted(&f.store.claim(samples::claim(&samples::identity("acc-1", &format!("gone-{n}")), owner)).await);
     }
-    let (mut deleted, mut marked_unknown) = (0, 0);
+    let mut deleted = 0;
+    let mut marked_unknown = 0;
     loop {
         let stats = sweep(&f, 10).await;
         assert!(stats.deleted <= 10 && stats.marked_unknown <= 10, "{stats:?}");
@@ -115,7 +114,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
-        written(&f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("old")).await);
+        f.finish(&claim, samples::completed("old")).await;
         claim
     }))
     .await;

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use oncekey_core::{OwnerId, State};
 use oncekey_store::{BeginResult, ExpectedRecord, QueuedRequest, TransactionAction, TransactionResult};
 
-use crate::{TransactionFixture, existing_record, granted, samples, written};
+use crate::{TransactionFixture, existing_record, granted, samples};
 
 /// A second transaction in the same process gets `Busy`. The first has no visible record yet.
 pub async fn open_transaction_blocks_duplicate(f: TransactionFixture) {
@@ -25,16 +25,12 @@ pub async fn only_one_of_two_processes_commits(f: TransactionFixture) {
     let (first, second) = (f.claim("k").await, f.claim("k").await);
     let (_, transaction) = f.begin(&first).await;
     let second_begin = f.other.begin(second).await.expect("begin");
-    let result =
-        f.finish(transaction, "row", TransactionAction::Commit(samples::completed("first"))).await.expect("commit");
+    let result = f.commit(transaction, "row", "first").await;
     assert!(matches!(result, TransactionResult::Recorded { .. }));
     match second_begin {
         BeginResult::Busy => {}
         BeginResult::Open { transaction, .. } => {
-            let result = f
-                .finish(transaction, "row", TransactionAction::Commit(samples::completed("second")))
-                .await
-                .expect("finish");
+            let result = f.commit(transaction, "row", "second").await;
             assert!(
                 matches!(result, TransactionResult::RetryableConflict)
                     || matches!(&result, TransactionResult::RecordExists(existing) if existing.record.token == first.token)
@@ -51,17 +47,11 @@ pub async fn only_one_concurrent_transaction_commits(f: TransactionFixture) {
     for _ in 0..32 {
         claims.push(f.claim("k").await);
     }
-    let tasks = claims.into_iter().enumerate().map(|(number, claim)| {
-        let f = &f;
-        async move {
-            let store = if number % 2 == 0 { &f.transactions } else { &f.other };
-            let BeginResult::Open { transaction, .. } = store.begin(claim).await.expect("begin") else { return false };
-            let result = f
-                .finish(transaction, "row", TransactionAction::Commit(samples::completed("one")))
-                .await
-                .expect("finish");
-            matches!(result, TransactionResult::Recorded { .. })
-        }
+    let tasks = claims.into_iter().enumerate().map(async |(number, claim)| {
+        let store = if number % 2 == 0 { &f.transactions } else { &f.other };
+        let BeginResult::Open { transaction, .. } = store.begin(claim).await.expect("begin") else { return false };
+        let result = f.commit(transaction, "row", "one").await;
+        matches!(result, TransactionResult::Recorded { .. })
     });
     let committed = join_all(tasks).await.into_iter().filter(|committed| *committed).count();
     assert_eq!((committed, f.rows.count("row").await), (1, 1));
@@ -69,12 +59,9 @@ pub async fn only_one_concurrent_transaction_commits(f: TransactionFixture) {
 
 /// Transactions on different records do not conflict.
 pub async fn transactions_on_distinct_records_all_commit(f: TransactionFixture) {
-    let tasks = (0..32).map(|number| {
-        let f = &f;
-        async move {
-            let (_, transaction) = f.begin(&f.claim(&format!("k-{number}")).await).await;
-            f.finish(transaction, "row", TransactionAction::Commit(samples::completed("one"))).await.expect("commit")
-        }
+    let tasks = (0..32).map(async |number| {
+        let (_, transaction) = f.begin(&f.claim(&format!("k-{number}")).await).await;
+        f.commit(transaction, "row", "one").await
     });
     assert!(join_all(tasks).await.iter().all(|result| matches!(result, TransactionResult::Recorded { .. })));
     assert_eq!(f.rows.count("row").await, 32);
@@ -84,7 +71,7 @@ pub async fn transactions_on_distinct_records_all_commit(f: TransactionFixture) 
 pub async fn committed_record_blocks_begin(f: TransactionFixture) {
     let first = f.claim("k").await;
     let (_, transaction) = f.begin(&first).await;
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("first"))).await.expect("commit");
+    f.commit(transaction, "row", "first").await;
     let found = f.expect_existing(&f.claim("k").await).await;
     assert_eq!((found.record.token, found.response), (first.token, Some(samples::response("first"))));
     assert!(matches!(f.other.begin(f.claim("k").await).await, Ok(BeginResult::Exists(_))));
@@ -96,36 +83,34 @@ pub async fn plain_claim_blocks_begin(f: TransactionFixture) {
     let first = f.base.claimed("acc-1", "k").await;
     let found = f.expect_existing(&f.claim("k").await).await;
     assert_eq!((found.record.token, found.record.state, found.owner_alive), (first.token, State::Processing, true));
-    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::completed("first")).await);
+    f.base.finish(&first, samples::completed("first")).await;
     let found = f.expect_existing(&f.claim("k").await).await;
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("first"))));
 }
 
 /// The next attempt keeps the original fingerprint.
 pub async fn transaction_retries_failed_record(f: TransactionFixture) {
-    let first = f.base.claimed("acc-1", "k").await;
-    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.base.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let mut second = samples::retry(&first.identity, f.base.owner().await, expected);
     second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
     let (attempt, transaction) = f.begin(&second).await;
     assert_eq!(attempt, 2);
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("second"))).await.expect("commit");
+    f.commit(transaction, "row", "second").await;
     let record = f.base.snapshot(&first.identity).await.record;
     assert_eq!((record.attempts, record.token, record.fingerprint), (2, second.token, first.fingerprint));
 }
 
 /// The new record inherits nothing from the expired one.
 pub async fn transaction_replaces_expired_record(f: TransactionFixture) {
-    let first = f.base.claimed("acc-1", "k").await;
+    let first = f.base.finished("acc-1", "k", samples::completed("old")).await;
     let id = first.identity.id();
-    written(&f.base.store.record_outcome(id, first.token, samples::completed("old")).await);
     f.base.store.add_replays(&[(id, 3)]).await.expect("count");
     f.base.clock.advance(first.lifetimes.ttl);
     let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
     let (attempt, transaction) = f.begin(&samples::retry(&first.identity, f.base.owner().await, expected)).await;
     assert_eq!(attempt, 1);
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("new"))).await.expect("commit");
+    f.commit(transaction, "row", "new").await;
     let found = f.base.snapshot(&first.identity).await;
     assert_eq!((found.record.attempts, found.record.replays), (1, 0));
     assert_eq!((found.record.times.created, found.response), (f.base.now(), Some(samples::response("new"))));
@@ -133,13 +118,11 @@ pub async fn transaction_replaces_expired_record(f: TransactionFixture) {
 
 /// Both the token and the state must match the expected record.
 pub async fn changed_record_blocks_begin(f: TransactionFixture) {
-    let first = f.base.claimed("acc-1", "k").await;
-    let id = first.identity.id();
-    written(&f.base.store.record_outcome(id, first.token, samples::failed()).await);
+    let first = f.base.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let other = samples::retry(&first.identity, f.base.owner().await, expected);
     granted(&f.base.store.claim(other.clone()).await);
-    written(&f.base.store.record_outcome(id, other.token, samples::failed()).await);
+    f.base.finish(&other, samples::failed()).await;
     let owner = f.base.owner().await;
     let found = f.expect_existing(&samples::retry(&first.identity, owner, expected)).await;
     assert_eq!(found.record.token, other.token);
@@ -163,14 +146,7 @@ pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
     );
     for (action, rows) in [(TransactionAction::RollBack, 0), (TransactionAction::Commit(samples::completed("done")), 1)]
     {
-        let due = f
-            .base
-            .queue()
-            .reserve_due(10, reserve_for)
-            .await
-            .expect("reserve due operations")
-            .pop()
-            .expect("queued operation");
+        let due = f.base.queue().reserve_due(10, reserve_for).await.expect("reserve").pop().expect("queued operation");
         assert_eq!((&due.request, due.queue_token, due.snapshot.record.is_queued()), (&request, queued.token, true));
         let expected = ExpectedRecord { token: due.snapshot.record.token, state: State::Processing, expired: false };
         let claim = samples::retry(&queued.identity, f.base.owner().await, expected);
@@ -182,7 +158,7 @@ pub async fn transaction_executes_queued_operation(f: TransactionFixture) {
     }
     assert_eq!(f.base.snapshot(&queued.identity).await.record.state, State::Completed);
     assert_eq!(
-        f.base.queue().reserve_due(10, reserve_for).await.expect("reserve due operations").len(),
+        f.base.queue().reserve_due(10, reserve_for).await.expect("reserve").len(),
         0,
         "the commit should discard the request"
     );
@@ -194,6 +170,6 @@ pub async fn cancelled_begin_releases_record(f: TransactionFixture) {
     // Drops either the pending future or the transaction that it returned.
     drop(tokio::time::timeout(Duration::ZERO, f.transactions.begin(claim)).await);
     let (attempt, transaction) = f.begin_when_free(&f.claim("k").await).await;
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("one"))).await.expect("commit");
+    f.commit(transaction, "row", "one").await;
     assert_eq!((attempt, f.rows.count("row").await), (1, 1));
 }

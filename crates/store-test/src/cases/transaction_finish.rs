@@ -3,14 +3,13 @@
 use oncekey_core::State;
 use oncekey_store::{Claim, ExpectedRecord, TransactionAction, TransactionResult};
 
-use crate::{TransactionFixture, fenced, samples, written};
+use crate::{TransactionFixture, fenced, samples};
 
 /// The committed record has the claim's token and the store's timestamps.
 pub async fn commit_writes_row_and_record(f: TransactionFixture) {
     let claim = f.claim("k").await;
     let (_, transaction) = f.begin(&claim).await;
-    let result =
-        f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    let result = f.commit(transaction, "row", "done").await;
     let TransactionResult::Recorded { expires, now } = result else { panic!("expected Recorded, got {result:?}") };
     assert_eq!(expires, now.after(claim.lifetimes.ttl));
     let found = f.base.snapshot(&claim.identity).await;
@@ -36,7 +35,7 @@ async fn assert_rolled_back(f: &TransactionFixture, claim: &Claim) {
     assert!(f.base.get(&claim.identity).await.is_none());
     assert_eq!(f.rows.count("row").await, 0);
     let (attempt, transaction) = f.begin_when_free(&f.claim("k").await).await;
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("second"))).await.expect("commit");
+    f.commit(transaction, "row", "second").await;
     assert_eq!((attempt, f.rows.count("row").await), (1, 1), "the rollback should leave no trace");
 }
 
@@ -61,8 +60,7 @@ pub async fn dropped_transaction_rolls_back(f: TransactionFixture) {
 
 /// The record that the claim would have replaced is unchanged.
 pub async fn rollback_preserves_previous_record(f: TransactionFixture) {
-    let first = f.base.claimed("acc-1", "k").await;
-    written(&f.base.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
+    let first = f.base.finished("acc-1", "k", samples::failed()).await;
     let before = f.base.snapshot(&first.identity).await.record;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     for _ in 0..2 {
@@ -78,10 +76,10 @@ pub async fn committed_record_is_fenced(f: TransactionFixture) {
     let claim = f.claim("k").await;
     let id = claim.identity.id();
     let (_, transaction) = f.begin(&claim).await;
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    f.commit(transaction, "row", "done").await;
     let other = f.base.store.record_outcome(id, samples::token(), samples::completed("late")).await;
     assert_eq!(fenced(other).map(|found| found.record.token), Some(claim.token));
-    written(&f.base.store.record_outcome(id, claim.token, samples::completed("done")).await);
+    f.base.finish(&claim, samples::completed("done")).await;
     assert_eq!(f.base.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
 
@@ -98,10 +96,9 @@ pub async fn large_response_is_committed(f: TransactionFixture) {
 /// Claims, sweeps, heartbeats and listings proceed while a transaction is open.
 pub async fn open_transaction_does_not_block_store(f: TransactionFixture) {
     let (_, transaction) = f.begin(&f.claim("k").await).await;
-    let other = f.base.claimed("acc-1", "other").await;
-    written(&f.base.store.record_outcome(other.identity.id(), other.token, samples::completed("other")).await);
+    f.base.finished("acc-1", "other", samples::completed("other")).await;
     f.base.store.sweep(f.base.now(), 100).await.expect("sweep");
     assert_eq!(f.base.admin().list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(), 1);
-    f.finish(transaction, "row", TransactionAction::Commit(samples::completed("done"))).await.expect("commit");
+    f.commit(transaction, "row", "done").await;
     assert_eq!(f.rows.count("row").await, 1);
 }

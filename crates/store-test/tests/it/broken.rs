@@ -42,11 +42,14 @@ pub(crate) enum Defect {
     AuditsRejections,
 }
 
-pub(crate) struct BrokenStore(pub(crate) StoreHandle, pub(crate) Defect);
+pub(crate) struct BrokenStore {
+    pub(crate) inner: StoreHandle,
+    pub(crate) defect: Defect,
+}
 
 impl BrokenStore {
     fn has(&self, defect: Defect) -> bool {
-        self.1 == defect
+        self.defect == defect
     }
 
     fn corrupt(&self, found: RecordSnapshot) -> RecordSnapshot {
@@ -68,14 +71,14 @@ impl Store for BrokenStore {
             claim.identity = samples::with_key(&claim.identity, &folded);
         }
         if self.has(Defect::IgnoresStates) {
-            let found = self.0.get(claim.identity.id()).await?;
+            let found = self.inner.get(claim.identity.id()).await?;
             claim.replaces = claim.replaces.zip(found).map(|(expected, found)| oncekey_store::ExpectedRecord {
                 token: found.record.token,
                 state: found.record.state,
                 ..expected
             });
         }
-        match self.0.claim(claim).await? {
+        match self.inner.claim(claim).await? {
             ClaimResult::Exists(found) if self.has(Defect::GrantsTwice) => {
                 Ok(ClaimResult::Granted { attempt: found.record.attempts, now: found.now })
             }
@@ -91,42 +94,42 @@ impl Store for BrokenStore {
         outcome: Outcome,
     ) -> Result<WriteResult, StoreError> {
         if self.has(Defect::IgnoresTokens) {
-            token = self.0.get(id).await?.map_or(token, |found| found.record.token);
+            token = self.inner.get(id).await?.map_or(token, |found| found.record.token);
         }
-        self.0.record_outcome(id, token, outcome).await
+        self.inner.record_outcome(id, token, outcome).await
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        Ok(self.0.get(id).await?.map(|found| self.corrupt(found)))
+        Ok(self.inner.get(id).await?.map(|found| self.corrupt(found)))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.0.get_metadata(ids).await
+        self.inner.get_metadata(ids).await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.0.heartbeat(owner, lease).await
+        self.inner.heartbeat(owner, lease).await
     }
 
     async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        if self.has(Defect::IgnoresLeaseRelease) { Ok(()) } else { self.0.release_lease(owner).await }
+        if self.has(Defect::IgnoresLeaseRelease) { Ok(()) } else { self.inner.release_lease(owner).await }
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         let ahead = if self.has(Defect::SweepsLive) { Duration::from_hours(900 * 24) } else { Duration::ZERO };
-        self.0.sweep(now.after(ahead), limit).await
+        self.inner.sweep(now.after(ahead), limit).await
     }
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         if self.has(Defect::IgnoresScopeSource) {
             let filter = Filter { scope: Some(scope.value().to_owned()), ..Filter::default() };
-            return Ok((self.0.admin()?.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
+            return Ok((self.inner.admin()?.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
         }
-        self.0.count_scope(namespace, scope, limit).await
+        self.inner.count_scope(namespace, scope, limit).await
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.0.add_replays(replays).await
+        self.inner.add_replays(replays).await
     }
 
     async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
@@ -134,11 +137,11 @@ impl Store for BrokenStore {
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        self.0.guarantee().await
+        self.inner.guarantee().await
     }
 
     fn describe(&self) -> String {
-        self.0.describe()
+        self.inner.describe()
     }
 
     fn into_handle(self: Arc<Self>) -> StoreHandle {
@@ -149,15 +152,15 @@ impl Store for BrokenStore {
 #[async_trait]
 impl StoreAdmin for BrokenStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.0.admin()?.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.inner.admin()?.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
     async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
         let mut command = command.clone();
         if self.has(Defect::PurgesLive) && matches!(command.action, AdminAction::Purge) {
             for id in ids {
-                if let Some(found) = self.0.get(*id).await? {
-                    self.0.release_lease(found.record.owner).await?;
+                if let Some(found) = self.inner.get(*id).await? {
+                    self.inner.release_lease(found.record.owner).await?;
                 }
             }
         }
@@ -167,12 +170,12 @@ impl StoreAdmin for BrokenStore {
         if self.has(Defect::SkipsAuditLog) {
             command.operator = None;
         }
-        let results = self.0.admin()?.apply(ids, &command).await?;
+        let results = self.inner.admin()?.apply(ids, &command).await?;
         if self.has(Defect::AuditsRejections)
             && let Some(operator) = &command.operator
             && !results.contains(&ActionResult::Done)
         {
-            self.0.admin()?.log_sweep(SweepStats::default(), operator).await?;
+            self.inner.admin()?.log_sweep(SweepStats::default(), operator).await?;
         }
         Ok(results)
     }
@@ -183,28 +186,28 @@ impl StoreAdmin for BrokenStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.0.admin()?.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.inner.admin()?.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
     async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.0.admin()?.log_sweep(stats, operator).await
+        self.inner.admin()?.log_sweep(stats, operator).await
     }
 
     async fn reencrypt(&self, id: RecordId, mut update: Reencryption) -> Result<bool, StoreError> {
         if self.has(Defect::ReencryptsStale)
-            && let Some(found) = self.0.get(id).await?
+            && let Some(found) = self.inner.get(id).await?
         {
             (update.token, update.state) = (found.record.token, found.record.state);
         }
-        self.0.admin()?.reencrypt(id, update).await
+        self.inner.admin()?.reencrypt(id, update).await
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        self.0.admin()?.stats().await
+        self.inner.admin()?.stats().await
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let mut gauges = self.0.admin()?.gauges().await?;
+        let mut gauges = self.inner.admin()?.gauges().await?;
         if self.has(Defect::CountsExpiredAsRunning) {
             let unknown = gauges.stats.records.insert("unknown", 0).unwrap_or_default();
             *gauges.stats.records.entry("processing").or_default() += unknown;
@@ -216,11 +219,11 @@ impl StoreAdmin for BrokenStore {
 #[async_trait]
 impl ShadowStats for BrokenStore {
     async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let owner = if self.has(Defect::DoubleCountsShadow) { oncekey_store_test::samples::owner() } else { owner };
-        self.0.shadow_stats()?.save_shadow_counts(owner, counts).await
+        let owner = if self.has(Defect::DoubleCountsShadow) { samples::owner() } else { owner };
+        self.inner.shadow_stats()?.save_shadow_counts(owner, counts).await
     }
 
     async fn load_shadow_counts(&self, namespace: &Namespace, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.0.shadow_stats()?.load_shadow_counts(namespace, since).await
+        self.inner.shadow_stats()?.load_shadow_counts(namespace, since).await
     }
 }

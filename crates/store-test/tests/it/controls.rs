@@ -1,7 +1,6 @@
 //! Negative controls: the listed cases must fail for each defect.
 
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
 
 use futures_util::FutureExt;
 use oncekey_store::MemoryStore;
@@ -10,7 +9,7 @@ use oncekey_store_test::{Fixture, cases};
 use crate::broken::{BrokenStore, Defect};
 
 fn broken_fixture(defect: Defect) -> Fixture {
-    Fixture::new(|clock| Arc::new(MemoryStore::new(clock))).wrapped(|inner| Arc::new(BrokenStore(inner, defect)))
+    Fixture::new(MemoryStore::new).wrapped(|inner| BrokenStore { inner, defect })
 }
 
 /// Whether the case panics when it is given the broken store.

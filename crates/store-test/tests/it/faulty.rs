@@ -57,7 +57,8 @@ async fn gate_holds_call_before_or_after_apply() {
     let (store, inner, claim) = faulty();
     for (gate, applied) in [(store.hold_before(Op::Claim), false), (store.hold_after(Op::Claim), true)] {
         let mut tasks = JoinSet::new();
-        let (task_store, task_claim) = (store.clone(), claim.clone());
+        let task_store = store.clone();
+        let task_claim = claim.clone();
         tasks.spawn(async move { task_store.claim(task_claim).await });
         gate.reached().await;
         assert_eq!(exists(&inner, &claim).await, applied);

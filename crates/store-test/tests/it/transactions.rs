@@ -37,26 +37,30 @@ enum Defect {
     StaysOpen,
 }
 
-struct BrokenStore(Arc<dyn TransactionalStore>, StoreHandle, Defect);
+struct BrokenStore {
+    inner: Arc<dyn TransactionalStore>,
+    records: StoreHandle,
+    defect: Defect,
+}
 
 #[async_trait]
 impl TransactionalStore for BrokenStore {
     async fn begin(&self, mut claim: Claim) -> Result<BeginResult, StoreError> {
-        if self.2 == Defect::IgnoresTokens
-            && let Some(found) = self.1.get(claim.identity.id()).await?
+        if self.defect == Defect::IgnoresTokens
+            && let Some(found) = self.records.get(claim.identity.id()).await?
         {
             let record = found.record;
             claim.replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
         }
-        let mut result = self.0.begin(claim.clone()).await?;
-        if self.2 == Defect::OpensTwice && matches!(result, BeginResult::Busy) {
+        let mut result = self.inner.begin(claim.clone()).await?;
+        if self.defect == Defect::OpensTwice && matches!(result, BeginResult::Busy) {
             let other_key = format!("{}-beside", claim.identity.key().as_str());
             claim.identity = samples::with_key(&claim.identity, &other_key);
-            result = self.0.begin(claim).await?;
+            result = self.inner.begin(claim).await?;
         }
         Ok(match result {
             BeginResult::Open { attempt, transaction } => {
-                let transaction = Box::new(BrokenTransaction(Some(transaction), self.2));
+                let transaction = Box::new(BrokenTransaction(Some(transaction), self.defect));
                 BeginResult::Open { attempt, transaction }
             }
             result => result,
@@ -104,7 +108,7 @@ impl Transaction for BrokenTransaction {
 async fn catches<F: Future<Output = ()>>(case: impl FnOnce(TransactionFixture) -> F, defect: Defect) -> bool {
     let fixture = scripted();
     let store = fixture.base.store.clone();
-    let broken = fixture.wrapped(|inner| Arc::new(BrokenStore(inner, store.clone(), defect)));
+    let broken = fixture.wrapped(|inner| Arc::new(BrokenStore { inner, records: store.clone(), defect }));
     AssertUnwindSafe(case(broken)).catch_unwind().await.is_err()
 }
 

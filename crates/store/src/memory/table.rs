@@ -10,10 +10,7 @@ use oncekey_core::{Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope
 use super::audit_log::AuditLog;
 use super::queue::Queue;
 use crate::change::{self, CommandChange};
-use crate::{
-    ActionResult, AdminAction, AdminCommand, Gauges, RecordSnapshot, Reencryption, ReservedOperation, Resolution,
-    Stats, SweepStats,
-};
+use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, Reencryption, ReservedOperation, Stats, SweepStats};
 
 /// A record with its response.
 pub(super) struct Entry {
@@ -175,11 +172,7 @@ impl Table {
         {
             CommandChange::Put(record, audit_entry) => {
                 self.queue.remove(id);
-                let response = match &command.action {
-                    AdminAction::Resolve(Resolution::Completed { response, .. }) => Some(Arc::clone(response)),
-                    AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => None,
-                };
-                self.put(id, *record, response);
+                self.put(id, *record, command.action.response().cloned());
                 audit_entry
             }
             CommandChange::Delete(audit_entry) => {
@@ -204,7 +197,8 @@ impl Table {
     pub(super) fn gauges(&self, now: Timestamp) -> Gauges {
         let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
         records.extend(&self.counts);
-        let (mut expired_claims, mut oldest) = (0, None);
+        let mut expired_claims = 0;
+        let mut oldest = None;
         let running = self.processing.iter().filter_map(|id| Some(&self.records.get(id)?.record));
         for record in running.filter(|record| !record.is_queued()) {
             if change::is_live(record, self.is_alive(record.owner, now), now) {
@@ -251,7 +245,7 @@ impl Table {
         self.audit_log.prune(now);
         // An expired lease is equivalent to a missing one.
         self.owners.retain(|_, until| now < *until);
-        let more = marked == limit || expired.len() == limit;
-        SweepStats { deleted: expired.len() as u64, marked_unknown: marked as u64, has_more: more }
+        let has_more = marked == limit || expired.len() == limit;
+        SweepStats { deleted: expired.len() as u64, marked_unknown: marked as u64, has_more }
     }
 }

@@ -131,7 +131,8 @@ impl BatchRunner {
         let Some(connection) = &self.connection else { return (BatchResult::RolledBack, jobs.len()) };
         let mut transaction = Transaction::new(connection, &*self.clock, &self.sandbox);
         let deadline = self.clock.elapsed().saturating_add(self.options.work_timeout);
-        let (mut executed, mut ran_callback) = (0, false);
+        let mut executed = 0;
+        let mut ran_callback = false;
         for job in &mut *jobs {
             let has_callback = job.has_callback();
             if has_callback

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use crate::connection::sandbox::Sandbox;
 use crate::error::Error;
-use crate::schema::row::{self, StoredRecord, columns};
+use crate::schema::row::{self, StoredRecord};
 
 /// A unit of work for the writer. It may run again after its batch is rolled back.
 pub(crate) trait Operation: Send + 'static {
@@ -41,8 +41,7 @@ pub(crate) struct Transaction<'a> {
     sandbox: &'a Sandbox,
     /// The records that the batch has written.
     written: HashSet<RecordId>,
-    /// Whether the batch has written anything, including rows that `written` does not track.
-    changed: bool,
+    /// Whether the batch has written rows that `written` does not track.
     has_untracked_changes: bool,
     /// Whether the batch must not commit, even if SQLite still has the transaction open.
     aborted: bool,
@@ -50,15 +49,7 @@ pub(crate) struct Transaction<'a> {
 
 impl<'a> Transaction<'a> {
     pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock, sandbox: &'a Sandbox) -> Self {
-        Self {
-            connection,
-            clock,
-            sandbox,
-            written: HashSet::new(),
-            changed: false,
-            has_untracked_changes: false,
-            aborted: false,
-        }
+        Self { connection, clock, sandbox, written: HashSet::new(), has_untracked_changes: false, aborted: false }
     }
 
     pub(crate) fn now(&self) -> Timestamp {
@@ -76,11 +67,7 @@ impl<'a> Transaction<'a> {
 
     /// Reads a record without its response.
     pub(crate) fn find(&self, id: RecordId) -> Result<Option<StoredRecord>, Error> {
-        const FIND: &str =
-            concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE records.id = ?1");
-        let mut statement = self.connection.prepare_cached(FIND)?;
-        let mut rows = statement.query([id.as_bytes()])?;
-        rows.next()?.map(row::decode).transpose()
+        row::find(self.connection, id)
     }
 
     /// Reads a record's response if its body is at most 16 KiB.
@@ -148,7 +135,6 @@ impl<'a> Transaction<'a> {
     }
 
     fn track_change(&mut self, record_id: Option<RecordId>) {
-        self.changed = true;
         match record_id {
             Some(id) => _ = self.written.insert(id),
             None => self.has_untracked_changes = true,
@@ -156,7 +142,7 @@ impl<'a> Transaction<'a> {
     }
 
     pub(super) fn changed(&self) -> bool {
-        self.changed
+        self.has_untracked_changes || !self.written.is_empty()
     }
 
     /// Returns `true` if this batch cannot have changed the record, so reads of it are durable.

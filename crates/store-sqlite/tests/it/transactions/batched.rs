@@ -5,15 +5,14 @@ use oncekey_store_test::{granted, samples, written};
 use rusqlite::Connection;
 
 use super::{
-    assert_recorded, begin, callback, committed_keys, expect_existing, finish_in_one_batch, identity, insert,
-    insert_and_commit, open_store,
+    assert_committed, assert_recorded, begin, callback, commit, expect_existing, finish_in_one_batch, insert,
+    insert_and_commit, open_store, transact, while_writer_is_busy,
 };
-use crate::fixture::{TestDatabase, clock};
+use crate::fixture::clock;
 
 #[tokio::test]
 async fn transactions_share_commits() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     let keys: Vec<&'static str> = (0..100).map(|n| &*format!("key-{n:02}").leak()).collect();
     let before = store.commits();
     let results = finish_in_one_batch(&store, keys.iter().map(|key| (*key, insert_and_commit(key))).collect()).await;
@@ -21,14 +20,12 @@ async fn transactions_share_commits() {
     results.into_iter().for_each(assert_recorded);
     // A batch holds 64 callbacks.
     assert_eq!(store.commits() - before, 2);
-    let (rows, records) = committed_keys(&database);
-    assert_eq!((rows.len(), rows), (100, records));
+    assert_committed(&database, &keys, &keys);
 }
 
 #[tokio::test]
 async fn failed_callback_does_not_affect_batch() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     let before = store.commits();
     let declining = |connection: &Connection| {
         insert(connection, "declined").expect("insert row");
@@ -48,41 +45,29 @@ async fn failed_callback_does_not_affect_batch() {
         connection.execute_batch("SAVEPOINT a; SAVEPOINT b").expect("savepoints");
         panic!("injected panic")
     };
-    let results = finish_in_one_batch(
-        &store,
-        vec![
-            ("first", insert_and_commit("first")),
-            ("declined", callback(declining)),
-            ("failed", callback(failing)),
-            ("constrained", callback(constrained)),
-            ("panicked", callback(panicking)),
-            ("last", insert_and_commit("last")),
-        ],
-    )
-    .await;
+    let actions = vec![
+        ("first", insert_and_commit("first")),
+        ("declined", callback(declining)),
+        ("failed", callback(failing)),
+        ("constrained", callback(constrained)),
+        ("panicked", callback(panicking)),
+        ("last", insert_and_commit("last")),
+    ];
+    let results = finish_in_one_batch(&store, actions).await;
     let [first, declined, failed, constrained, panicked, last] = results.try_into().expect("six results");
     [first, declined, last].into_iter().for_each(assert_recorded);
     for rolled_back in [failed, constrained, panicked] {
         assert!(matches!(rolled_back, Ok(TransactionResult::RolledBack)), "{rolled_back:?}");
     }
-    assert_eq!(
-        committed_keys(&database),
-        (vec!["first".into(), "last".into()], vec!["declined".into(), "first".into(), "last".into()])
-    );
+    assert_committed(&database, &["first", "last"], &["declined", "first", "last"]);
     assert_eq!(store.commits() - before, 1, "the batch should commit once");
 }
 
 /// `ON CONFLICT ROLLBACK` aborts the batch without consulting the authorizer.
 #[tokio::test]
 async fn aborting_callback_commits_nothing_and_others_recover() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    assert_recorded(
-        begin(&store, samples::claim(&identity("there"), samples::owner()))
-            .await
-            .finish(insert_and_commit("there"))
-            .await,
-    );
+    let (database, store) = open_store(clock()).await;
+    assert_recorded(transact(&store, "there", insert_and_commit("there")).await);
     let aborting = |open_savepoint: bool| {
         callback(move |connection| {
             connection.execute("INSERT OR ROLLBACK INTO orders (key) VALUES ('there')", []).expect_err("a conflict");
@@ -92,92 +77,63 @@ async fn aborting_callback_commits_nothing_and_others_recover() {
             } else {
                 insert(connection, "alone").expect_err("autocommit is rejected");
             }
-            TransactionAction::Commit(samples::completed("done"))
+            commit()
         })
     };
-    let results = finish_in_one_batch(
-        &store,
-        vec![
-            ("before", insert_and_commit("before")),
-            ("one", aborting(false)),
-            ("plain", TransactionAction::Commit(samples::completed("done"))),
-            ("two", aborting(true)),
-            ("after", insert_and_commit("after")),
-        ],
-    )
-    .await;
+    let actions = vec![
+        ("before", insert_and_commit("before")),
+        ("one", aborting(false)),
+        ("plain", commit()),
+        ("two", aborting(true)),
+        ("after", insert_and_commit("after")),
+    ];
+    let results = finish_in_one_batch(&store, actions).await;
     let [before, one, plain, two, after] = results.try_into().expect("five results");
     assert!(matches!(before, Ok(TransactionResult::RetryableConflict)), "the callback had already run: {before:?}");
     for result in [one, two] {
         assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     }
     [plain, after].into_iter().for_each(assert_recorded);
-    let (rows, records) = committed_keys(&database);
-    assert_eq!(
-        (rows, records),
-        (
-            vec!["after".to_owned(), "there".to_owned()],
-            vec!["after".to_owned(), "plain".to_owned(), "there".to_owned()]
-        )
-    );
+    assert_committed(&database, &["after", "there"], &["after", "plain", "there"]);
 }
 
 /// The caller was told that a record exists. Even if that record is deleted, retrying the batch
 /// must not write a new one.
 #[tokio::test]
 async fn replied_operation_is_skipped_when_batch_is_retried() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
-    let existing = samples::claim(&identity("there"), samples::owner());
+    let (database, store) = open_store(clock()).await;
+    let existing = samples::claim_for("there");
     let late = begin(&store, samples::claim(&existing.identity, samples::owner())).await;
     granted(&store.claim(existing.clone()).await);
     written(&store.record_outcome(existing.identity.id(), existing.token, samples::completed("theirs")).await);
-    assert_recorded(
-        begin(&store, samples::claim(&identity("order"), samples::owner()))
-            .await
-            .finish(insert_and_commit("order"))
-            .await,
-    );
-    let aborting = begin(&store, samples::claim(&identity("one"), samples::owner())).await;
-    let (notify_started, started) = tokio::sync::oneshot::channel();
-    let (release, released) = std::sync::mpsc::channel::<()>();
-    let busy = begin(&store, samples::claim(&identity("busy"), samples::owner())).await.finish(callback(move |_| {
-        notify_started.send(()).expect("signal test");
-        released.recv().expect("wait for release");
-        TransactionAction::RollBack
-    }));
+    assert_recorded(transact(&store, "order", insert_and_commit("order")).await);
+    let aborting = begin(&store, samples::claim_for("one")).await;
     let admin = database.raw();
-    let batch = async {
-        started.await.expect("the writer is busy");
-        let late = late.finish(TransactionAction::Commit(samples::completed("mine")));
-        let aborted = aborting.finish(callback(move |connection| {
-            connection.execute("INSERT OR ROLLBACK INTO orders (key) VALUES ('order')", []).expect_err("a conflict");
-            // Simulate a purge between the rollback and the retry.
-            admin.execute("DELETE FROM records WHERE key = 'there'", []).expect("write lock is free");
-            TransactionAction::Commit(samples::completed("done"))
-        }));
-        let release = async { release.send(()).expect("the writer is busy") };
-        tokio::join!(biased; late, aborted, release)
-    };
-    let (_, (late, aborted, ())) = tokio::join!(busy, batch);
+    let late = late.finish(TransactionAction::Commit(samples::completed("mine")));
+    let aborted = aborting.finish(callback(move |connection| {
+        connection.execute("INSERT OR ROLLBACK INTO orders (key) VALUES ('order')", []).expect_err("a conflict");
+        // Simulate a purge between the rollback and the retry.
+        admin.execute("DELETE FROM records WHERE key = 'there'", []).expect("write lock is free");
+        commit()
+    }));
+    let (late, aborted) = while_writer_is_busy(&store, futures_util::future::join(late, aborted)).await;
     assert_eq!(expect_existing(late).record.token, existing.token);
     assert!(matches!(aborted, Err(StoreError::NotApplied(_))), "{aborted:?}");
     // Wait for the batch to finish.
-    granted(&store.claim(samples::claim(&identity("later"), samples::owner())).await);
+    granted(&store.claim(samples::claim_for("later")).await);
     assert!(store.get(existing.identity.id()).await.unwrap().is_none(), "the operation ran again after its reply");
 }
 
 /// The violation first fails the whole batch at COMMIT. The retries then run separately.
 #[tokio::test]
 async fn deferred_constraint_fails_only_its_request_on_retry() {
-    let database = TestDatabase::migrated();
-    let store = open_store(&database, clock()).await;
+    let (database, store) = open_store(clock()).await;
     let orphan = || {
         callback(|connection| {
             connection
                 .execute("INSERT INTO orders (key, parent) VALUES ('orphan', 99)", [])
                 .expect("constraint is deferred");
-            TransactionAction::Commit(samples::completed("done"))
+            commit()
         })
     };
     let actions = || vec![("one", insert_and_commit("one")), ("orphan", orphan()), ("two", insert_and_commit("two"))];
@@ -187,5 +143,5 @@ async fn deferred_constraint_fails_only_its_request_on_retry() {
     let [one, orphan, two] = finish_in_one_batch(&store, actions()).await.try_into().expect("three results");
     assert!(matches!(orphan, Err(StoreError::NotApplied(_))), "{orphan:?}");
     [one, two].into_iter().for_each(assert_recorded);
-    assert_eq!(committed_keys(&database), (vec!["one".into(), "two".into()], vec!["one".into(), "two".into()]));
+    assert_committed(&database, &["one", "two"], &["one", "two"]);
 }
