@@ -34,3 +34,12 @@ pub(crate) fn stdout_json(output: &Output) -> Value {
     assert!(output.status.success(), "{}", stderr(output));
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
+
+/// Asserts that a command exited with `code`, with empty stdout and all `fragments` in stderr.
+#[track_caller]
+pub(crate) fn assert_failure(output: &Output, code: i32, fragments: &[&str]) {
+    assert_eq!((output.status.code(), stdout(output)), (Some(code), ""), "{}", stderr(output));
+    for fragment in fragments {
+        assert!(stderr(output).contains(fragment), "`{fragment}` is missing in: {}", stderr(output));
+    }
+}

@@ -1,13 +1,13 @@
 //! End-to-end tests of argument and configuration handling.
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
-use crate::command::{run, run_with_env, stderr, stdout};
+use crate::command::{oncekey, run, run_with_env, stderr, stdout};
 
 fn write(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
-    std::fs::write(&path, text).expect("write succeeds");
+    std::fs::write(&path, text).expect("write file");
     path.display().to_string()
 }
 
@@ -26,6 +26,8 @@ fn usage_errors_exit_64() {
     for arguments in [
         &[][..],
         &["serv"],
+        &["completions"],
+        &["completions", "tcsh"],
         &["serve", "--listn", "127.0.0.1:1"],
         &["serve", "extra"],
         &["records"],
@@ -91,7 +93,7 @@ fn missing_or_binary_file_is_rejected() {
     assert_eq!(output.status.code(), Some(64));
     assert!(stderr(&output).starts_with(&format!("{absent}: cannot read file: ")), "{}", stderr(&output));
     let binary = directory.path().join("binary.toml");
-    std::fs::write(&binary, [0xff, 0xfe]).expect("write succeeds");
+    std::fs::write(&binary, [0xff, 0xfe]).expect("write file");
     let output = run(&["check-config", &binary.display().to_string()]);
     assert_eq!(output.status.code(), Some(64));
 }
@@ -173,11 +175,6 @@ fn check_config_validates_jwks_file() {
 fn config_file_is_not_loaded_implicitly() {
     let directory = tempfile::tempdir().expect("create temp dir");
     write(directory.path(), "oncekey.toml", "nonsense");
-    let output = Command::new(env!("CARGO_BIN_EXE_oncekey"))
-        .arg("check-config")
-        .env_clear()
-        .current_dir(directory.path())
-        .output()
-        .expect("oncekey runs");
+    let output = oncekey().arg("check-config").current_dir(directory.path()).output().expect("run oncekey");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
 }

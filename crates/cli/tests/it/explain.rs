@@ -17,10 +17,10 @@ fn explain(requests: &[&str], arguments: &[&str]) -> Output {
     let mut command = command(directory.path());
     for (index, request) in requests.iter().enumerate() {
         let name = format!("{}.http", index + 1);
-        std::fs::write(directory.path().join(&name), request).expect("write succeeds");
+        std::fs::write(directory.path().join(&name), request).expect("write file");
         command.args(["--request", &name]);
     }
-    command.args(arguments).output().expect("oncekey runs")
+    command.args(arguments).output().expect("run oncekey")
 }
 
 fn command(directory: &Path) -> Command {
@@ -75,8 +75,8 @@ fn reads_request_from_stdin() {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("oncekey runs");
-        child.stdin.take().expect("piped").write_all(ORDER.as_bytes()).expect("write succeeds");
+            .expect("run oncekey");
+        child.stdin.take().expect("piped").write_all(ORDER.as_bytes()).expect("write file");
         let output = child.wait_with_output().expect("process exits");
         assert_eq!(output.status.code(), Some(0), "{arguments:?}");
         assert_eq!(output.stdout, explain(&[ORDER], &[]).stdout, "{arguments:?}");
@@ -163,7 +163,7 @@ fn uses_configured_route_and_recipe() {
     let config = directory.path().join("oncekey.toml");
     let text = "profile = \"stripe\"\n[[route]]\npath = \"/orders\"\nmethods = [\"POST\"]\nkey = \"required\"\n\
                 fingerprint = { ignore = [\"/at\"], headers = [\"X-Region\"] }\n";
-    std::fs::write(&config, text).expect("write succeeds");
+    std::fs::write(&config, text).expect("write file");
     let config = config.display().to_string();
     let with_config = |requests: &[&str]| explain(requests, &["--json", "--config", &config]);
 

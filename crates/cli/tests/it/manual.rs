@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use crate::command::run;
+use crate::command::{run, stderr, stdout};
 
 fn stdout_of(arguments: &[&str]) -> String {
     let output = run(arguments);
@@ -40,16 +40,7 @@ fn bash_completes_flags() {
     let query = "COMP_WORDS=(oncekey serve --ups); COMP_CWORD=2; _oncekey oncekey --ups serve; printf '%s\\n' \"${COMPREPLY[@]}\"";
     let output =
         Command::new("bash").args(["--norc", "-c", &format!("{script}\n{query}")]).output().expect("bash runs");
-    assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "--upstream", "{output:?}");
-}
-
-#[test]
-fn unknown_shell_exits_64() {
-    for arguments in [&["completions"][..], &["completions", "tcsh"]] {
-        let output = run(arguments);
-        assert_eq!(output.status.code(), Some(64));
-        assert!(output.stdout.is_empty() && !output.stderr.is_empty());
-    }
+    assert_eq!(stdout(&output).trim(), "--upstream", "{output:?}");
 }
 
 #[test]
@@ -66,12 +57,12 @@ fn man_prints_main_page() {
 
 #[test]
 fn man_writes_page_per_command() {
-    let dir = tempfile::tempdir().expect("directory is accessible");
+    let dir = tempfile::tempdir().expect("create directory");
     let out = dir.path().join("share/man1");
     assert_eq!(stdout_of(&["man", "--out", &out.display().to_string()]), "");
     let files = fs::read_dir(&out)
-        .expect("directory is accessible")
-        .map(|file| file.expect("file is accessible").file_name().into_string().expect("UTF-8"));
+        .expect("list directory")
+        .map(|file| file.expect("directory entry").file_name().into_string().expect("UTF-8"));
     let files: BTreeSet<String> = files.collect();
     for command in commands() {
         assert!(files.contains(&format!("oncekey-{command}.1")), "{command}: {files:?}");
@@ -89,8 +80,8 @@ fn man_writes_page_per_command() {
 
 #[test]
 fn unwritable_directory_exits_1() {
-    let file = tempfile::NamedTempFile::new().expect("file is accessible");
+    let file = tempfile::NamedTempFile::new().expect("create file");
     let output = run(&["man", "--out", &file.path().display().to_string()]);
     assert_eq!(output.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("cannot write to"));
+    assert!(stderr(&output).contains("cannot write to"));
 }

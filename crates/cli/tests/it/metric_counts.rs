@@ -38,7 +38,7 @@ async fn check_metrics(mut fixture: Fixture) {
 
     // Negative control: a request that the test does not count still appears in the metrics.
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
-    fixture.send("/orders", "unbooked", "answer").await;
+    fixture.send("/orders", "uncounted", "answer").await;
     let actual = fixture.take_metrics();
     assert_eq!(actual.get("oncekey_store_errors_total"), Some(&1), "{actual:?}");
     assert_eq!(actual.get("oncekey_requests_total /orders store_error"), Some(&1), "{actual:?}");
@@ -64,7 +64,7 @@ async fn executions_and_replays(fixture: &mut Fixture) {
                 _ => (outcome, problem),
             };
             fixture.expected.request("/orders", outcome, problem);
-            clients.spawn(fixture.call("/orders", &numbered_key(n), script));
+            clients.spawn(fixture.send("/orders", &numbered_key(n), script));
         }
         clients.join_all().await;
     }
@@ -81,7 +81,7 @@ async fn waiters(fixture: &mut Fixture) {
     for n in 0..10 {
         let mut clients = JoinSet::new();
         for _ in 0..4 {
-            clients.spawn(fixture.call("/orders", &format!("gated-{n}"), "gate"));
+            clients.spawn(fixture.send("/orders", &format!("gated-{n}"), "gate"));
         }
         fixture.wait_for_execution().await;
         fixture.wait_for_waiters(3).await;
@@ -111,7 +111,7 @@ async fn store_faults(fixture: &mut Fixture) {
     }
     let mut clients = JoinSet::new();
     for n in 0..KEYS {
-        clients.spawn(fixture.call("/orders", &format!("faulty-{n}"), "answer"));
+        clients.spawn(fixture.send("/orders", &format!("faulty-{n}"), "answer"));
         fixture.expected.request("/orders", "executed", None);
     }
     assert!(clients.join_all().await.iter().all(|status| *status == 201));
@@ -135,7 +135,7 @@ async fn fenced_outcomes(fixture: &mut Fixture) {
     for n in 0..5_u8 {
         let key = format!("fenced-{n}");
         let mut client = JoinSet::new();
-        client.spawn(fixture.call("/orders", &key, "gate"));
+        client.spawn(fixture.send("/orders", &key, "gate"));
         fixture.wait_for_execution().await;
         let owner = fixture.store.get(id(&key)).await.expect("read").expect("record exists").record.owner;
         loop {

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use oncekey_testkit::{RawClient, payload};
 
 use super::fixture::{Fixture, Gateway};
-use super::history::{BODY, History, SCOPE, Stats, assert_caught};
+use super::history::{BODY, SCOPE, Stats, assert_caught};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CloseMode {
@@ -22,7 +22,6 @@ const CLOSE_MODES: [CloseMode; 3] = [CloseMode::HalfClose, CloseMode::Close, Clo
 
 struct Scenario {
     fixture: Fixture,
-    history: History,
     gateway: Gateway,
 }
 
@@ -30,7 +29,7 @@ impl Scenario {
     async fn new(broken_rules: &str) -> Self {
         let fixture = Fixture::new().await;
         let gateway = fixture.gateway().break_rules(broken_rules).start().await;
-        Self { fixture, history: History::default(), gateway }
+        Self { fixture, gateway }
     }
 
     /// Sends `bytes` on a new connection and returns it.
@@ -50,7 +49,7 @@ impl Scenario {
             CloseMode::Close => drop(client),
             CloseMode::Reset => client.reset().expect("reset connection"),
         }
-        self.history.record_disconnect(key);
+        self.fixture.history.record_disconnect(key);
         None
     }
 
@@ -59,18 +58,18 @@ impl Scenario {
         if let Some(mut client) = client {
             let response = client.read_response().await.expect("half-closed client should get a response");
             assert_eq!(response.status, 201, "{response:?}");
-            self.history.record_raw(key, &response);
+            self.fixture.history.record_raw(key, &response);
         }
     }
 
     async fn retry(&self, key: &str) {
         for _ in 0..2 {
-            self.history.send(self.gateway.address, key, &[]).await;
+            self.fixture.send(self.gateway.address, key, &[]).await;
         }
     }
 
     async fn check(self) -> Result<Stats, String> {
-        self.history.check(&self.fixture.upstream, &self.gateway.records().await)
+        self.fixture.check(&self.gateway.records().await)
     }
 }
 
@@ -92,7 +91,7 @@ async fn incomplete_request_has_no_effect() {
         let client = scenario.send_raw(&request[..request.len() / 2]).await;
         if let Some(mut client) = scenario.disconnect(client, &key, mode).await {
             client.read_to_end().await.expect("gateway should close the connection");
-            scenario.history.record_disconnect(&key);
+            scenario.fixture.history.record_disconnect(&key);
         }
 
         let key = format!("body-{mode:?}");
@@ -103,7 +102,7 @@ async fn incomplete_request_has_no_effect() {
         client.write(&request[head..request.len() - 1]).await.expect("send all but the last byte");
         if let Some(mut client) = scenario.disconnect(client, &key, mode).await {
             client.read_to_end().await.expect("gateway should close the connection");
-            scenario.history.record_disconnect(&key);
+            scenario.fixture.history.record_disconnect(&key);
         }
     }
     assert!(scenario.gateway.records().await.0.is_empty(), "incomplete request was recorded");
@@ -113,7 +112,6 @@ async fn incomplete_request_has_no_effect() {
         scenario.retry(&format!("body-{mode:?}")).await;
     }
     let stats = scenario.check().await.expect("history should be consistent");
-    eprintln!("incomplete requests: {stats}");
     assert_eq!((stats.executions, stats.completed), (6, 6));
 }
 
@@ -130,7 +128,6 @@ async fn disconnect_after_request_preserves_outcome() {
         }
     }
     let stats = scenario.check().await.expect("history should be consistent");
-    eprintln!("disconnected after the request: {stats}");
     assert_eq!((stats.executions, stats.completed), (60, 60));
 }
 
@@ -154,7 +151,6 @@ async fn disconnect_during_execution(broken_rules: &str, modes: &[CloseMode]) ->
 #[tokio::test]
 async fn disconnect_does_not_cancel_execution() {
     let stats = disconnect_during_execution("", &CLOSE_MODES).await.expect("history should be consistent");
-    eprintln!("disconnected during execution: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (6, 6, 0));
 }
 
@@ -178,14 +174,13 @@ async fn disconnect_during_response_preserves_outcome() {
         if let Some(mut client) = scenario.disconnect(client, &key, mode).await {
             let rest = client.read_to_end().await.expect("half-closed client should get the full body");
             assert_eq!(rest, payload(serial, LENGTH));
-            scenario.history.record_disconnect(&key);
+            scenario.fixture.history.record_disconnect(&key);
         }
         scenario.retry(&key).await;
-        let replay = scenario.history.send(scenario.gateway.address, &key, &[]).await.expect("a replay");
+        let replay = scenario.fixture.send(scenario.gateway.address, &key, &[]).await.expect("a replay");
         assert_eq!(replay.body, payload(serial, LENGTH), "{mode:?}");
     }
     let stats = scenario.check().await.expect("history should be consistent");
-    eprintln!("disconnected during the response: {stats}");
     assert_eq!((stats.executions, stats.completed), (3, 3));
 }
 
@@ -202,7 +197,7 @@ async fn disconnect_during_stream_preserves_outcome() {
         if let Some(mut client) = half_closed {
             client.read_until("event 3").await.expect("half-closed client should get the full body");
         }
-        let retry = scenario.history.send(scenario.gateway.address, &key, &[]).await.expect("response");
+        let retry = scenario.fixture.send(scenario.gateway.address, &key, &[]).await.expect("response");
         assert_eq!((retry.status.as_u16(), retry.problem()), (409, Some("response-not-stored")), "{mode:?}");
         assert_eq!(scenario.fixture.upstream.executions(SCOPE, &key), 1, "{mode:?}");
     }
@@ -215,14 +210,14 @@ async fn waiter_disconnect_does_not_affect_others() {
         let key = format!("{mode:?}");
         let address = scenario.gateway.address;
         let gated = [("x-test-gate", key.as_str())];
-        let leader = scenario.history.send(address, &key, &gated);
+        let leader = scenario.fixture.send(address, &key, &gated);
         let others = async {
             scenario.fixture.upstream.wait_for_requests(2 * number - 1).await;
             let waiter = scenario.send_raw(raw_request(address, &key, "")).await;
             let half_closed = scenario.disconnect(waiter, &key, mode).await;
             // A round trip with another key gives the waiter's request time to arrive.
             scenario.retry(&format!("{key}-later")).await;
-            let (_, ()) = tokio::join!(scenario.history.send(address, &key, &[]), async {
+            let (_, ()) = tokio::join!(scenario.fixture.send(address, &key, &[]), async {
                 scenario.retry(&format!("{key}-later")).await;
                 scenario.fixture.upstream.open_gate(&key);
             });
@@ -232,6 +227,5 @@ async fn waiter_disconnect_does_not_affect_others() {
         scenario.retry(&key).await;
     }
     let stats = scenario.check().await.expect("history should be consistent");
-    eprintln!("waiters disconnected: {stats}");
     assert_eq!((stats.executions, stats.completed), (6, 6));
 }

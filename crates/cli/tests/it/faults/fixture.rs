@@ -13,17 +13,19 @@ use oncekey_testkit::{
 };
 use serde_json::Value;
 
-use super::history::SCOPE;
+use super::history::{History, SCOPE, Stats};
 use crate::command::{run, stdout_json};
+use crate::server::{RedisVariant, postgres_url, redis};
 
-/// One store and one upstream.
+/// One store, one upstream and the responses that clients received.
 pub(super) struct Fixture {
     directory: TempDir,
     /// `None` selects a SQLite file in `directory`.
     store_url: Option<String>,
     /// URL of the Redis cache tier.
-    cache_url: Option<String>,
+    pub(super) cache_url: Option<String>,
     pub(super) upstream: CountingUpstream,
+    pub(super) history: History,
     /// Value of the `upstream_http` setting.
     http_version: &'static str,
 }
@@ -42,24 +44,42 @@ impl Fixture {
             directory: scratch_dir().expect("create directory"),
             store_url: None,
             cache_url: None,
+            history: History::default(),
             upstream,
             http_version,
         }
     }
 
-    /// Creates a fixture on a new database, reached at `address` (the server or a proxy).
-    pub(super) async fn on_postgres(address: SocketAddr) -> Self {
+    /// Creates a fixture on a new database, reached at `address` through a proxy.
+    pub(super) async fn on_postgres_at(address: SocketAddr) -> Self {
         let database = crate::server::database().await;
         Self::on_store(PostgresServer::url_at(address, &database)).await
     }
 
-    /// Creates a fixture from a store URL, optionally followed by a space and a cache tier URL.
+    pub(super) async fn on_postgres() -> Self {
+        Self::on_store(postgres_url().await).await
+    }
+
+    pub(super) async fn on_redis(variant: RedisVariant) -> Self {
+        Self::on_store(redis(variant).await).await
+    }
+
+    /// Creates a fixture on PostgreSQL with a Redis cache tier.
+    pub(super) async fn on_tiers(variant: RedisVariant) -> Self {
+        Self::on_postgres().await.with_cache(redis(variant).await)
+    }
+
     pub(super) async fn on_store(url: String) -> Self {
-        let (store, cache_url) = match url.split_once(' ') {
-            Some((store, cache_url)) => (store.to_owned(), Some(cache_url.to_owned())),
-            None => (url, None),
-        };
-        Self { store_url: Some(store), cache_url, ..Self::new().await }
+        Self { store_url: Some(url), ..Self::new().await }
+    }
+
+    pub(super) fn with_cache(self, url: String) -> Self {
+        Self { cache_url: Some(url), ..self }
+    }
+
+    /// Allows up to `executions` executions per key.
+    pub(super) fn with_max_executions(self, executions: u32) -> Self {
+        Self { history: History::with_max_executions(executions), ..self }
     }
 
     /// Creates a fixture whose upstream has one effect per key, however often it is called.
@@ -86,7 +106,7 @@ impl Fixture {
             .set("sweep_every", "1d")
     }
 
-    pub(super) fn file(&self) -> PathBuf {
+    fn file(&self) -> PathBuf {
         self.directory.path().join("records.db")
     }
 
@@ -115,8 +135,18 @@ impl Fixture {
         Ok(connection)
     }
 
-    fn store(&self) -> String {
+    pub(super) fn store(&self) -> String {
         self.store_url.clone().unwrap_or_else(|| format!("sqlite:{}", self.file().display()))
+    }
+
+    /// Sends a request on a new connection and adds the result to the history.
+    pub(super) async fn send(&self, address: SocketAddr, key: &str, script: &[(&str, &str)]) -> Option<TestResponse> {
+        self.history.send_on(&Client::new(address), key, script).await
+    }
+
+    /// Checks the history against the upstream and `records`.
+    pub(super) fn check(&self, records: &Records) -> Result<Stats, String> {
+        self.history.check(&self.upstream, records)
     }
 
     /// Reads the records directly from the store.
@@ -166,14 +196,6 @@ impl GatewayBuilder {
     /// Starts a gateway on the addresses of one that has exited.
     pub(super) async fn restart(&self, previous: &Gateway) -> Gateway {
         self.start_at(previous.address, previous.admin).await
-    }
-
-    /// Runs a gateway that should fail at startup. Returns its exit code and stderr.
-    pub(super) async fn run_to_exit(&self) -> (Option<i32>, String) {
-        let process = Process::start(&mut self.command(allocate_address(), allocate_address()));
-        let mut process = process.expect("start oncekey");
-        let status = process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
-        (status.code(), process.stderr().wait_for_eof().await.join("\n"))
     }
 
     async fn start_at(&self, address: SocketAddr, admin: SocketAddr) -> Gateway {

@@ -7,7 +7,8 @@ use oncekey_testkit::Client;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use super::fixture::{Fixture, Gateway};
-use super::history::{History, Stats, assert_caught, request};
+use super::history::{Stats, assert_caught, request};
+use crate::gateway::harness::assert_problem;
 
 const KEY: &str = "full";
 
@@ -35,20 +36,20 @@ async fn start_gateway(fixture: &Fixture, broken_rules: &str) -> Gateway {
 
 /// Fills the disk before the claim and frees it before the retries.
 async fn full_at_claim(broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let gateway = start_gateway(&fixture, broken_rules).await;
     gateway.fill_disk();
-    let rejected = history.send(gateway.address, KEY, &[]).await.expect("response");
+    let rejected = fixture.send(gateway.address, KEY, &[]).await.expect("response");
     let executed = fixture.upstream.total();
     gateway.free_disk();
     for _ in 0..2 {
-        history.send(gateway.address, KEY, &[]).await;
+        fixture.send(gateway.address, KEY, &[]).await;
     }
-    let stats = history.check(&fixture.upstream, &gateway.records().await)?;
+    let stats = fixture.check(&gateway.records().await)?;
     if executed > 0 {
         return Err("executed without a claim".to_owned());
     }
-    assert_eq!((rejected.status.as_u16(), rejected.problem()), (503, Some("store-unavailable")), "{rejected:?}");
+    assert_problem(&rejected, 503, "store-unavailable");
     assert!(rejected.header("retry-after").is_some());
     Ok(stats)
 }
@@ -56,7 +57,6 @@ async fn full_at_claim(broken_rules: &str) -> Result<Stats, String> {
 #[tokio::test]
 async fn failed_claim_prevents_execution() {
     let stats = full_at_claim("").await.expect("history should be consistent");
-    eprintln!("disk full at the claim: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.unavailable), (1, 1, 1));
 }
 
@@ -68,7 +68,7 @@ async fn control_executing_without_claim() {
 /// Fills the disk before the upstream responds. It stays full until the client has its response and
 /// a peer sees the owner's lease expire, since heartbeats fail too.
 async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let owner = start_gateway(&fixture, broken_rules).await;
     let peer = fixture.gateway().break_rules(peer_broken_rules).start().await;
     let fill = async {
@@ -76,7 +76,7 @@ async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<
         owner.fill_disk();
         fixture.upstream.open_gate("slow");
     };
-    let (first, ()) = tokio::join!(history.send(owner.address, KEY, &[("x-test-gate", "slow")]), fill);
+    let (first, ()) = tokio::join!(fixture.send(owner.address, KEY, &[("x-test-gate", "slow")]), fill);
     let first = first.expect("response should be sent despite the full disk");
     assert_eq!(first.status, 201, "{first:?}");
     // Excluded from the history: the peer cannot know the outcome while the disk is full.
@@ -86,18 +86,17 @@ async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<
         assert_eq!(unknown.problem(), Some("outcome-unknown"), "{unknown:?}");
     }
     peer.sweep().await;
-    let retry = history.send(owner.address, KEY, &[]);
+    let retry = fixture.send(owner.address, KEY, &[]);
     tokio::join!(retry, async { owner.free_disk() });
     for address in [owner.address, peer.address, owner.address] {
-        history.send(address, KEY, &[]).await;
+        fixture.send(address, KEY, &[]).await;
     }
-    history.check(&fixture.upstream, &peer.records().await)
+    fixture.check(&peer.records().await)
 }
 
 #[tokio::test]
 async fn outcome_is_recorded_once_disk_has_space() {
     let stats = full_at_outcome("", "").await.expect("history should be consistent");
-    eprintln!("disk full at the outcome: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.replays), (1, 1, 4));
 }
 

@@ -3,8 +3,6 @@
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use http::{HeaderMap, StatusCode};
@@ -59,11 +57,6 @@ impl History {
         Self { extra_executions: executions - 1, ..Self::default() }
     }
 
-    /// Sends a request on a new connection and records the result.
-    pub(super) async fn send(&self, address: SocketAddr, key: &str, script: &[(&str, &str)]) -> Option<TestResponse> {
-        self.send_on(&Client::new(address), key, script).await
-    }
-
     /// Sends a request on the client's connection and records the result.
     pub(super) async fn send_on(&self, client: &Client, key: &str, script: &[(&str, &str)]) -> Option<TestResponse> {
         let sent_at = self.tick();
@@ -87,7 +80,8 @@ impl History {
 
     /// Records a response read by a raw client.
     pub(super) fn record_raw(&self, key: &str, response: &RawResponse) {
-        let (sent_at, mut headers) = (self.tick(), HeaderMap::new());
+        let sent_at = self.tick();
+        let mut headers = HeaderMap::new();
         for (name, value) in &response.headers {
             let name = http::HeaderName::from_bytes(name.as_bytes()).expect("header name");
             headers.append(name, value.parse().expect("header value"));
@@ -253,33 +247,13 @@ impl Stats {
 
     /// Returns an error unless every operation completed.
     pub(super) fn all_completed(self) -> Result<Self, String> {
-        if self.completed == self.keys { Ok(self) } else { Err(format!("some did not complete: {self}")) }
-    }
-
-    pub(super) fn add(&mut self, other: &Self) {
-        self.keys += other.keys;
-        self.executions += other.executions;
-        self.completed += other.completed;
-        self.failed += other.failed;
-        self.unknown += other.unknown;
-        self.replays += other.replays;
-        self.in_progress += other.in_progress;
-        self.unknown_responses += other.unknown_responses;
-        self.unavailable += other.unavailable;
-        self.not_executed += other.not_executed;
-        self.no_response += other.no_response;
+        if self.completed == self.keys { Ok(self) } else { Err(format!("some did not complete: {self:?}")) }
     }
 }
 
-impl fmt::Display for Stats {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { keys, executions, completed, failed, unknown, replays, no_response, .. } = self;
-        write!(
-            f,
-            "{keys} keys, {executions} executions: {completed} completed, {failed} failed, {unknown} unknown; \
-             {replays} replays, {no_response} requests without a response"
-        )
-    }
+/// Returns whether every request got the upstream's response.
+pub(super) fn all_created(responses: &[Observation]) -> bool {
+    responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201))
 }
 
 /// Like [`assert_caught`], for a negative control whose fault hits the vulnerable moment by chance.
@@ -300,6 +274,6 @@ pub(super) async fn assert_eventually_caught(scenario: impl AsyncFn() -> Result<
 pub(super) fn assert_caught(result: Result<Stats, String>, expected: &str) {
     match result {
         Err(error) => assert!(error.contains(expected), "expected violation `{expected}`, got: {error}"),
-        Ok(stats) => panic!("negative control reported no violation: {stats}"),
+        Ok(stats) => panic!("negative control reported no violation: {stats:?}"),
     }
 }

@@ -1,7 +1,7 @@
 //! HTTP/2 upstream faults. A refused stream can be retried, while an aborted one has an unknown outcome.
 
 use super::fixture::Fixture;
-use super::history::{History, Stats, assert_caught};
+use super::history::{Stats, assert_caught};
 
 /// Signals that prove the request was not executed.
 const REFUSALS: [&str; 2] = ["stream", "go-away"];
@@ -21,22 +21,22 @@ const ABORTS: [&[(&str, &str)]; 9] = [
 
 /// The upstream refuses a stream while a duplicate request is waiting.
 async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::http2().await, History::default());
+    let fixture = Fixture::http2().await;
     let gateway = fixture.gateway().break_rules(broken_rules).start().await;
     let script = [("x-test-refuse", refusal), ("x-test-gate", "refusal")];
     let others = async {
         fixture.upstream.wait_for_refusals(1).await;
-        tokio::join!(history.send(gateway.address, "k", &[]), async {
+        tokio::join!(fixture.send(gateway.address, "k", &[]), async {
             // A round trip with another key gives the waiter time to arrive.
-            history.send(gateway.address, "other", &[]).await;
+            fixture.send(gateway.address, "other", &[]).await;
             fixture.upstream.open_gate("refusal");
         })
     };
-    tokio::join!(history.send(gateway.address, "k", &script), others);
+    tokio::join!(fixture.send(gateway.address, "k", &script), others);
     for key in ["k", "other"] {
-        history.send(gateway.address, key, &[]).await;
+        fixture.send(gateway.address, key, &[]).await;
     }
-    history.check(&fixture.upstream, &gateway.records().await)?.all_completed()
+    fixture.check(&gateway.records().await)?.all_completed()
 }
 
 #[tokio::test]
@@ -56,27 +56,27 @@ async fn control_treating_refusal_as_unknown() {
 
 #[tokio::test]
 async fn refused_stream_is_recorded_as_failed() {
-    let (fixture, history) = (Fixture::http2().await, History::default());
+    let fixture = Fixture::http2().await;
     let gateway = fixture.gateway().start().await;
     for refusal in REFUSALS {
-        let response = history.send(gateway.address, refusal, &[("x-test-refuse", refusal)]).await.expect("response");
+        let response = fixture.send(gateway.address, refusal, &[("x-test-refuse", refusal)]).await.expect("response");
         assert_eq!((response.status.as_u16(), response.problem()), (502, Some("upstream-unreachable")), "{refusal}");
         assert!(response.headers.contains_key("retry-after"));
     }
-    let stats = history.check(&fixture.upstream, &gateway.records().await).expect("history should be consistent");
+    let stats = fixture.check(&gateway.records().await).expect("history should be consistent");
     assert_eq!((stats.executions, stats.failed), (0, 2), "{stats:?}");
 }
 
 /// Triggers each abort, then retries without a fault.
 async fn abort_and_retry(aborts: &[&[(&str, &str)]], broken_rules: &'static str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::http2().await, History::default());
+    let fixture = Fixture::http2().await;
     let gateway = fixture.gateway().break_rules(broken_rules).start().await;
     for (number, script) in aborts.iter().enumerate() {
         let key = number.to_string();
-        history.send(gateway.address, &key, script).await;
-        history.send(gateway.address, &key, &[]).await;
+        fixture.send(gateway.address, &key, script).await;
+        fixture.send(gateway.address, &key, &[]).await;
     }
-    history.check(&fixture.upstream, &gateway.records().await)
+    fixture.check(&gateway.records().await)
 }
 
 #[tokio::test]

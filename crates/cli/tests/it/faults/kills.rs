@@ -6,12 +6,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
-use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Http2Client, by_tier};
 
 use super::fixture::{Fixture, Gateway, Records};
-use super::history::{History, SCOPE, Stats, assert_caught, assert_eventually_caught};
-use crate::server::database;
+use super::history::{SCOPE, Stats, assert_caught, assert_eventually_caught};
 
 /// Kills per kill point on SQLite. Eight rounds interrupt each key with both sequential and
 /// concurrent requests.
@@ -49,13 +47,6 @@ impl KillPoint {
     }
 }
 
-/// The rules that each gateway breaks in a negative control.
-#[derive(Clone, Copy, Default)]
-struct BrokenRules {
-    victim: &'static str,
-    successor: &'static str,
-}
-
 /// One batch of requests interrupted by a kill.
 struct Round {
     point: KillPoint,
@@ -67,7 +58,6 @@ struct Round {
     /// Sends all requests to the victim over one HTTP/2 connection.
     http2: bool,
     fixture: Fixture,
-    history: History,
 }
 
 impl Round {
@@ -80,13 +70,13 @@ impl Round {
             sequential: number % 2 == 1 && point != KillPoint::Load,
             http2: false,
             fixture,
-            history: History::default(),
         }
     }
 
     /// Kills the gateway during requests, retries them on a new process and checks the history.
-    async fn run(self, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
-        let mut builder = self.fixture.gateway().break_rules(broken_rules.victim);
+    /// Only the new process breaks `broken_rules`.
+    async fn run(self, number: usize, broken_rules: &str) -> Result<Stats, String> {
+        let mut builder = self.fixture.gateway();
         if let KillPoint::At(name) = self.point {
             builder = builder.fault(&format!("{name}@{}=kill", self.victim + 1));
         }
@@ -95,12 +85,12 @@ impl Round {
         drop(victim);
 
         // Only the lease of the killed gateway needs to expire.
-        let successor = self.fixture.gateway().set("lease", "1m").break_rules(broken_rules.successor).start().await;
+        let successor = self.fixture.gateway().set("lease", "1m").break_rules(broken_rules).start().await;
         for _ in 0..2 {
-            join_all(self.keys.iter().map(|key| self.history.send(successor.address, key, &[]))).await;
+            join_all(self.keys.iter().map(|key| self.fixture.send(successor.address, key, &[]))).await;
         }
         let records = successor.records().await;
-        let stats = self.history.check(&self.fixture.upstream, &records)?;
+        let stats = self.fixture.check(&records)?;
         if self.sequential {
             self.check_states(&records)?;
         }
@@ -111,8 +101,8 @@ impl Round {
     async fn send_requests(&self, address: SocketAddr) {
         let client = if self.http2 { Some(Http2Client::connect(address).await.expect("connect")) } else { None };
         let send = async |key, script| match &client {
-            Some(client) => self.history.send_on_stream(client, key, script).await,
-            None => self.history.send(address, key, script).await,
+            Some(client) => self.fixture.history.send_on_stream(client, key, script).await,
+            None => self.fixture.send(address, key, script).await,
         };
         let send = &send;
         let send_twice = |index: usize| {
@@ -163,12 +153,12 @@ impl Round {
     }
 }
 
-async fn run_round(point: KillPoint, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
+async fn run_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
     Round::new(point, number, Fixture::new().await).run(number, broken_rules).await
 }
 
 /// Runs a round with HTTP/2 on both sides.
-async fn run_http2_round(point: KillPoint, number: usize, broken_rules: BrokenRules) -> Result<Stats, String> {
+async fn run_http2_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
     let round = Round::new(point, number, Fixture::http2().await);
     Round { http2: true, ..round }.run(number, broken_rules).await
 }
@@ -177,59 +167,60 @@ async fn run_http2_round(point: KillPoint, number: usize, broken_rules: BrokenRu
 async fn run_rounds(
     points: &[KillPoint],
     count: usize,
-    round: impl AsyncFn(KillPoint, usize, BrokenRules) -> Result<Stats, String>,
+    round: impl AsyncFn(KillPoint, usize, &'static str) -> Result<Stats, String>,
 ) -> Vec<Stats> {
     // Rounds 0 and 1 interrupt the first key. Short runs start later, so that a key completes before the kill.
     let first = by_tier(2, 0);
     let cases = points.iter().flat_map(|point| (first..first + count).map(|number| (*point, number)));
     let run = async |(point, number)| {
-        round(point, number, BrokenRules::default())
-            .await
-            .unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
+        round(point, number, "").await.unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
     };
     stream::iter(cases).map(&run).buffer_unordered(CONCURRENT_ROUNDS).collect().await
 }
 
-/// Runs the rounds for one kill point on SQLite and returns their totals.
-async fn run_sqlite_rounds(point: KillPoint) -> Stats {
-    let mut sum = Stats::default();
-    for stats in run_rounds(&[point], round_count(), run_round).await {
-        sum.add(&stats);
+/// Runs the rounds for one kill point on SQLite.
+async fn run_sqlite_rounds(point: KillPoint) -> Vec<Stats> {
+    let rounds = run_rounds(&[point], round_count(), run_round).await;
+    for stats in &rounds {
+        assert_eq!(stats.completed + stats.unknown, stats.keys, "{stats:?}");
+        assert_eq!((stats.unavailable, stats.not_executed), (0, 0), "{stats:?}");
     }
-    eprintln!("{} kills, {point:?}: {sum}", round_count());
-    assert_eq!(sum.completed + sum.unknown, sum.keys, "{sum:?}");
-    assert_eq!((sum.unavailable, sum.not_executed), (0, 0), "{sum:?}");
-    sum
+    rounds
+}
+
+fn total(rounds: &[Stats], count: fn(&Stats) -> usize) -> usize {
+    rounds.iter().map(count).sum()
 }
 
 #[tokio::test]
 async fn kill_before_claim_lets_retry_execute() {
-    let sum = run_sqlite_rounds(KillPoint::At("before_claim")).await;
-    assert!(sum.completed >= round_count(), "{sum:?}");
+    let rounds = run_sqlite_rounds(KillPoint::At("before_claim")).await;
+    assert!(total(&rounds, |stats| stats.completed) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
 async fn kill_after_claim_leaves_outcome_unknown() {
-    let sum = run_sqlite_rounds(KillPoint::At("after_claim")).await;
-    assert!(sum.unknown >= round_count(), "{sum:?}");
+    let rounds = run_sqlite_rounds(KillPoint::At("after_claim")).await;
+    assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
 async fn kill_after_send_leaves_outcome_unknown() {
-    let sum = run_sqlite_rounds(KillPoint::Sent).await;
-    assert!(sum.unknown >= round_count(), "{sum:?}");
+    let rounds = run_sqlite_rounds(KillPoint::Sent).await;
+    assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
 async fn kill_before_record_leaves_outcome_unknown() {
-    let sum = run_sqlite_rounds(KillPoint::At("before_record")).await;
-    assert!(sum.unknown >= round_count(), "{sum:?}");
+    let rounds = run_sqlite_rounds(KillPoint::At("before_record")).await;
+    assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
 async fn kill_before_reply_lets_retry_replay() {
-    let sum = run_sqlite_rounds(KillPoint::At("before_reply")).await;
-    assert!(sum.completed >= round_count() && sum.no_response >= round_count(), "{sum:?}");
+    let rounds = run_sqlite_rounds(KillPoint::At("before_reply")).await;
+    assert!(total(&rounds, |stats| stats.completed) >= round_count(), "{rounds:?}");
+    assert!(total(&rounds, |stats| stats.no_response) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
@@ -246,17 +237,15 @@ async fn kill_over_http2_causes_no_duplicates() {
 
 #[tokio::test]
 async fn control_executing_expired_claim_over_http2() {
-    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
-    assert_caught(run_http2_round(KillPoint::Sent, 0, broken_rules).await, "executed 2 times");
+    assert_caught(run_http2_round(KillPoint::Sent, 0, "execute_lapsed").await, "executed 2 times");
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
     let cases = [(KillPoint::Sent, 0), (KillPoint::Sent, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
-        join_all(cases.map(|(point, number)| run_round(point, number, broken_rules))),
-        assert_eventually_caught(async || run_round(KillPoint::Load, 0, broken_rules).await, "executed 2 times"),
+        join_all(cases.map(|(point, number)| run_round(point, number, "execute_lapsed"))),
+        assert_eventually_caught(async || run_round(KillPoint::Load, 0, "execute_lapsed").await, "executed 2 times"),
     );
     for result in results {
         assert_caught(result, "executed 2 times");
@@ -265,59 +254,57 @@ async fn control_executing_expired_claim() {
 
 #[tokio::test]
 async fn kill_on_postgres_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 4), async || POSTGRES_15.url(&database().await)).await;
+    assert_survives_kills(by_tier(2, 4), Fixture::on_postgres).await;
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim_on_postgres() {
-    assert_reexecution_caught(POSTGRES_15.url(&database().await)).await;
+    assert_reexecution_caught(Fixture::on_postgres().await).await;
 }
 
-/// Runs every kill point, calling `store` for a fresh store in each round.
-pub(super) async fn assert_survives_kills(rounds: usize, store: impl AsyncFn() -> String) {
+/// Runs every kill point, calling `fixture` for a fresh store in each round.
+pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn() -> Fixture) {
     let names = ["before_claim", "after_claim", "before_record", "before_reply"];
     let points: Vec<_> = names.map(KillPoint::At).into_iter().chain([KillPoint::Sent, KillPoint::Load]).collect();
-    let round = async |point, number, broken_rules| {
-        Round::new(point, number, Fixture::on_store(store().await).await).run(number, broken_rules).await
-    };
+    let round =
+        async |point, number, broken_rules| Round::new(point, number, fixture().await).run(number, broken_rules).await;
     for stats in run_rounds(&points, rounds, round).await {
         assert_eq!((stats.completed + stats.unknown, stats.unavailable), (stats.keys, 0), "{stats:?}");
     }
 }
 
 /// Runs a negative control in which the killed gateway's successor executes expired claims.
-pub(super) async fn assert_reexecution_caught(store: String) {
-    let broken_rules = BrokenRules { successor: "execute_lapsed", ..BrokenRules::default() };
-    let result = Round::new(KillPoint::Sent, 0, Fixture::on_store(store).await).run(0, broken_rules).await;
+pub(super) async fn assert_reexecution_caught(fixture: Fixture) {
+    let result = Round::new(KillPoint::Sent, 0, fixture).run(0, "execute_lapsed").await;
     assert_caught(result, "executed 2 times");
 }
 
 /// Kills the owner during execution while a duplicate waits on another gateway.
 async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut owner = fixture.gateway().start().await;
     let peer = fixture.gateway().break_rules(broken_rules).start().await;
-    let (key, address) = ("waited-for", owner.address);
+    let key = "waited-for";
+    let address = owner.address;
     let killed = async {
         fixture.upstream.wait_for_requests(1).await;
-        let (waiter, ()) = tokio::join!(history.send(peer.address, key, &[]), async {
+        let (waiter, ()) = tokio::join!(fixture.send(peer.address, key, &[]), async {
             // A round trip with another key gives the waiter time to arrive.
-            history.send(peer.address, "other", &[]).await;
+            fixture.send(peer.address, "other", &[]).await;
             owner.process.kill9().await.expect("SIGKILL");
         });
         waiter
     };
-    tokio::join!(history.send(address, key, &[("x-test-gate", "shut")]), killed);
+    tokio::join!(fixture.send(address, key, &[("x-test-gate", "shut")]), killed);
     for key in [key, "other"] {
-        history.send(peer.address, key, &[]).await;
+        fixture.send(peer.address, key, &[]).await;
     }
-    history.check(&fixture.upstream, &peer.records().await)
+    fixture.check(&peer.records().await)
 }
 
 #[tokio::test]
 async fn remote_waiter_gets_unknown_after_owner_is_killed() {
     let stats = kill_while_peer_waits("").await.expect("history should be consistent");
-    eprintln!("killed while a peer waits: {stats}");
     assert_eq!((stats.executions, stats.unknown, stats.unknown_responses), (2, 1, 2), "{stats:?}");
 }
 
@@ -328,15 +315,15 @@ async fn control_waiter_executing_expired_claim() {
 
 /// Kills the gateway while it is blocked just before recording an outcome.
 async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut victim = fixture.gateway().break_rules(broken_rules).fault("before_record=hang").start().await;
     let address = victim.address;
-    let request = history.send(address, "early", &[]);
+    let request = fixture.send(address, "early", &[]);
     let kill = async {
         fixture.upstream.wait_for_bodies(1).await;
         // Round trips with another key give a premature response time to arrive.
-        history.send(address, "later", &[]).await;
-        history.send(address, "later", &[]).await;
+        fixture.send(address, "later", &[]).await;
+        fixture.send(address, "later", &[]).await;
         victim.process.kill9().await.expect("SIGKILL");
     };
     if broken_rules.is_empty() {
@@ -347,9 +334,9 @@ async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, Stri
     }
     let successor = fixture.gateway().start().await;
     for key in ["early", "early", "later"] {
-        history.send(successor.address, key, &[]).await;
+        fixture.send(successor.address, key, &[]).await;
     }
-    history.check(&fixture.upstream, &successor.records().await)
+    fixture.check(&successor.records().await)
 }
 
 #[tokio::test]

@@ -1,28 +1,28 @@
 //! A panic during execution updates the record immediately and does not stop the process.
 
 use super::fixture::Fixture;
-use super::history::{History, Stats, assert_caught};
+use super::history::{Stats, assert_caught};
 
 const KEY: &str = "panicked";
 
 /// Panics at a fault point, then sends retries and another operation to the same process.
 async fn panic_at(point: &str, broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     // The lease outlasts the test, so expiry cannot be the cause of an unknown outcome.
     let builder = fixture.gateway().set("lease", "1h").set("wait", "100ms");
     let gateway = builder.break_rules(broken_rules).fault(&format!("{point}=panic")).start().await;
     for key in [KEY, KEY, KEY, "other", "other"] {
-        history.send(gateway.address, key, &[]).await;
+        fixture.send(gateway.address, key, &[]).await;
     }
     gateway.wait_for_status("/readyz", 200).await;
-    history.check(&fixture.upstream, &gateway.records().await)
+    fixture.check(&gateway.records().await)
 }
 
 #[tokio::test]
 async fn panic_marks_operation_unknown() {
     for (point, executions) in [("after_claim", 1), ("before_send", 1), ("before_send@2", 1), ("before_record", 2)] {
         let stats = panic_at(point, "").await.unwrap_or_else(|error| panic!("{point}: {error}"));
-        assert_eq!((stats.executions, stats.unknown, stats.completed), (executions, 1, 1), "{point}: {stats}");
+        assert_eq!((stats.executions, stats.unknown, stats.completed), (executions, 1, 1), "{point}: {stats:?}");
         assert_eq!((stats.unknown_responses, stats.no_response), (3, 0), "{point}: {stats:?}");
     }
 }

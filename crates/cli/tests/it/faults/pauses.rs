@@ -4,13 +4,12 @@ use futures_util::future::join_all;
 use oncekey_testkit::TestResponse;
 
 use super::fixture::{Fixture, Gateway};
-use super::history::{History, Stats, assert_caught};
+use super::history::{Stats, assert_caught};
 
 const KEY: &str = "paused";
 
 struct Scenario {
     fixture: Fixture,
-    history: History,
     peer: Gateway,
 }
 
@@ -34,7 +33,7 @@ impl Scenario {
         }
         let owner = owner.start().await;
         let peer = fixture.gateway().break_rules(broken_rules.peer).start().await;
-        (Self { fixture, history: History::default(), peer }, owner)
+        (Self { fixture, peer }, owner)
     }
 
     /// Sends a request, runs `action` while the owner is paused, and returns the response.
@@ -45,12 +44,12 @@ impl Scenario {
             action.await;
             owner.process.resume().expect("SIGCONT");
         };
-        let (response, ()) = tokio::join!(self.history.send(address, KEY, &[]), paused);
+        let (response, ()) = tokio::join!(self.fixture.send(address, KEY, &[]), paused);
         response.expect("owner response")
     }
 
     async fn retry_on_peer(&self, code: Option<&str>) {
-        let response = self.history.send(self.peer.address, KEY, &[]).await.expect("peer response");
+        let response = self.fixture.send(self.peer.address, KEY, &[]).await.expect("peer response");
         if let Some(code) = code {
             assert_eq!(response.problem(), Some(code), "{response:?}");
         }
@@ -59,10 +58,10 @@ impl Scenario {
     /// Retries on both gateways, then checks the history against each one's view of the records.
     async fn check(self, owner: &Gateway) -> Result<Stats, String> {
         for gateway in [owner, &self.peer, owner, &self.peer] {
-            self.history.send(gateway.address, KEY, &[]).await;
+            self.fixture.send(gateway.address, KEY, &[]).await;
         }
-        self.history.check(&self.fixture.upstream, &self.peer.records().await)?;
-        self.history.check(&self.fixture.upstream, &owner.records().await)
+        self.fixture.check(&self.peer.records().await)?;
+        self.fixture.check(&owner.records().await)
     }
 
     fn executions(&self) -> u32 {
@@ -93,7 +92,6 @@ async fn resumed_owner_does_not_send_after_marked_unknown() {
         let stats = result.expect("history should be consistent");
         // The request provably did not run, so a retry executed it.
         assert_eq!((stats.executions, stats.completed), (1, 1), "{point}");
-        eprintln!("paused at {point}, marked unknown: {stats}");
     }))
     .await;
 }
@@ -121,7 +119,6 @@ async fn execute_on_peer_before_send(broken_rules: BrokenRules) -> Result<Stats,
 #[tokio::test]
 async fn resumed_owner_does_not_send_after_peer_executed() {
     let stats = execute_on_peer_before_send(BrokenRules::default()).await.expect("history should be consistent");
-    eprintln!("paused before sending, executed elsewhere: {stats}");
     assert_eq!((stats.executions, stats.completed), (1, 1));
 }
 
@@ -156,7 +153,6 @@ async fn late_outcome_of_expired_claim_is_replayed() {
     // Pause before the token check, just after it, and after the upstream has responded.
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
         let stats = retry_during_pause(point, BrokenRules::default()).await.expect("history should be consistent");
-        eprintln!("paused at {point}, peer reported unknown: {stats}");
         assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1), "{point}");
     }))
     .await;
@@ -182,7 +178,7 @@ async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
         scenario.fixture.upstream.open_gate("slow");
         owner.process.resume().expect("SIGCONT");
     };
-    let (response, ()) = tokio::join!(scenario.history.send(address, KEY, &[("x-test-gate", "slow")]), paused);
+    let (response, ()) = tokio::join!(scenario.fixture.send(address, KEY, &[("x-test-gate", "slow")]), paused);
     assert_eq!(response.map(|response| response.status.as_u16()), Some(201));
     scenario.check(&owner).await
 }
@@ -190,7 +186,6 @@ async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
 #[tokio::test]
 async fn response_received_while_paused_is_replayed() {
     let stats = pause_after_send(BrokenRules::default()).await.expect("history should be consistent");
-    eprintln!("paused during execution: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1));
 }
 

@@ -11,12 +11,3 @@ mod privileges;
 mod processes;
 mod stalls;
 mod termination;
-
-use oncekey_testkit::shared::POSTGRES_15;
-
-use super::fixture::Fixture;
-
-/// Creates a fixture on a new database.
-async fn fixture() -> Fixture {
-    Fixture::on_postgres(POSTGRES_15.address()).await
-}

@@ -8,13 +8,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
-use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, TestRequest, TestResponse, try_wait_until};
 use tokio::time::{sleep, timeout};
 
 use super::fixture::{Fixture, Gateway, GatewayBuilder};
 use super::history::{SCOPE, request};
-use crate::server::{RedisVariant, database, redis, tiers};
+use crate::server::RedisVariant;
 
 /// Returns the operations per scenario. `ONCEKEYTEST_ACCEPTED=1000` takes several minutes.
 fn operation_count() -> usize {
@@ -54,15 +53,14 @@ async fn run(fixture: &Fixture, on_unknown: &str, broken_rules: &str) -> Result<
     let addresses = [gateways[0].address, gateways[1].address];
     let keys: Vec<_> = (0..operation_count()).map(|number| format!("k-{number}")).collect();
     let done = AtomicBool::new(false);
-    let (kills, ids) = tokio::join!(kill_repeatedly(&builder, gateways, &done), async {
+    let ((kills, _gateways), ids) = tokio::join!(kill_repeatedly(&builder, gateways, &done), async {
         let ids = stream::iter(&keys).map(|key| enqueue(addresses, key)).buffer_unordered(16).collect::<Vec<_>>().await;
         done.store(true, Ordering::Release);
         ids.into_iter().collect::<Result<BTreeMap<_, _>, _>>()
     });
-    let (kills, _gateways) = kills;
     let mut stats = Stats { kills, ..Stats::default() };
     let outcomes =
-        join_all(ids?.iter().map(|(key, id)| wait_for_outcome(fixture, addresses, (key, id), on_unknown))).await;
+        join_all(ids?.iter().map(|(key, id)| wait_for_outcome(fixture, addresses, key, id, on_unknown))).await;
     for completed in outcomes {
         if completed? { stats.completed += 1 } else { stats.unknown += 1 }
     }
@@ -102,7 +100,8 @@ async fn enqueue(addresses: [SocketAddr; 2], key: &str) -> Result<(String, Strin
 async fn wait_for_outcome(
     fixture: &Fixture,
     addresses: [SocketAddr; 2],
-    (key, id): (&str, &str),
+    key: &str,
+    id: &str,
     on_unknown: &str,
 ) -> Result<bool, String> {
     let status_request = TestRequest::get(format!("/oncekey/operations/{id}")).scope(SCOPE);
@@ -150,17 +149,17 @@ async fn queue_survives_kills_on_sqlite() {
 
 #[tokio::test]
 async fn queue_survives_kills_on_postgres() {
-    assert_at_most_once(Fixture::on_store(POSTGRES_15.url(&database().await)).await).await;
+    assert_at_most_once(Fixture::on_postgres().await).await;
 }
 
 #[tokio::test]
 async fn queue_survives_kills_on_redis() {
-    assert_at_most_once(Fixture::on_store(redis(RedisVariant::Redis).await).await).await;
+    assert_at_most_once(Fixture::on_redis(RedisVariant::Redis).await).await;
 }
 
 #[tokio::test]
 async fn queue_survives_kills_on_tiered_store() {
-    assert_at_most_once(Fixture::on_store(tiers(RedisVariant::Valkey).await).await).await;
+    assert_at_most_once(Fixture::on_tiers(RedisVariant::Valkey).await).await;
 }
 
 /// An idempotent upstream can be called again, so no outcome stays unknown.

@@ -4,14 +4,13 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, by_tier};
-use tokio::task::spawn_blocking;
+use oncekey_testkit::{FaultProxy, RedisServer, by_tier};
 
-use super::concurrency::run_rounds;
+use super::concurrency::{assert_executes_once, run_rounds};
 use super::fixture::Fixture;
-use super::history::{History, assert_caught};
+use super::history::assert_caught;
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
-use crate::server::{RedisVariant, redis};
+use crate::server::{RedisVariant, blocking, start_redis};
 
 const VARIANTS: [RedisVariant; 4] =
     [RedisVariant::Redis, RedisVariant::Valkey, RedisVariant::Sentinels, RedisVariant::Cluster];
@@ -20,9 +19,8 @@ const VARIANTS: [RedisVariant; 4] =
 async fn concurrent_requests_execute_once() {
     let keys = by_tier(4, 40);
     for variant in VARIANTS {
-        let fixture = Fixture::on_store(redis(variant).await).await;
-        let stats = run_rounds(&fixture, 2, 128, keys, "").await.unwrap_or_else(|error| panic!("{variant:?}: {error}"));
-        assert_eq!((stats.completed, stats.replays), (keys, keys * 128), "{variant:?}");
+        let fixture = Fixture::on_redis(variant).await;
+        assert_executes_once(&fixture, 2, 128, keys, "").await;
     }
 }
 
@@ -30,45 +28,42 @@ async fn concurrent_requests_execute_once() {
 async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(4, 10);
     for variant in VARIANTS {
-        let fixture = Fixture::on_store(redis(variant).await).await;
-        let stats = run_rounds(&fixture, 2, 32, keys, "no_flights")
-            .await
-            .unwrap_or_else(|error| panic!("{variant:?}: {error}"));
-        assert_eq!((stats.completed, stats.replays), (keys, keys * 32), "{variant:?}");
+        let fixture = Fixture::on_redis(variant).await;
+        assert_executes_once(&fixture, 2, 32, keys, "no_flights").await;
     }
 }
 
 #[tokio::test]
 async fn control_granting_every_claim() {
     for variant in VARIANTS {
-        let fixture = Fixture::on_store(redis(variant).await).await;
+        let fixture = Fixture::on_redis(variant).await;
         assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_every_claim").await, "executed ");
     }
 }
 
 #[tokio::test]
 async fn kill_on_redis_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || redis(RedisVariant::Redis)).await;
+    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Redis)).await;
 }
 
 #[tokio::test]
 async fn kill_on_valkey_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || redis(RedisVariant::Valkey)).await;
+    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Valkey)).await;
 }
 
 #[tokio::test]
 async fn kill_on_sentinel_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || redis(RedisVariant::Sentinels)).await;
+    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Sentinels)).await;
 }
 
 #[tokio::test]
 async fn kill_on_cluster_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || redis(RedisVariant::Cluster)).await;
+    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Cluster)).await;
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    join_all(VARIANTS.map(async |variant| assert_reexecution_caught(redis(variant).await).await)).await;
+    join_all(VARIANTS.map(async |variant| assert_reexecution_caught(Fixture::on_redis(variant).await).await)).await;
 }
 
 /// A master and a replica connected through a proxy that can drop replication traffic.
@@ -80,16 +75,15 @@ pub(super) struct ReplicaPair {
 
 impl ReplicaPair {
     pub(super) async fn start() -> Self {
-        let start = || RedisServer::start(RedisRelease::Redis7).expect("start Redis 7");
-        let (master, replica) = spawn_blocking(move || (start(), start())).await.expect("join task");
+        let (master, replica) = (start_redis("").await, start_redis("").await);
         let link = FaultProxy::start(master.address()).await;
-        let (master, replica, port) = (Arc::new(master), Arc::new(replica), link.address().port().to_string());
+        let port = link.address().port().to_string();
         let (source, target) = (Arc::clone(&master), Arc::clone(&replica));
         let replicate = move || {
             target.command(&["REPLICAOF", "127.0.0.1", &port])?;
             source.wait_for("replication", "state=online")
         };
-        spawn_blocking(replicate).await.expect("join task").expect("start replication");
+        blocking(replicate).await.expect("start replication");
         Self { master, replica, link }
     }
 
@@ -100,22 +94,21 @@ impl ReplicaPair {
             master.kill()?;
             replica.command(&["REPLICAOF", "NO", "ONE"])
         };
-        spawn_blocking(fail_over).await.expect("join task").expect("promote replica");
+        blocking(fail_over).await.expect("promote replica");
     }
 }
 
 /// Claims with replication blocked, fails over and retries. Returns the execution count.
 async fn executions_after_failover(wait_replicas: &str) -> u32 {
     let pair = ReplicaPair::start().await;
-    let history = History::default();
     let fixture = Fixture::on_store(pair.master.url()).await;
     // Start first so that the layout metadata is replicated before the link is blocked.
     let gateway = fixture.gateway().set("wait_replicas", wait_replicas).set("store_timeout", "2s").start().await;
     pair.link.blackhole();
-    history.send(gateway.address, "k", &[]).await;
+    fixture.send(gateway.address, "k", &[]).await;
     pair.fail_over().await;
     let successor = fixture.gateway().set("store", &pair.replica.url()).start().await;
-    history.send(successor.address, "k", &[]).await;
+    fixture.send(successor.address, "k", &[]).await;
     fixture.upstream.total()
 }
 
@@ -132,23 +125,26 @@ async fn wait_replicas_prevents_duplicate_after_failover() {
 
 /// Injects a server fault during execution and retries. Returns the execution count.
 async fn executions_after_fault(settings: &'static str, fault: fn(&RedisServer) -> std::io::Result<()>) -> u32 {
-    let server = spawn_blocking(move || RedisServer::start_with(RedisRelease::Redis7, settings, &[]));
-    let server = Arc::new(server.await.expect("join task").expect("start Redis 7"));
-    let (fixture, history) = (Fixture::on_store(server.url()).await, History::default());
+    let server = start_redis(settings).await;
+    let fixture = Fixture::on_store(server.url()).await;
     let gateway = fixture.gateway().set("record_timeout", "1s").set("cache_for", "0s").start().await;
-    let first = history.send(gateway.address, "k", &[("x-test-gate", "shut")]);
+    let first = fixture.send(gateway.address, "k", &[("x-test-gate", "shut")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
         let server = Arc::clone(&server);
-        spawn_blocking(move || fault(&server)).await.expect("join task").expect("inject fault");
+        blocking(move || fault(&server)).await.expect("inject fault");
         fixture.upstream.open_gate("shut");
     };
     tokio::join!(first, inject);
-    history.send(gateway.address, "k", &[]).await;
+    fixture.send(gateway.address, "k", &[]).await;
     fixture.upstream.total()
 }
 
-fn restart(server: &RedisServer) -> std::io::Result<()> {
+pub(super) fn flush(server: &RedisServer) -> std::io::Result<()> {
+    server.command(&["FLUSHALL"]).map(drop)
+}
+
+pub(super) fn restart(server: &RedisServer) -> std::io::Result<()> {
     server.kill()?;
     server.restart()
 }
@@ -156,7 +152,7 @@ fn restart(server: &RedisServer) -> std::io::Result<()> {
 /// This known limitation is why the guarantee level is `best_effort`.
 #[tokio::test]
 async fn lost_record_executes_again() {
-    assert_eq!(executions_after_fault("", |server| server.command(&["FLUSHALL"]).map(drop)).await, 2);
+    assert_eq!(executions_after_fault("", flush).await, 2);
     assert_eq!(executions_after_fault("appendonly no", restart).await, 2);
 }
 

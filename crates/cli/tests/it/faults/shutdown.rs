@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{Client, RawClient, TEST_TIMEOUT};
+use oncekey_testkit::{Client, RawClient, TEST_TIMEOUT, wait_until};
 use tokio::net::TcpStream;
 
 use super::fixture::{Fixture, Gateway, GatewayBuilder, Records};
-use super::history::{History, Stats, assert_caught};
+use super::history::{Stats, assert_caught};
 
 const KEYS: [&str; 4] = ["one", "two", "three", "four"];
 
@@ -18,29 +18,24 @@ fn configure(fixture: &Fixture, broken_rules: &str) -> GatewayBuilder {
 }
 
 async fn wait_for_listener_close(gateway: &Gateway) {
-    let closed = async {
-        while TcpStream::connect(gateway.address).await.is_ok() {
-            tokio::task::yield_now().await;
-        }
-    };
-    tokio::time::timeout(TEST_TIMEOUT, closed).await.expect("listener should close");
+    wait_until("the listener to close", async || TcpStream::connect(gateway.address).await.err()).await;
 }
 
 /// Retries every key on a new process.
-async fn retry_all(fixture: &Fixture, history: &History) -> Result<Stats, String> {
+async fn retry_all(fixture: &Fixture) -> Result<Stats, String> {
     let successor = configure(fixture, "").start().await;
     for _ in 0..2 {
-        join_all(KEYS.map(|key| history.send(successor.address, key, &[]))).await;
+        join_all(KEYS.map(|key| fixture.send(successor.address, key, &[]))).await;
     }
-    history.check(&fixture.upstream, &successor.records().await)
+    fixture.check(&successor.records().await)
 }
 
 /// Sends SIGTERM while requests are running, then lets them finish.
 async fn drain(broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, broken_rules).start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "slow")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "slow")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -58,7 +53,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
     assert_eq!(exit.code(), Some(0));
     let records = fixture.records();
     let completed = KEYS.iter().filter(|key| records.state(key) == "completed").count();
-    let stats = retry_all(&fixture, &history).await?;
+    let stats = retry_all(&fixture).await?;
     if completed == KEYS.len() {
         Ok(stats)
     } else {
@@ -69,7 +64,6 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
 #[tokio::test]
 async fn shutdown_finishes_running_requests() {
     let stats = drain("").await.expect("history should be consistent");
-    eprintln!("drained: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.no_response), (4, 4, 0));
 }
 
@@ -80,10 +74,10 @@ async fn control_exiting_without_drain() {
 
 /// Sends SIGTERM while requests are running that never finish.
 async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, broken_rules).set("drain", "1s").start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "shut")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "shut")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -93,12 +87,11 @@ async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
     assert_eq!(exit.code(), Some(0));
     check_all_unknown(&fixture.records())?;
     gateway.process.stderr().wait_for("\"cut_executions\":4").await.expect("interrupted executions should be logged");
-    retry_all(&fixture, &history).await
+    retry_all(&fixture).await
 }
 
 fn check_all_unknown(records: &Records) -> Result<(), String> {
-    let is_known = |key: &&str| records.state(key) != "unknown";
-    match KEYS.iter().find(|key| is_known(key)) {
+    match KEYS.iter().find(|key| records.state(key) != "unknown") {
         Some(key) => Err(format!("{key} is {} after shutdown", records.state(key))),
         None => Ok(()),
     }
@@ -107,7 +100,6 @@ fn check_all_unknown(records: &Records) -> Result<(), String> {
 #[tokio::test]
 async fn drain_timeout_marks_running_operations_unknown() {
     let stats = exceed_drain_timeout("").await.expect("history should be consistent");
-    eprintln!("drain timed out: {stats}");
     // Clients get a response before their connections close.
     assert_eq!((stats.executions, stats.unknown, stats.no_response), (4, 4, 0));
 }
@@ -119,10 +111,10 @@ async fn control_leaving_claims_on_exit() {
 
 #[tokio::test]
 async fn second_sigterm_exits_immediately() {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut gateway = fixture.gateway().start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| history.send(address, key, &[("x-test-gate", "shut")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "shut")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -136,19 +128,19 @@ async fn second_sigterm_exits_immediately() {
     assert_eq!(exit.code(), Some(1));
     let successor = fixture.gateway().start().await;
     for _ in 0..2 {
-        join_all(KEYS.map(|key| history.send(successor.address, key, &[]))).await;
+        join_all(KEYS.map(|key| fixture.send(successor.address, key, &[]))).await;
     }
-    let stats = history.check(&fixture.upstream, &successor.records().await).expect("history should be consistent");
+    let stats = fixture.check(&successor.records().await).expect("history should be consistent");
     assert_eq!((stats.executions, stats.unknown), (4, 4));
 }
 
 #[tokio::test]
 async fn accepts_connections_during_drain_delay() {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, "").set("drain_delay", "3s").start().await;
     gateway.process.terminate().expect("signal process");
     gateway.wait_for_status("/readyz", 503).await;
-    let response = history.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
+    let response = fixture.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
     assert_eq!(response.status, 201);
     wait_for_listener_close(&gateway).await;
     let exit = gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
@@ -157,10 +149,10 @@ async fn accepts_connections_during_drain_delay() {
 
 #[tokio::test]
 async fn idle_connections_do_not_delay_shutdown() {
-    let (fixture, history) = (Fixture::new().await, History::default());
+    let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, "").start().await;
     let kept_alive = Client::new(gateway.address);
-    history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
+    fixture.history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
     let _idle = RawClient::connect(gateway.address).await.expect("connect");
     gateway.process.terminate().expect("signal process");
     let exit = gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit");

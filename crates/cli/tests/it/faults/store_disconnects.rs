@@ -6,7 +6,7 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CloseMode, Direction, FaultProxy};
 
 use super::fixture::Fixture;
-use super::history::{History, Stats, assert_eventually_caught};
+use super::history::{Stats, assert_eventually_caught};
 
 /// Number of keys. Each is sent to both gateways concurrently.
 const KEYS: usize = 60;
@@ -18,14 +18,14 @@ const BYTES_PER_CUT: u64 = 2_500;
 
 async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
-    let (fixture, history) = (Fixture::on_postgres(proxy.address()).await, History::default());
+    let fixture = Fixture::on_postgres_at(proxy.address()).await;
     let one = fixture.gateway().break_rules(broken_rules).start().await;
     let two = fixture.gateway().break_rules(broken_rules).start().await;
     let keys: Vec<_> = (0..KEYS).map(|key| format!("key-{key}")).collect();
     let start = proxy.bytes(Direction::Down);
     let script: &[_] = &[("x-test-delay-ms", "5")];
     let requests = join_all(
-        keys.iter().flat_map(|key| [history.send(one.address, key, script), history.send(two.address, key, script)]),
+        keys.iter().flat_map(|key| [fixture.send(one.address, key, script), fixture.send(two.address, key, script)]),
     );
     let cuts = async {
         for cut in 1..=CUTS {
@@ -35,15 +35,14 @@ async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
     };
     tokio::join!(requests, cuts);
     for _ in 0..2 {
-        join_all(keys.iter().map(|key| history.send(two.address, key, &[]))).await;
+        join_all(keys.iter().map(|key| fixture.send(two.address, key, &[]))).await;
     }
-    history.check(&fixture.upstream, &two.records().await)
+    fixture.check(&two.records().await)
 }
 
 #[tokio::test]
 async fn store_disconnects_cause_no_duplicates() {
     let stats = cut_repeatedly("").await.expect("history should be consistent");
-    eprintln!("{CUTS} cuts between two gateways and their store: {stats}");
     assert_eq!(stats.keys, KEYS);
     assert_eq!(stats.completed + stats.unknown, KEYS, "{stats:?}");
 }

@@ -6,17 +6,15 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{
-    Client, PostgresServer, RedisCluster, RedisRelease, RedisServer, Release, TestRequest, by_tier, wait_until,
-};
+use oncekey_testkit::{Client, RedisCluster, RedisRelease, RedisServer, TestRequest, by_tier, wait_until};
 use tokio::task::spawn_blocking;
 
-use super::concurrency::run_rounds;
-use super::fixture::{Fixture, GatewayBuilder};
-use super::history::{History, SCOPE, assert_caught};
+use super::concurrency::{assert_executes_once, run_rounds};
+use super::fixture::Fixture;
+use super::history::{SCOPE, assert_caught};
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
-use super::redis::ReplicaPair;
-use crate::server::{RedisVariant, database, tiers};
+use super::redis::{ReplicaPair, flush, restart};
+use crate::server::{RedisVariant, blocking, start_postgres, start_redis};
 
 /// Returns every Redis topology. The full tier repeats the single server with Valkey.
 fn variants() -> impl Iterator<Item = RedisVariant> {
@@ -25,22 +23,12 @@ fn variants() -> impl Iterator<Item = RedisVariant> {
         .chain(by_tier(None, Some(RedisVariant::Valkey)))
 }
 
-async fn tiered_url(redis: &str) -> String {
-    format!("{} {redis}", POSTGRES_15.url(&database().await))
-}
-
-async fn start_redis(settings: &'static str) -> Arc<RedisServer> {
-    let start = move || RedisServer::start_with(RedisRelease::Redis7, settings, &[]);
-    Arc::new(spawn_blocking(start).await.expect("join task").expect("start Redis 7"))
-}
-
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
     let keys = by_tier(4, 20);
     for variant in variants() {
-        let fixture = Fixture::on_store(tiers(variant).await).await;
-        let stats = run_rounds(&fixture, 2, 128, keys, "").await.unwrap_or_else(|error| panic!("{variant:?}: {error}"));
-        assert_eq!((stats.completed, stats.replays), (keys, keys * 128), "{variant:?}");
+        let fixture = Fixture::on_tiers(variant).await;
+        assert_executes_once(&fixture, 2, 128, keys, "").await;
     }
 }
 
@@ -48,30 +36,27 @@ async fn concurrent_requests_execute_once() {
 async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(4, 10);
     for variant in variants() {
-        let fixture = Fixture::on_store(tiers(variant).await).await;
-        let stats = run_rounds(&fixture, 2, 32, keys, "no_flights")
-            .await
-            .unwrap_or_else(|error| panic!("{variant:?}: {error}"));
-        assert_eq!((stats.completed, stats.replays), (keys, keys * 32), "{variant:?}");
+        let fixture = Fixture::on_tiers(variant).await;
+        assert_executes_once(&fixture, 2, 32, keys, "no_flights").await;
     }
 }
 
 #[tokio::test]
 async fn control_granting_claims_from_cache() {
-    let fixture = Fixture::on_store(tiers(RedisVariant::Redis).await).await;
+    let fixture = Fixture::on_tiers(RedisVariant::Redis).await;
     assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_from_fast").await, "executed ");
 }
 
 #[tokio::test]
 async fn kill_causes_no_duplicates() {
     for variant in variants() {
-        assert_survives_kills(2, || tiers(variant)).await;
+        assert_survives_kills(2, || Fixture::on_tiers(variant)).await;
     }
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    assert_reexecution_caught(tiers(RedisVariant::Redis).await).await;
+    assert_reexecution_caught(Fixture::on_tiers(RedisVariant::Redis).await).await;
 }
 
 #[tokio::test]
@@ -79,7 +64,7 @@ async fn cluster_failover_and_resharding_cause_no_duplicates() {
     const KEYS: usize = 60;
     let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, ""));
     let cluster = Arc::new(cluster.await.expect("join task").expect("start cluster"));
-    let fixture = Fixture::on_store(tiered_url(&cluster.url()).await).await;
+    let fixture = Fixture::on_postgres().await.with_cache(cluster.url());
     let fault = spawn_blocking({
         let cluster = Arc::clone(&cluster);
         move || -> io::Result<()> {
@@ -99,30 +84,21 @@ async fn cluster_failover_and_resharding_cause_no_duplicates() {
 /// Injects a Redis fault during execution and retries. Returns the execution count.
 async fn executions_after_fault(mode: &str, settings: &'static str, fault: fn(&RedisServer) -> io::Result<()>) -> u32 {
     let server = start_redis(settings).await;
-    let (fixture, history) = (Fixture::on_store(tiered_url(&server.url()).await).await, History::default());
+    let fixture = Fixture::on_postgres().await.with_cache(server.url());
     let builder = fixture.gateway().set("lease", "1m").set("fast_mode", mode).set("wait", "0s").set("cache_for", "0s");
     let [one, other] = [builder.start().await, builder.start().await];
-    let first = history.send(one.address, "k", &[("x-test-gate", "shut")]);
+    let first = fixture.send(one.address, "k", &[("x-test-gate", "shut")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
-        history.send(other.address, "k", &[]).await;
+        fixture.send(other.address, "k", &[]).await;
         let server = Arc::clone(&server);
-        spawn_blocking(move || fault(&server)).await.expect("join task").expect("inject fault");
-        history.send(other.address, "k", &[]).await;
+        blocking(move || fault(&server)).await.expect("inject fault");
+        fixture.send(other.address, "k", &[]).await;
         fixture.upstream.open_gate("shut");
     };
     tokio::join!(first, inject);
-    history.send(other.address, "k", &[]).await;
+    fixture.send(other.address, "k", &[]).await;
     fixture.upstream.total()
-}
-
-fn flush(server: &RedisServer) -> io::Result<()> {
-    server.command(&["FLUSHALL"]).map(drop)
-}
-
-fn restart(server: &RedisServer) -> io::Result<()> {
-    server.kill()?;
-    server.restart()
 }
 
 /// Lowers the memory limit so that Redis evicts its keys.
@@ -152,19 +128,16 @@ async fn lock_mode_executes_again_after_losing_claim() {
 /// Claims with replication blocked, fails over and retries. Returns the execution count.
 async fn executions_after_failover(mode: &str) -> u32 {
     let pair = ReplicaPair::start().await;
-    let database = POSTGRES_15.url(&database().await);
-    let (fixture, history) = (Fixture::on_store(format!("{database} {}", pair.master.url())).await, History::default());
-    let builder = |redis: &str| -> GatewayBuilder {
-        fixture.gateway().set("fast_mode", mode).set("fast", redis).set("wait", "0s")
-    };
+    let fixture = Fixture::on_postgres().await;
+    let builder = |redis: &str| fixture.gateway().set("fast_mode", mode).set("fast", redis).set("wait", "0s");
     let before = builder(&pair.master.url()).start().await;
     pair.link.blackhole();
-    let first = history.send(before.address, "k", &[("x-test-gate", "shut")]);
+    let first = fixture.send(before.address, "k", &[("x-test-gate", "shut")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
         pair.fail_over().await;
         let after = builder(&pair.replica.url()).start().await;
-        history.send(after.address, "k", &[]).await;
+        fixture.send(after.address, "k", &[]).await;
         fixture.upstream.open_gate("shut");
     };
     tokio::join!(first, inject);
@@ -183,19 +156,17 @@ async fn lock_mode_executes_again_after_lossy_failover() {
 
 /// Purges a cached record on one gateway and retries on another. Returns the execution count.
 async fn executions_after_purge(broken_rules: &str) -> u32 {
-    let (fixture, history) = (Fixture::on_store(tiers(RedisVariant::Redis).await).await, History::default());
+    let fixture = Fixture::on_tiers(RedisVariant::Redis).await;
     let builder = fixture.gateway().set("cache_for", "0s").break_rules(broken_rules);
     let [one, other] = [builder.start().await, builder.start().await];
-    history.send(one.address, "k", &[]).await;
+    fixture.send(one.address, "k", &[]).await;
     for _ in 0..2 {
-        history.send(other.address, "k", &[]).await;
+        fixture.send(other.address, "k", &[]).await;
     }
     let id = one.records().await.0["k"].id.clone();
-    assert_eq!(
-        one.admin(&TestRequest::new(http::Method::DELETE, format!("/api/records/{id}")).json("")).await.status,
-        200
-    );
-    history.send(other.address, "k", &[]).await;
+    let purge = TestRequest::new(http::Method::DELETE, format!("/api/records/{id}")).json("");
+    assert_eq!(one.admin(&purge).await.status, 200);
+    fixture.send(other.address, "k", &[]).await;
     fixture.upstream.total()
 }
 
@@ -214,23 +185,22 @@ async fn control_purging_without_invalidation() {
 async fn cache_serves_only_replays_during_store_outage() {
     let redis = start_redis("").await;
     let proxy = oncekey_testkit::FaultProxy::start(POSTGRES_15.address()).await;
-    let store = oncekey_testkit::PostgresServer::url_at(proxy.address(), &database().await);
-    let (fixture, history) = (Fixture::on_store(format!("{store} {}", redis.url())).await, History::default());
+    let fixture = Fixture::on_postgres_at(proxy.address()).await.with_cache(redis.url());
     let gateway = fixture.gateway().set("cache_for", "0s").set("store_timeout", "500ms").start().await;
     wait_until("the record to be cached", async || {
-        let replayed = history.send(gateway.address, "k", &[]).await?.is_replay();
+        let replayed = fixture.send(gateway.address, "k", &[]).await?.is_replay();
         (replayed && redis.dump("*").expect("dump store").contains(SCOPE)).then_some(())
     })
     .await;
     proxy.blackhole();
     // Repeat, because the gateway bypasses Redis if it is slow on a busy machine.
     let replay = wait_until("a replay", async || {
-        let response = history.send(gateway.address, "k", &[]).await.expect("response");
+        let response = fixture.send(gateway.address, "k", &[]).await.expect("response");
         (response.status != 503).then_some(response)
     })
     .await;
     assert!(replay.status == 201 && replay.is_replay(), "{replay:?}");
-    assert_eq!(history.send(gateway.address, "new", &[]).await.expect("response").status, 503);
+    assert_eq!(fixture.send(gateway.address, "new", &[]).await.expect("response").status, 503);
     assert_eq!(fixture.upstream.total(), 1);
 }
 
@@ -238,25 +208,20 @@ async fn cache_serves_only_replays_during_store_outage() {
 /// PostgreSQL ran.
 async fn count_statements(duplicates: usize, keys: usize, cache: Option<&RedisServer>) -> i64 {
     const CLIENTS: usize = 32;
-    let start = || {
-        PostgresServer::start_with(Release::V15, "shared_preload_libraries = 'pg_stat_statements'\n", &[])
-            .expect("start PostgreSQL 15")
-    };
-    let postgres = spawn_blocking(start).await.expect("join task");
+    let postgres = start_postgres("shared_preload_libraries = 'pg_stat_statements'\n").await;
     let database = postgres.database().await.expect("create database");
-    let store = postgres.url(&database);
-    let fixture =
-        Fixture::on_store(cache.map_or_else(|| store.clone(), |cache| format!("{store} {}", cache.url()))).await;
+    let mut fixture = Fixture::on_store(postgres.url(&database)).await;
+    fixture.cache_url = cache.map(|cache| cache.url());
     let builder = fixture.gateway().set("cache_for", "0s").set("lease", "5m");
     let gateways = [builder.start().await, builder.start().await];
     postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
     postgres.execute(&database, "SELECT pg_stat_statements_reset()").await.expect("reset statistics");
-    let history = History::default();
     let clients = (0..CLIENTS).map(async |client| {
         let connection = Client::new(gateways[client % 2].address);
         for number in (client..duplicates).step_by(CLIENTS) {
             let key = format!("k-{}", number % keys);
-            let response = history.send_on(&connection, &key, &[("x-test-delay-ms", "5")]).await.expect("response");
+            let response =
+                fixture.history.send_on(&connection, &key, &[("x-test-delay-ms", "5")]).await.expect("response");
             assert_eq!(response.status, 201);
         }
     });
@@ -270,6 +235,5 @@ async fn count_statements(duplicates: usize, keys: usize, cache: Option<&RedisSe
 async fn cache_absorbs_duplicate_burst() {
     let redis = start_redis("").await;
     let (cached, uncached) = (count_statements(5_000, 20, Some(&redis)).await, count_statements(5_000, 20, None).await);
-    eprintln!("5000 duplicates of 20 operations: {cached} statements behind Redis, {uncached} without");
     assert!(cached < 500 && uncached > 2 * cached, "{cached} behind Redis, {uncached} without");
 }

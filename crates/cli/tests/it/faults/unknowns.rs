@@ -7,21 +7,20 @@ mod retry;
 use oncekey_testkit::{TestResponse, wait_until};
 
 use super::fixture::{Fixture, GatewayBuilder, Records};
-use super::history::{History, Stats};
+use super::history::Stats;
 
 const KEY: &str = "unknown";
 
 /// Retries one key while successive gateways are killed.
 struct CrashLoop {
     fixture: Fixture,
-    history: History,
     /// Headers that control the upstream, sent with every request.
     script: &'static [(&'static str, &'static str)],
 }
 
 impl CrashLoop {
     fn new(fixture: Fixture, executions: u32) -> Self {
-        Self { fixture, history: History::with_max_executions(executions), script: &[] }
+        Self { fixture: fixture.with_max_executions(executions), script: &[] }
     }
 
     /// For each fault point, starts a gateway and retries until it is killed there. Stops early if
@@ -43,7 +42,7 @@ impl CrashLoop {
         let gateway = builder.start().await;
         self.retry_until(gateway.address, |response| response.is_some_and(is_final)).await;
         let records = gateway.records().await;
-        (self.history.check(&self.fixture.upstream, &records), records)
+        (self.fixture.check(&records), records)
     }
 
     async fn retry_until(
@@ -52,7 +51,7 @@ impl CrashLoop {
         done: impl Fn(Option<&TestResponse>) -> bool,
     ) -> Option<TestResponse> {
         wait_until("a final result", async || {
-            let response = self.history.send(address, KEY, self.script).await;
+            let response = self.fixture.send(address, KEY, self.script).await;
             done(response.as_ref()).then_some(response)
         })
         .await

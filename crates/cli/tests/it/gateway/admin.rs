@@ -3,15 +3,14 @@
 use http::Method;
 use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
-use crate::command::{oncekey, stdout_json};
+use super::harness::{Gateway, assert_problem, keyed, order, setup};
+use crate::command::{oncekey, stderr, stdout, stdout_json};
 
 /// Creates an operation with an unknown outcome and returns its ID.
 async fn create_unknown(gateway: &Gateway, key: &str) -> String {
     let response = gateway.send(&order(key).header("x-test-cut", "fin")).await;
-    assert_eq!((response.status.as_u16(), response.problem()), (504, Some("outcome-unknown")));
+    assert_problem(&response, 504, "outcome-unknown");
     response.header("oncekey-operation-id").expect("operation ID").to_owned()
 }
 
@@ -27,15 +26,18 @@ async fn retry_until_executed(gateway: &Gateway, key: &str) -> TestResponse {
 
 #[tokio::test]
 async fn records_are_listed_and_shown() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     gateway.send(&order("done")).await;
     gateway.send(&order("done")).await;
     let id = create_unknown(&gateway, "lost").await;
 
-    let all = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
+    // Replay counts are saved in the background and may change between the two listings.
+    let all = wait_until("the API and CLI to agree", async || {
+        let all = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
+        (gateway.admin_get("/api/records").await.json() == all).then_some(all)
+    })
+    .await;
     assert_eq!((all["records"].as_array().expect("records").len(), &all["next"]), (2, &Value::Null));
-    assert_eq!(gateway.admin_get("/api/records").await.json(), all, "API and CLI should agree");
     let lost = stdout_json(&gateway.run_cli(&["records", "list", "--state", "unknown", "--json"]));
     assert_eq!(lost["records"][0]["id"], *id);
 
@@ -62,12 +64,12 @@ async fn records_are_listed_and_shown() {
     assert_eq!((&done["state"], &done["response_status"]), (&"completed".into(), &201.into()));
     assert!(done["response"]["body"].as_str().expect("string").contains("\"key\":\"done\""), "{done}");
     let table = gateway.run_cli(&["records", "list"]);
-    assert!(String::from_utf8_lossy(&table.stdout).starts_with("ID "));
+    assert!(stdout(&table).starts_with("ID "));
 
     let stats = stdout_json(&gateway.run_cli(&["stats", "--json"]));
     assert_eq!((&stats["records"]["completed"], &stats["records"]["unknown"]), (&1.into(), &1.into()));
     let class = stats["class"].as_str().expect("guarantee level");
-    let api = gateway.admin_get("/api/stats").await.json();
+    let api = gateway.stats().await;
     assert_eq!((api["class"].as_str(), api["classes"]["*"].as_str()), (Some(class), Some(class)));
     assert_eq!(api["records"], stats["records"]);
     gateway.stop().await;
@@ -75,12 +77,11 @@ async fn records_are_listed_and_shown() {
 
 #[tokio::test]
 async fn resolving_as_completed_replays_given_response() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let other = gateway.start_peer(&upstream.url(), "").await;
     let id = create_unknown(&gateway, "lost").await;
     for retried in [gateway.send(&order("lost")).await, other.send(&order("lost")).await] {
-        assert_eq!((retried.status.as_u16(), retried.problem()), (504, Some("outcome-unknown")));
+        assert_problem(&retried, 504, "outcome-unknown");
         assert!(retried.json()["detail"].as_str().expect("string").contains("do not repeat it under a new key"));
     }
 
@@ -107,16 +108,14 @@ async fn resolving_as_completed_replays_given_response() {
 
     let retry = gateway.run_cli(&resolve);
     assert_eq!(retry.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&retry.stderr).contains("only unknown records can be resolved"));
-    for gateway in [gateway, other] {
-        gateway.stop().await;
-    }
+    assert!(stderr(&retry).contains("only unknown records can be resolved"));
+    gateway.stop().await;
+    other.stop().await;
 }
 
 #[tokio::test]
 async fn resolving_as_failed_allows_retry() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let other = gateway.start_peer(&upstream.url(), "").await;
     create_unknown(&gateway, "lost").await;
     create_unknown(&gateway, "kept").await;
@@ -125,31 +124,24 @@ async fn resolving_as_failed_allows_retry() {
     let done = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed", "--yes", "--json"]);
     assert_eq!(stdout_json(&done)["changed"], 1);
 
-    let mismatch =
-        other.send(&TestRequest::post("/orders").scope("acc-1").key("lost").json(r#"{"amount":1201}"#)).await;
+    let mismatch = other.send(&keyed("lost").json(r#"{"amount":1201}"#)).await;
     assert_eq!(mismatch.problem(), Some("key-reused"), "fingerprint should be retained");
     let executed = other.send(&order("lost")).await;
     assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false));
     let replay = gateway.send(&order("lost")).await;
     assert_eq!((replay.is_replay(), replay.body), (true, executed.body));
     assert_eq!(upstream.executions("acc-1", "lost"), 2);
-    let attempts = upstream
-        .requests()
-        .iter()
-        .filter(|arrival| arrival.key == "lost")
-        .map(|arrival| arrival.headers["oncekey-attempt"].clone())
-        .collect::<Vec<_>>();
+    let arrivals = upstream.requests().into_iter().filter(|arrival| arrival.key == "lost");
+    let attempts: Vec<_> = arrivals.map(|arrival| arrival.headers["oncekey-attempt"].clone()).collect();
     assert_eq!(attempts, ["1", "2"]);
     assert_eq!(gateway.send(&order("kept")).await.status, 504);
-    for gateway in [gateway, other] {
-        gateway.stop().await;
-    }
+    gateway.stop().await;
+    other.stop().await;
 }
 
 #[tokio::test]
 async fn purged_key_executes_again() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let other = gateway.start_peer(&upstream.url(), "").await;
     let first = gateway.send(&order("k")).await;
     assert!(other.send(&order("k")).await.is_replay(), "both gateways should cache the record");
@@ -172,25 +164,20 @@ async fn purged_key_executes_again() {
 
     // A purge through a gateway's admin API clears its cache immediately.
     let id = second.header("oncekey-operation-id").expect("operation ID");
-    let purge =
-        TestRequest::new(Method::DELETE, format!("/api/records/{id}")).header("content-type", "application/json");
-    let purged = Client::new(gateway.admin).call(&purge).await.expect("response");
+    let purge = TestRequest::new(Method::DELETE, format!("/api/records/{id}")).json("");
+    let purged = gateway.admin_send(&purge).await;
     assert!(purged.status.is_success(), "{purged:?}");
     let third = gateway.send(&order("k")).await;
     assert_eq!((third.status.as_u16(), third.is_replay()), (201, false));
     assert_eq!(upstream.executions("acc-1", "k"), 3);
-    for gateway in [gateway, other] {
-        gateway.stop().await;
-    }
+    gateway.stop().await;
+    other.stop().await;
 }
 
 #[tokio::test]
 async fn running_operation_cannot_be_purged_or_resolved() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let client = gateway.client();
-    let mut running = JoinSet::new();
-    running.spawn(async move { client.call(&order("k").header("x-test-gate", "g")).await });
+    let (upstream, gateway) = setup("").await;
+    let running = gateway.send_in_background(&order("k").header("x-test-gate", "g"));
     upstream.wait_for_requests(1).await;
     let listed = stdout_json(&gateway.run_cli(&["records", "list", "--state", "processing", "--json"]));
     let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
@@ -198,20 +185,18 @@ async fn running_operation_cannot_be_purged_or_resolved() {
         let output = gateway.run_cli(arguments);
         assert_eq!(output.status.code(), Some(1), "{arguments:?}");
     }
-    let purge =
-        TestRequest::new(Method::DELETE, format!("/api/records/{id}")).header("content-type", "application/json");
-    assert_eq!(Client::new(gateway.admin).call(&purge).await.expect("response").status, 409);
+    let purge = TestRequest::new(Method::DELETE, format!("/api/records/{id}")).json("");
+    assert_eq!(gateway.admin_send(&purge).await.status, 409);
     upstream.open_gate("g");
-    assert_eq!(running.join_all().await.remove(0).expect("response").status, 201);
+    assert_eq!(running.await.status, 201);
     assert_eq!(upstream.executions("acc-1", "k"), 1);
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn sweep_deletes_only_expired_records() {
-    let upstream = CountingUpstream::start().await;
     let settings = "[sweep]\nevery = \"1d\"\n[[route]]\npath = \"/orders\"\nttl = \"100ms\"\n[[route]]\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (upstream, gateway) = setup(settings).await;
     gateway.send(&order("short")).await;
     gateway.send(&TestRequest::post("/kept").scope("acc-1").key("long")).await;
     wait_until("the record to expire", async || {
@@ -251,11 +236,7 @@ async fn concurrent_migrations_create_store() {
 #[tokio::test]
 async fn token_protects_api_but_not_health_or_metrics() {
     let upstream = CountingUpstream::start().await;
-    let directory = oncekey_testkit::scratch_dir().expect("create directory");
-    let token = directory.path().join("token");
-    std::fs::write(&token, "t0ken\n").expect("write file");
-    let settings = format!("[admin]\ntoken = \"file:{}\"\n", token.display());
-    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let gateway = Gateway::start_with_env(&[("ONCEKEY_ADMIN_TOKEN", "t0ken")], &upstream.url(), "").await;
     let admin = Client::new(gateway.admin);
     for (path, presented, expected) in [
         ("/healthz", None, 200),
@@ -278,8 +259,7 @@ async fn token_protects_api_but_not_health_or_metrics() {
 
 #[tokio::test]
 async fn cross_site_requests_are_rejected_without_token() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let admin = Client::new(gateway.admin);
     for (call, expected) in [
         (TestRequest::get("/api/stats"), 200),
@@ -297,14 +277,13 @@ async fn cross_site_requests_are_rejected_without_token() {
 
 #[tokio::test]
 async fn api_and_cli_share_audit_log() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     for key in ["a", "b", "c"] {
         create_unknown(&gateway, key).await;
     }
     let by_api =
         TestRequest::post("/api/records/resolve").json(r#"{"filter":{"key":"a"},"as":"failed","reason":"checked"}"#);
-    let response = Client::new(gateway.admin).call(&by_api).await.expect("response");
+    let response = gateway.admin_send(&by_api).await;
     assert_eq!((response.status.as_u16(), &response.json()["changed"]), (200, &1.into()));
     let executed = retry_until_executed(&gateway, "a").await;
     assert_eq!(executed.status, 201);
@@ -317,47 +296,42 @@ async fn api_and_cli_share_audit_log() {
     let audit_log = stdout_json(&gateway.run_cli(&["records", "audit", "--json"]));
     assert_eq!(gateway.admin_get("/api/audit").await.json(), audit_log);
     let entries = audit_log["audit"].as_array().expect("lines");
-    let actual: Vec<_> = entries.iter().map(|entry| (&entry["action"], &entry["via"], &entry["reason"])).collect();
-    let [sweep, purge, resolve] =
-        [("sweep", "cli", "disk"), ("purge", "cli", "test data"), ("resolve", "api", "checked")]
-            .map(|(action, via, reason)| (json!(action), json!(via), json!(reason)));
-    let expected = [&sweep, &purge, &purge, &purge, &resolve].map(|(action, via, reason)| (action, via, reason));
-    assert_eq!(actual, expected);
+    let actual: Vec<_> = entries.iter().map(|entry| [&entry["action"], &entry["via"], &entry["reason"]]).collect();
+    let purge = ["purge", "cli", "test data"];
+    assert_eq!(actual, [["sweep", "cli", "disk"], purge, purge, purge, ["resolve", "api", "checked"]]);
     assert!(entries[0]["who"].as_str().expect("user").contains("uid "), "{audit_log}");
     assert_eq!((&entries[4]["who"], &entries[4]["from"]), (&"local".into(), &"127.0.0.1".into()));
     let text = gateway.run_cli(&["records", "audit", "--key", "a", "--limit", "1"]);
-    assert_eq!(String::from_utf8_lossy(&text.stdout).lines().count(), 2);
+    assert_eq!(stdout(&text).lines().count(), 2);
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn read_token_is_read_only_and_reloadable() {
-    let upstream = CountingUpstream::start().await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
-    let (write_token, read_token) = (directory.path().join("token"), directory.path().join("look"));
+    let (write_token, read_token) = (directory.path().join("token"), directory.path().join("read-token"));
     std::fs::write(&write_token, "t0ken\n").expect("write file");
-    std::fs::write(&read_token, "l00k\n").expect("write file");
+    std::fs::write(&read_token, "r3ad\n").expect("write file");
     let settings = format!(
         "[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n",
         write_token.display(),
         read_token.display()
     );
-    let mut gateway = Gateway::start(&upstream.url(), &settings).await;
+    let (_upstream, mut gateway) = setup(&settings).await;
     let admin = Client::new(gateway.admin);
     let status_of = async |call: TestRequest, token: &str| {
         let call = call.header("authorization", &format!("Bearer {token}"));
         admin.call(&call).await.expect("response").status.as_u16()
     };
     let (read, write) = (|| TestRequest::get("/api/records"), || TestRequest::post("/api/sweep").json("{}"));
-    assert_eq!((status_of(read(), "l00k").await, status_of(write(), "l00k").await), (200, 403));
+    assert_eq!((status_of(read(), "r3ad").await, status_of(write(), "r3ad").await), (200, 403));
     assert_eq!((status_of(read(), "t0ken").await, status_of(write(), "t0ken").await), (200, 200));
     assert_eq!((status_of(read(), "other").await, status_of(write(), "other").await), (401, 401));
     std::fs::write(&read_token, "t0ken").expect("write file");
-    let (reloaded, log) = gateway.reload(&settings).await;
+    let (reloaded, log) = gateway.try_reload(&settings).await;
     assert!(!reloaded && log.iter().any(|line| line.contains("admin.read_token")), "{log:?}");
     std::fs::write(&read_token, "other").expect("write file");
-    let (reloaded, log) = gateway.reload(&settings).await;
-    assert!(reloaded, "{log:?}");
-    assert_eq!((status_of(read(), "other").await, status_of(read(), "l00k").await), (200, 401));
+    gateway.reload(&settings).await;
+    assert_eq!((status_of(read(), "other").await, status_of(read(), "r3ad").await), (200, 401));
     gateway.stop().await;
 }

@@ -1,16 +1,15 @@
 //! Real application servers close connections after five idle seconds. The gateway must never send
 //! a request on a connection that is about to close.
 
-use std::io;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use oncekey_testkit::{
     AppUpstream, Direction, FaultProxy, NodeHttp2Upstream, NodeUpstream, PythonHttp2Upstream, PythonUpstream,
     TestRequest, TestResponse, by_tier,
 };
-use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, assert_problem, order};
 
 /// Requests per burst, and therefore the number of idle connections afterwards.
 const BURST_SIZE: usize = 8;
@@ -26,13 +25,9 @@ const IDLE_MS: [u64; 25] = [
 const IDLE_MS_SHORT: [u64; 6] = [0, 990, 1000, 1010, 4995, 5010];
 
 async fn burst(gateway: &Gateway, number: usize) {
-    let mut requests: JoinSet<(String, io::Result<TestResponse>)> = JoinSet::new();
-    for index in 0..BURST_SIZE {
-        let (client, key) = (gateway.client(), format!("order-{number}-{index}"));
-        requests.spawn(async move { (key.clone(), client.call(&order(&key)).await) });
-    }
-    for (key, response) in requests.join_all().await {
-        let response = response.expect("response");
+    let keys: Vec<_> = (0..BURST_SIZE).map(|index| format!("order-{number}-{index}")).collect();
+    let responses = join_all(keys.iter().map(|key| gateway.send(&order(key)))).await;
+    for (key, response) in keys.iter().zip(responses) {
         assert_eq!((response.status.as_u16(), response.problem()), (201, None), "{key}: {response:?}");
         assert_eq!(response.json()["amount"], 1200);
     }
@@ -89,12 +84,10 @@ async fn send_after_delayed_close(application: &AppUpstream, settings: &str, key
     proxy.wait_for_holds(Direction::Down, 1).await;
     // The gateway may have closed its side too.
     let holds = proxy.holds(Direction::Up);
-    let mut sent = JoinSet::new();
-    let (client, call) = (gateway.client(), order(key));
-    sent.spawn(async move { client.call(&call).await });
+    let response = gateway.send_in_background(&order(key));
     proxy.wait_for_holds(Direction::Up, holds + 1).await;
     proxy.release();
-    sent.join_next().await.expect("client").expect("join task").expect("response")
+    response.await
 }
 
 #[tokio::test]
@@ -107,6 +100,6 @@ async fn stale_connection_is_not_reused() {
     );
     assert_eq!((response.status.as_u16(), response.problem()), (201, None), "{response:?}");
     assert_eq!(application.count("new").await.expect("count"), 1);
-    assert_eq!((control.status.as_u16(), control.problem()), (504, Some("outcome-unknown")), "{control:?}");
+    assert_problem(&control, 504, "outcome-unknown");
     assert_eq!(application.count("old").await.expect("count"), 0);
 }

@@ -1,10 +1,11 @@
 //! Asynchronous operations: queueing, execution and status polling.
 
 use futures_util::stream::{self, StreamExt as _};
-use oncekey_testkit::{Client, CountingUpstream, TEST_TIMEOUT, TestRequest, TestResponse, free_address, wait_until};
+use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, free_address, wait_until};
 use serde_json::json;
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, assert_problem, order, setup};
+use crate::command::stdout;
 
 const SETTINGS: &str = "lease = \"10s\"\n[[route]]\npath = \"/orders\"\nasync = \"allowed\"\n";
 
@@ -31,8 +32,7 @@ async fn wait_for_outcome(client: &Client, location: &str) -> serde_json::Value 
 
 #[tokio::test]
 async fn queued_operation_executes_once_and_serves_response() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let (upstream, gateway) = setup(SETTINGS).await;
     let client = gateway.client();
     let accepted = async_order("k").header("x-test-gate", "done").header("x-forwarded-for", "192.0.2.1");
     let accepted = gateway.send(&accepted.header("authorization", "Bearer theirs")).await;
@@ -48,7 +48,8 @@ async fn queued_operation_executes_once_and_serves_response() {
 
     upstream.wait_for_requests(1).await;
     let state = client.call(&get(&url)).await.expect("response");
-    let (running, tag) = (state.json(), state.header("etag").expect("ETag header").to_owned());
+    let running = state.json();
+    let tag = state.header("etag").expect("ETag header").to_owned();
     assert_eq!((&running["status"], &running["completed_at"]), (&json!("processing"), &json!(null)));
     assert!(running["started_at"].is_string() && running["created_at"].is_string(), "{running}");
     let not_modified = client.call(&get(&url).header("if-none-match", &tag)).await.expect("response");
@@ -75,10 +76,8 @@ async fn queued_operation_executes_once_and_serves_response() {
 
     let arrivals = upstream.requests();
     let sent = &arrivals[0].headers;
-    assert_eq!(
-        (arrivals.len(), &sent["oncekey-attempt"], &sent["idempotency-key"]),
-        (1, &"1".parse().expect("value"), &"k".parse().expect("value"))
-    );
+    assert_eq!(arrivals.len(), 1);
+    assert_eq!([&sent["oncekey-attempt"], &sent["idempotency-key"]], ["1", "k"]);
     assert!(!sent.contains_key("prefer"), "gateway should consume the Prefer header");
     assert_eq!(sent["authorization"], "Bearer theirs");
     assert_eq!(sent["x-forwarded-for"], "192.0.2.1, 127.0.0.1", "client address should be preserved");
@@ -86,8 +85,7 @@ async fn queued_operation_executes_once_and_serves_response() {
 
 #[tokio::test]
 async fn foreign_or_missing_operation_is_not_found() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let (_upstream, gateway) = setup(SETTINGS).await;
     let url = location(&gateway.send(&async_order("k")).await);
     let missing = "/oncekey/operations/00000000-0000-8000-8000-000000000000";
     for (call, status) in [
@@ -104,8 +102,7 @@ async fn foreign_or_missing_operation_is_not_found() {
 
 #[tokio::test]
 async fn prefer_and_status_path_pass_through_without_async_route() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
+    let (upstream, gateway) = setup("[[route]]\npath = \"/orders\"\n").await;
     assert_eq!(gateway.send(&async_order("k")).await.status.as_u16(), 201);
     assert_eq!(
         gateway.send(&get("/oncekey/operations/1")).await.header("x-serial"),
@@ -117,9 +114,8 @@ async fn prefer_and_status_path_pass_through_without_async_route() {
 
 #[tokio::test]
 async fn always_async_route_uses_custom_operations_path() {
-    let upstream = CountingUpstream::start().await;
     let settings = "operations_path = \"/jobs\"\n[[route]]\npath = \"/orders\"\nasync = \"always\"\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (_upstream, gateway) = setup(settings).await;
     let accepted = gateway.send(&order("k")).await;
     assert_eq!((accepted.status.as_u16(), accepted.header("preference-applied")), (202, None));
     assert!(location(&accepted).starts_with("/jobs/"));
@@ -129,8 +125,7 @@ async fn always_async_route_uses_custom_operations_path() {
 /// After `max_attempts`, the last response is final.
 #[tokio::test]
 async fn worker_retries_retryable_status() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), &format!("{SETTINGS}max_attempts = 2\n")).await;
+    let (upstream, gateway) = setup(&format!("{SETTINGS}max_attempts = 2\n")).await;
     let url = location(&gateway.send(&async_order("k").header("x-test-status", "429")).await);
     let state = wait_for_outcome(&gateway.client(), &url).await;
     assert_eq!((&state["status"], &state["response_status"]), (&json!("failed"), &json!(429)));
@@ -141,14 +136,13 @@ async fn worker_retries_retryable_status() {
 
 #[tokio::test]
 async fn unknown_outcome_is_reported() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let (upstream, gateway) = setup(SETTINGS).await;
     let request = async_order("k").header("x-test-status", "502");
     let url = location(&gateway.send(&request).await);
     let state = wait_for_outcome(&gateway.client(), &url).await;
     assert_eq!((&state["status"], &state["completed_at"]), (&json!("unknown"), &json!(null)));
     for response in [gateway.send(&get(&format!("{url}/response"))).await, gateway.send(&request).await] {
-        assert_eq!((response.status.as_u16(), response.problem()), (504, Some("outcome-unknown")));
+        assert_problem(&response, 504, "outcome-unknown");
     }
     assert_eq!(upstream.total(), 1);
 }
@@ -159,25 +153,19 @@ async fn queued_operation_waits_for_upstream() {
     let unreachable = format!("http://{}", free_address().expect("address"));
     let mut gateway = Gateway::start(&unreachable, SETTINGS).await;
     let url = location(&gateway.send(&async_order("k")).await);
-    wait_until("the first attempt", async || {
-        let log = gateway.process.stderr().all();
-        log.iter().any(|line| line.contains("queued operation rescheduled")).then_some(())
-    })
-    .await;
-    let backlog = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
+    gateway.wait_for_log("queued operation rescheduled").await;
+    let backlog = gateway.metrics().await;
     assert!(backlog.contains("oncekey_async_backlog"), "{backlog}");
     let upstream = CountingUpstream::start().await;
     let successor = gateway.start_peer(&upstream.url(), SETTINGS).await;
-    gateway.process.terminate().expect("SIGTERM");
-    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    gateway.terminate().await;
     assert_eq!(wait_for_outcome(&successor.client(), &url).await["status"], "completed");
     assert_eq!(upstream.requests()[0].headers["oncekey-attempt"], "1");
 }
 
 #[tokio::test]
 async fn queued_operations_can_be_listed_and_purged() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), &format!("async_workers = 1\n{SETTINGS}")).await;
+    let (upstream, gateway) = setup(&format!("async_workers = 1\n{SETTINGS}")).await;
     gateway.send(&async_order("runs").header("x-test-gate", "shut")).await;
     upstream.wait_for_requests(1).await;
     gateway.send(&async_order("waits")).await;
@@ -186,28 +174,19 @@ async fn queued_operations_can_be_listed_and_purged() {
         let records = records["records"].as_array().expect("records");
         records.iter().find(|record| record["key"] == key).expect(key).clone()
     };
-    assert_eq!(
-        (find_record("waits")["started_at"].is_null(), find_record("waits")["attempts"].as_u64()),
-        (true, Some(0))
-    );
-    assert_eq!(
-        (find_record("runs")["started_at"].is_null(), find_record("runs")["attempts"].as_u64()),
-        (false, Some(1))
-    );
-    wait_until("the backlog in the metrics", async || {
-        let metrics = gateway.admin_get("/metrics").await;
-        String::from_utf8_lossy(&metrics.body).lines().any(|line| line == "oncekey_async_backlog 2").then_some(())
-    })
-    .await;
-    let id = find_record("waits")["id"].as_str().expect("operation ID").to_owned();
+    let (queued, running) = (find_record("waits"), find_record("runs"));
+    assert!(queued["started_at"].is_null() && queued["attempts"] == 0, "{queued}");
+    assert!(running["started_at"].is_string() && running["attempts"] == 1, "{running}");
+    gateway.wait_for_metric("oncekey_async_backlog 2").await;
+    let id = queued["id"].as_str().expect("operation ID").to_owned();
     let shown = gateway.run_cli(&["records", "show", &id]);
-    assert!(String::from_utf8_lossy(&shown.stdout).contains("Queued for execution"), "{shown:?}");
+    assert!(stdout(&shown).contains("Queued for execution"), "{shown:?}");
     // An operation that has not started can be cancelled.
     let purged = gateway.run_cli(&["records", "purge", &id, "--yes", "--reason", "called off"]);
     assert!(purged.status.success(), "{purged:?}");
     upstream.open_gate("shut");
     wait_until("the running operation to finish", async || {
-        let stats = gateway.admin_get("/api/stats").await.json();
+        let stats = gateway.stats().await;
         (stats["records"] == json!({"processing": 0, "completed": 1, "failed": 0, "unknown": 0})).then_some(())
     })
     .await;
@@ -222,8 +201,7 @@ async fn backlog_is_fair_and_not_held_in_memory() {
     let configured = std::env::var("ONCEKEYTEST_BACKLOG").ok().and_then(|count| count.parse().ok());
     let many: usize = configured.unwrap_or(1500);
     let few = many / 100;
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), &format!("async_workers = 2\n{SETTINGS}")).await;
+    let (upstream, gateway) = setup(&format!("async_workers = 2\n{SETTINGS}")).await;
     for key in ["first", "second"] {
         gateway.send(&async_order(key).header("x-test-gate", "shut")).await;
     }

@@ -4,20 +4,17 @@ use std::io::Write;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use oncekey_testkit::{CountingUpstream, TestRequest};
+use futures_util::future::join_all;
+use oncekey_testkit::TestRequest;
 use serde_json::Value;
 
-use super::harness::{Gateway, order};
-use crate::command::oncekey;
+use super::harness::{assert_problem, keyed, order, setup};
+use crate::command::{oncekey, stdout_json};
 
 fn gzip(body: &[u8]) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(body).expect("compress");
     encoder.finish().expect("compress")
-}
-
-fn keyed(key: &str) -> TestRequest {
-    TestRequest::post("/orders").scope("acc-1").key(key)
 }
 
 fn compressed(key: &str, body: &[u8]) -> TestRequest {
@@ -34,8 +31,7 @@ fn multipart(boundary: &str, note: &str) -> TestRequest {
 
 #[tokio::test]
 async fn equivalent_bodies_are_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nfingerprint.ignore = [\"/at\"]\n").await;
+    let (upstream, gateway) = setup("[defaults]\nfingerprint.ignore = [\"/at\"]\n").await;
     let form =
         |body: &str| keyed("form").header("content-type", "application/x-www-form-urlencoded").body(body.to_owned());
     let json = |body: &str| keyed("json").json(body.to_owned());
@@ -57,17 +53,12 @@ async fn equivalent_bodies_are_replayed() {
 /// Each 100 KiB body expands to 100 MiB. Decoding must stop at the 1 MiB limit.
 #[tokio::test]
 async fn decompression_bombs_are_rejected() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let bomb = gzip(&vec![0; 100 << 20]);
     let bombs =
         (0..16).map(|number| keyed(&format!("k-{number}")).header("content-encoding", "gzip").body(bomb.clone()));
-    let responses = futures_util::future::join_all(bombs.map(|bomb| {
-        let client = gateway.client();
-        async move { client.call(&bomb).await.expect("response") }
-    }));
-    for response in responses.await {
-        assert_eq!((response.status.as_u16(), response.problem()), (413, Some("body-too-large")));
+    for response in join_all(bombs.map(|bomb| gateway.send(&bomb))).await {
+        assert_problem(&response, 413, "body-too-large");
     }
     assert_eq!(upstream.total(), 0);
     assert_eq!(gateway.send(&order("k-1")).await.status, 201, "nothing was claimed");
@@ -76,9 +67,8 @@ async fn decompression_bombs_are_rejected() {
 
 #[tokio::test]
 async fn explain_matches_stored_fingerprint() {
-    let upstream = CountingUpstream::start().await;
     let settings = "[defaults]\nfingerprint = { ignore = [\"/at\"], headers = [\"X-Region\"] }\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (_upstream, gateway) = setup(settings).await;
     let directory = tempfile::tempdir().expect("create directory");
     let head = "POST /orders?b=2&a=1 HTTP/1.1\r\nHost: api\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\nX-Region: eu\r\n\
                 Content-Type: application/json\r\nContent-Encoding: gzip\r\n";
@@ -92,8 +82,7 @@ async fn explain_matches_stored_fingerprint() {
     std::fs::write(&config, settings).expect("write file");
     let explained = oncekey().args(["explain", "--json", "--config"]).arg(&config).arg("--request").arg(&file).output();
     let explained: Value = serde_json::from_slice(&explained.expect("run oncekey").stdout).expect("JSON");
-    let record = gateway.run_cli(&["records", "show", "--scope", "acc-1", "--key", "k", "--json"]);
-    let record: Value = serde_json::from_slice(&record.stdout).expect("JSON");
+    let record = stdout_json(&gateway.run_cli(&["records", "show", "--scope", "acc-1", "--key", "k", "--json"]));
     let request = &explained["requests"][0];
     assert!(request["fingerprint"].is_string());
     assert_eq!((&request["fingerprint"], &request["operation_id"]), (&record["fingerprint"], &record["id"]));

@@ -8,16 +8,16 @@ use std::process::Output;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_dir};
 use serde_json::Value;
-use tokio::task::spawn_blocking;
 
-use super::harness::{Gateway, order};
-use crate::command::oncekey;
+use super::harness::{order, setup};
+use crate::command::{oncekey, stderr};
 use crate::server;
+use crate::server::blocking;
 
 async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = oncekey();
     command.arg("check").args(arguments).envs(environment.iter().copied());
-    spawn_blocking(move || command.output().expect("run oncekey")).await.expect("join task")
+    blocking(move || command.output()).await.expect("run oncekey")
 }
 
 /// Parses the output into `(check, result, detail)` tuples.
@@ -37,14 +37,14 @@ fn results<'a>(checks: &'a [(String, String, String)], check: &str) -> Vec<(&'a 
 }
 
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
-    let files = fs::read_dir(directory).expect("create directory").map(|file| file.expect("read file"));
+    let files = fs::read_dir(directory).expect("list directory").map(|file| file.expect("read file"));
     files.map(|file| (file.file_name().into_string().expect("string"), fs::read(file.path()).expect("read"))).collect()
 }
 
 #[tokio::test]
 async fn valid_setup_passes_without_modifying_store() {
-    let upstream = CountingUpstream::start().await;
-    let (gateway, directory) = (Gateway::start(&upstream.url(), "").await, scratch_dir().expect("create directory"));
+    let (upstream, gateway) = setup("").await;
+    let directory = scratch_dir().expect("create directory");
     gateway.send(&order("k")).await;
     let store = directory.path().join("copy.db");
     assert!(gateway.run_cli(&["stats"]).status.success());
@@ -72,7 +72,8 @@ async fn valid_setup_passes_without_modifying_store() {
 
 #[tokio::test]
 async fn missing_store_is_reported_not_created() {
-    let (upstream, directory) = (CountingUpstream::start().await, scratch_dir().expect("create directory"));
+    let upstream = CountingUpstream::start().await;
+    let directory = scratch_dir().expect("create directory");
     let url = format!("sqlite:{}", directory.path().join("new.db").display());
     let arguments = ["--json", "--upstream", &upstream.url(), "--store", &url];
     let first = check(&arguments, &[]).await;
@@ -93,7 +94,7 @@ async fn config_error_takes_precedence_over_unavailable() {
     assert_eq!(unavailable.status.code(), Some(69), "{unavailable:?}");
     assert!(text.lines().any(|line| line.starts_with("FAILED") && line.contains("upstream")), "{text}");
     assert!(text.lines().any(|line| line.trim_start().starts_with("hint: start the upstream")), "{text}");
-    assert!(String::from_utf8_lossy(&unavailable.stderr).contains("1 of "), "{unavailable:?}");
+    assert!(stderr(&unavailable).contains("1 of "), "{unavailable:?}");
 
     // The configuration refers to a missing secret.
     let file = directory.path().join("oncekey.toml");
@@ -141,7 +142,7 @@ async fn checks_postgres_privileges_clock_and_schema() {
     let ready = run(&url, &[]).await;
     assert_eq!((ready.status.code(), results(&parse_checks(&ready), "store")[0].0), (Some(0), "ok"), "{ready:?}");
 
-    let role = format!("poor_{database}");
+    let role = format!("restricted_{database}");
     let create_role = format!(
         "CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO {role}; \
          GRANT USAGE ON ALL SEQUENCES IN SCHEMA public TO {role}"

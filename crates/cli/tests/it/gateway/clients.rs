@@ -2,12 +2,12 @@
 
 use std::process::Stdio;
 
-use oncekey_testkit::{CountingUpstream, TEST_TIMEOUT, run_python};
+use futures_util::future::join_all;
+use oncekey_testkit::{TEST_TIMEOUT, run_python};
 use serde_json::Value;
 use tokio::process::Command;
-use tokio::task::JoinSet;
 
-use super::harness::Gateway;
+use super::harness::setup;
 
 /// Runs a program and returns its stdout.
 async fn run(program: &str, arguments: &[&str]) -> String {
@@ -24,8 +24,7 @@ const HEADER_ARGS: [&str; 4] = ["-H", "X-Account-Id: acc-1", "-H", "Content-Type
 
 #[tokio::test]
 async fn curl_gets_replay_and_mismatch() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
     let url = format!("http://{}/orders", gateway.address);
     let long = "x".repeat(20_000);
     let curl = async |body: &str| {
@@ -46,22 +45,18 @@ async fn curl_gets_replay_and_mismatch() {
 /// Sends 50 requests for each of eight keys, over two connections with ten streams each.
 #[tokio::test]
 async fn h2load_executes_each_key_once() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let body = directory.path().join("order.json");
     std::fs::write(&body, "{\"amount\":1200}").expect("write file");
-    let (url, body) = (format!("http://{}/orders", gateway.address), body.display().to_string());
-    let mut runs = JoinSet::new();
-    for number in 0..8 {
-        let (url, body) = (url.clone(), body.clone());
-        runs.spawn(async move {
-            let key = format!("Idempotency-Key: load-{number}");
-            let arguments = ["-n", "50", "-c", "2", "-m", "10", "-d", &*body, "-H", &*key, &*url];
-            run("h2load", &[&arguments[..], &HEADER_ARGS[..]].concat()).await
-        });
-    }
-    for report in runs.join_all().await {
+    let url = format!("http://{}/orders", gateway.address);
+    let body = body.display().to_string();
+    let load = async |number| {
+        let key = format!("Idempotency-Key: load-{number}");
+        let arguments = ["-n", "50", "-c", "2", "-m", "10", "-d", &*body, "-H", &*key, &*url];
+        run("h2load", &[&arguments[..], &HEADER_ARGS[..]].concat()).await
+    };
+    for report in join_all((0..8).map(&load)).await {
         assert!(report.contains("50 succeeded, 0 failed, 0 errored, 0 timeout"), "{report}");
         assert!(report.contains("status codes: 50 2xx, 0 3xx, 0 4xx, 0 5xx"), "{report}");
     }
@@ -74,8 +69,7 @@ async fn h2load_executes_each_key_once() {
 
 #[tokio::test]
 async fn httpx_concurrent_and_cancelled_streams_execute_once() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
     let url = format!("http://{}", gateway.address);
     let output = run_python("http2_client.py", &[&*url]).await.expect("run program");
     let report: Value = serde_json::from_str(&output).expect("JSON");

@@ -1,8 +1,8 @@
-//! Keep-alive after generated responses, `Expect`, HTTP/1.0 and half-closed connections.
+//! Keep-alive after generated responses, `Expect` and HTTP/1.0.
 
-use oncekey_testkit::{CountingUpstream, RawClient};
+use oncekey_testkit::RawClient;
 
-use super::harness::{Gateway, order, raw_order};
+use super::harness::{order, raw_order, setup};
 
 /// Asserts that the next response is the upstream's response to `PIPELINED`.
 async fn assert_pipelined_response(client: &mut RawClient) {
@@ -15,8 +15,7 @@ const PIPELINED: &[u8] = b"GET /after HTTP/1.1\r\nHost: a\r\n\r\n";
 
 #[tokio::test]
 async fn pipelining_works_after_generated_response() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (_upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
     gateway.send(&order("k")).await;
     let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n";
     let long = "x".repeat(20_000);
@@ -53,8 +52,7 @@ async fn pipelining_works_after_generated_response() {
 
 #[tokio::test]
 async fn undrainable_rejected_body_closes_connection() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let mut client = gateway.raw().await;
     // The body that follows looks like requests.
     let smuggled = "GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n".repeat(40_000);
@@ -74,8 +72,7 @@ async fn undrainable_rejected_body_closes_connection() {
 
 #[tokio::test]
 async fn continue_is_sent_only_for_acceptable_requests() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nExpect: 100-continue\r\n";
     let mut rejected = gateway.raw().await;
     rejected.write(format!("{head}Idempotency-Key: big\r\nContent-Length: 2000000\r\n\r\n")).await.expect("send");
@@ -95,8 +92,7 @@ async fn continue_is_sent_only_for_acceptable_requests() {
 
 #[tokio::test]
 async fn http10_client_gets_response_and_replay() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let request = String::from_utf8(raw_order("k", &["X-Test-Framing: chunked"])).expect("string");
     let request = request.replace("HTTP/1.1", "HTTP/1.0");
     let mut responses = Vec::new();
@@ -124,8 +120,7 @@ async fn http10_client_gets_response_and_replay() {
 
 #[tokio::test]
 async fn safe_methods_ignore_key() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for method in ["HEAD", "GET", "OPTIONS"] {
         let request =
             format!("{method} /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: {method}\r\n\r\n");
@@ -145,18 +140,5 @@ async fn safe_methods_ignore_key() {
         }
         assert_eq!(upstream.executions("acc-1", method), 2, "{method}");
     }
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn half_closed_client_gets_response() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let mut client = gateway.raw().await;
-    client.write(raw_order("k", &["X-Test-Gate: g"])).await.expect("send");
-    client.finish().await.expect("half-close");
-    upstream.wait_for_requests(1).await;
-    upstream.open_gate("g");
-    assert_eq!(client.read_response().await.expect("response").status, 201);
     gateway.stop().await;
 }

@@ -29,14 +29,9 @@ fn screenshots() -> PathBuf {
 #[tokio::test]
 async fn dashboard_resolves_and_purges_records() {
     let upstream = CountingUpstream::start().await;
-    let directory = oncekey_testkit::scratch_dir().expect("create directory");
-    let token = directory.path().join("token");
-    std::fs::write(&token, TOKEN).expect("write file");
-    let read_token = directory.path().join("read-token");
-    std::fs::write(&read_token, READ_TOKEN).expect("write file");
-    let settings =
-        format!("[admin]\ntoken = \"file:{}\"\nread_token = \"file:{}\"\n", token.display(), read_token.display());
-    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let settings = "[admin]\ntoken = \"env:TOKEN\"\nread_token = \"env:READ_TOKEN\"\n";
+    let tokens = [("TOKEN", TOKEN), ("READ_TOKEN", READ_TOKEN)];
+    let gateway = Gateway::start_with_env(&tokens, &upstream.url(), settings).await;
     for (scope, key) in [("acc-resolve", "r"), ("acc-many", "m-1"), ("acc-many", "m-2")] {
         assert_eq!(send(&gateway, scope, key, UNKNOWN).await.status, 502);
     }

@@ -43,8 +43,19 @@ fn address_of(banner: &[String], service: &str) -> std::net::SocketAddr {
     rest.split_whitespace().next().expect("address").parse().expect("address")
 }
 
-/// Counts the executions that the demo logged. Waits for it to exit.
-async fn count_executions(demo: &Process) -> usize {
+/// Starts the demo and waits until it is ready. Returns the process and its banner.
+async fn start_demo(command: &mut Command, directory: &Path) -> (Process, Vec<String>) {
+    let mut demo = Process::start(command.arg("demo").current_dir(directory)).expect("start demo");
+    demo.stdout().wait_for("Ctrl-C").await.expect("startup banner");
+    let banner = demo.stdout().all();
+    demo.wait_until_ready(address_of(&banner, "dashboard"), "/readyz").await.expect("demo should become ready");
+    (demo, banner)
+}
+
+/// Stops the demo and counts the executions that it logged.
+async fn count_executions(mut demo: Process) -> usize {
+    demo.terminate().expect("SIGTERM");
+    assert!(demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
     demo.stderr().wait_for_eof().await.iter().filter(|line| line.starts_with("orders API, run ")).count()
 }
 
@@ -57,16 +68,13 @@ async fn printed_commands_show_replay_and_mismatch() {
         listeners.extend(TcpListener::bind(("127.0.0.1", port)).await);
     }
     let directory = scratch_dir().expect("create directory");
-    let mut demo = Process::start(oncekey().arg("demo").current_dir(directory.path())).expect("start demo");
-    demo.stdout().wait_for("Ctrl-C").await.expect("startup banner");
-    let banner = demo.stdout().all();
+    let (demo, banner) = start_demo(&mut oncekey(), directory.path()).await;
     for (port, service) in [(8080, "gateway"), (3000, "orders API"), (9464, "dashboard")] {
         let message =
             demo.stderr().wait_for(&format!("cannot bind port {port} for the {service}")).await.expect("log message");
         assert!(message.contains("using a free port"), "{message}");
         assert_ne!(address_of(&banner, service).port(), port);
     }
-    demo.wait_until_ready(address_of(&banner, "dashboard"), "/readyz").await.expect("ready");
 
     let commands = commands(&banner);
     let [order, other_amount] = &commands[..] else { panic!("{commands:?}") };
@@ -87,24 +95,19 @@ async fn printed_commands_show_replay_and_mismatch() {
 
     let client = Client::new(address_of(&banner, "gateway"));
     let order: serde_json::Value = serde_json::from_str(&first.body).expect("JSON");
-    let path = format!("/orders/{}", order["order_id"].as_str().expect("operation ID"));
+    let path = format!("/orders/{}", order["order_id"].as_str().expect("order ID"));
     let read = client.call(&TestRequest::get(path).scope("acc-1")).await.expect("response");
     assert_eq!((read.status.as_u16(), &*read.body), (200, first.body.as_bytes()));
 
     assert!(directory.path().join("oncekey-demo.db").exists());
-    demo.terminate().expect("SIGTERM");
-    assert!(demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
-    assert_eq!(count_executions(&demo).await, 1);
+    assert_eq!(count_executions(demo).await, 1);
 }
 
 #[tokio::test]
 async fn concurrent_orders_execute_once() {
     let _lock = lock_demo_ports();
     let directory = scratch_dir().expect("create directory");
-    let mut demo = Process::start(oncekey().arg("demo").current_dir(directory.path())).expect("start demo");
-    demo.stdout().wait_for("Ctrl-C").await.expect("startup banner");
-    let banner = demo.stdout().all();
-    demo.wait_until_ready(address_of(&banner, "dashboard"), "/readyz").await.expect("ready");
+    let (demo, banner) = start_demo(&mut oncekey(), directory.path()).await;
     let gateway = address_of(&banner, "gateway");
 
     let mut clients = JoinSet::new();
@@ -125,9 +128,7 @@ async fn concurrent_orders_execute_once() {
         "{responses:?}"
     );
     assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    demo.terminate().expect("SIGTERM");
-    assert!(demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
-    assert_eq!(count_executions(&demo).await, 1);
+    assert_eq!(count_executions(demo).await, 1);
 }
 
 /// The demo has no configuration to reload, so SIGHUP has its default effect.
@@ -137,10 +138,8 @@ async fn sighup_terminates_demo() {
     let directory = scratch_dir().expect("create directory");
     // Reset SIGHUP, which would stay ignored if the tests run under `nohup`.
     let mut command = Command::new("env");
-    command.arg("--default-signal=HUP").arg(oncekey().get_program()).arg("demo");
-    let mut demo = Process::start(command.current_dir(directory.path())).expect("start demo");
-    demo.stdout().wait_for("Ctrl-C").await.expect("startup banner");
-    demo.wait_until_ready(address_of(&demo.stdout().all(), "dashboard"), "/readyz").await.expect("ready");
+    command.arg("--default-signal=HUP").arg(oncekey().get_program());
+    let (mut demo, _) = start_demo(&mut command, directory.path()).await;
     demo.hang_up().expect("SIGHUP");
     let status = demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(1), "{status}");

@@ -6,7 +6,7 @@ use std::io;
 use oncekey_testkit::frames::{StreamOutcome, encode_frame, encode_header, encode_headers, flag, kind};
 use oncekey_testkit::{CountingUpstream, FrameClient, TEST_TIMEOUT};
 
-use super::harness::{Gateway, connect_with_small_buffers, order};
+use super::harness::{connect_with_small_buffers, order, setup};
 
 /// Memory that one connection may consume, in bytes.
 const MAX_MEMORY_GROWTH: u64 = 32 * 1024 * 1024;
@@ -17,8 +17,7 @@ const MAX_FLOOD_BYTES: usize = 64 * 1024 * 1024;
 /// Floods a gateway and asserts that it stays healthy and closes the connection. Returns the
 /// upstream for further checks.
 async fn flood(settings: &str, prelude: impl AsRef<[u8]>, mut next: impl FnMut(u32) -> Vec<u8>) -> CountingUpstream {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (upstream, gateway) = setup(settings).await;
     gateway.send(&order("before")).await;
     let before = gateway.process.memory().expect("read memory usage").peak;
     let stream = connect_with_small_buffers(gateway.address).await;
@@ -151,8 +150,7 @@ async fn empty_data_flood_closes_connection() {
 /// An HTTP/2 flow control stall is not visible at the socket level.
 #[tokio::test]
 async fn flow_control_stall_resets_stream() -> io::Result<()> {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "write_timeout = \"300ms\"\n").await;
+    let (_upstream, gateway) = setup("write_timeout = \"300ms\"\n").await;
     let mut client = FrameClient::connect(gateway.address).await?;
     // Set the initial stream window to ten bytes.
     client.send(kind::SETTINGS, 0, 0, [0, 4, 0, 0, 0, 10]).await?;
@@ -173,9 +171,8 @@ async fn flow_control_stall_resets_stream() -> io::Result<()> {
 async fn content_length_does_not_preallocate() -> io::Result<()> {
     const STREAMS: u32 = 100;
     const CONTENT_LENGTH: u64 = 64 * 1024 * 1024;
-    let upstream = CountingUpstream::start().await;
     let settings = "max_buffered = \"1MiB\"\n[defaults]\nmax_request = \"64MiB\"\nanswer_timeout = \"1s\"\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (_upstream, gateway) = setup(settings).await;
     let before = gateway.process.memory()?.reserved;
     let mut client = FrameClient::connect(gateway.address).await?;
     for stream in (0..STREAMS).map(|number| 2 * number + 1) {

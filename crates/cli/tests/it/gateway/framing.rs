@@ -1,15 +1,12 @@
 //! HTTP/1 request framing, hop-by-hop headers and early validation. See `smuggling` for invalid framing.
 
-use oncekey_testkit::{CountingUpstream, RawResponse};
-
-use super::harness::{Gateway, raw_order};
+use super::harness::{raw_order, setup};
 
 const HEAD: &str = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n";
 
 #[tokio::test]
 async fn framing_does_not_affect_fingerprint() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let chunked = format!(
         "{HEAD}Content-Type: application/json\r\nTransfer-Encoding: chunked\r\nX-Test-Body: echo\r\n\r\n\
          5;x=y\r\n{{\"amo\r\na\r\nunt\":1200}}\r\n0\r\nX-Trailer: t\r\n\r\n"
@@ -26,14 +23,15 @@ async fn framing_does_not_affect_fingerprint() {
 }
 
 #[tokio::test]
-async fn connection_header_cannot_strip_key_or_scope() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+async fn client_cannot_strip_or_forge_protected_headers() {
+    let (upstream, gateway) = setup("").await;
     let lines = [
         "Connection: idempotency-key, X-Account-Id, X-Hop, keep-alive",
         "X-Hop: gone",
         "Keep-Alive: timeout=5",
         "TE: gzip",
+        "Oncekey-Attempt: 9",
+        "Oncekey-Operation-Id: forged",
     ];
     let request = raw_order("k", &lines);
     let (first, second) = (gateway.exchange(&request).await, gateway.exchange(&request).await);
@@ -52,35 +50,16 @@ async fn connection_header_cannot_strip_key_or_scope() {
         ("via", "1.1 oncekey"),
         ("accept-encoding", "identity"),
         ("oncekey-attempt", "1"),
+        ("oncekey-operation-id", first.values("oncekey-operation-id")[0]),
     ] {
-        assert_eq!(headers[name], value, "{name}");
+        assert!(headers.get_all(name).iter().eq([value]), "{name}: {headers:?}");
     }
-    assert_eq!(headers["oncekey-operation-id"], first.values("oncekey-operation-id")[0]);
     gateway.stop().await;
-}
-
-#[tokio::test]
-async fn forged_oncekey_headers_are_replaced() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    gateway
-        .exchange(raw_order("k", &["Oncekey-Attempt: 9", "Oncekey-Operation-Id: forged", "Oncekey-Attempt: 8"]))
-        .await;
-    let headers = &upstream.requests()[0].headers;
-    assert!(headers.get_all("oncekey-attempt").iter().eq(["1"]));
-    assert_eq!(headers.get_all("oncekey-operation-id").iter().count(), 1);
-    assert_ne!(headers["oncekey-operation-id"], "forged");
-    gateway.stop().await;
-}
-
-fn problem(response: &RawResponse) -> &str {
-    response.values("oncekey-problem").first().copied().unwrap_or_default()
 }
 
 #[tokio::test]
 async fn invalid_key_or_scope_is_rejected() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nkey = \"required\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nkey = \"required\"\n").await;
     let request = |lines: &str| format!("POST /orders HTTP/1.1\r\nHost: a\r\n{lines}Content-Length: 2\r\n\r\n{{}}");
     for (lines, code) in [
         ("X-Account-Id: acc-1\r\n", "key-missing"),
@@ -94,7 +73,7 @@ async fn invalid_key_or_scope_is_rejected() {
         ("X-Account-Id: a\r\nX-Account-Id: a\r\nIdempotency-Key: a\r\n", "scope-invalid"),
     ] {
         let response = gateway.exchange(request(lines)).await;
-        assert_eq!((response.status, problem(&response)), (400, code), "{lines}");
+        assert_eq!((response.status, response.values("oncekey-problem")), (400, vec![code]), "{lines}");
         assert_eq!(response.values("content-type"), ["application/problem+json"]);
     }
     assert_eq!(upstream.total(), 0);

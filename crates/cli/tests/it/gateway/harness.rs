@@ -2,12 +2,15 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Output;
+use std::process::{Output, Stdio};
 
 use oncekey_testkit::{
-    Client, Process, RawClient, RawResponse, TEST_TIMEOUT, TempDir, TestRequest, TestResponse, free_address, wait_until,
+    Client, CountingUpstream, Process, RawClient, RawResponse, TEST_TIMEOUT, TempDir, TestRequest, TestResponse,
+    block_until, free_address, wait_until,
 };
+use serde_json::Value;
 use tokio::net::{TcpSocket, TcpStream};
+use tokio::task::JoinSet;
 
 use crate::command::{oncekey, run, run_with_env};
 
@@ -19,7 +22,7 @@ pub(crate) struct Gateway {
     /// Path of the configuration file.
     pub(crate) file: PathBuf,
     /// Holds the configuration file and, by default, the SQLite database.
-    directory: Option<TempDir>,
+    _directory: TempDir,
     store: String,
 }
 
@@ -39,9 +42,7 @@ impl Gateway {
     pub(crate) async fn start_with_env(environment: &[(&str, &str)], upstream: &str, settings: &str) -> Self {
         let directory = oncekey_testkit::scratch_dir().expect("create directory");
         let store = format!("sqlite:{}", directory.path().join("oncekey.db").display());
-        let mut gateway = Self::spawn(&store, directory.path(), upstream, settings, environment).await;
-        gateway.directory = Some(directory);
-        gateway
+        Self::spawn(&store, directory, upstream, settings, environment).await
     }
 
     /// Starts a gateway on the store at the given URL.
@@ -57,9 +58,7 @@ impl Gateway {
         settings: &str,
     ) -> Self {
         let directory = oncekey_testkit::scratch_dir().expect("create directory");
-        let mut gateway = Self::spawn(store, directory.path(), upstream, settings, environment).await;
-        gateway.directory = Some(directory);
-        gateway
+        Self::spawn(store, directory, upstream, settings, environment).await
     }
 
     /// Starts another gateway on the same store.
@@ -79,12 +78,12 @@ impl Gateway {
 
     async fn spawn(
         store: &str,
-        directory: &Path,
+        directory: TempDir,
         upstream: &str,
         settings: &str,
         environment: &[(&str, &str)],
     ) -> Self {
-        let file = directory.join("oncekey.toml");
+        let file = directory.path().join("oncekey.toml");
         std::fs::write(&file, settings).expect("write file");
         let (address, admin) = (free_address().expect("allocate port"), free_address().expect("allocate port"));
         let mut command = oncekey();
@@ -97,29 +96,31 @@ impl Gateway {
         command.envs(environment.iter().copied());
         let mut process = Process::start(&mut command).expect("start oncekey");
         process.wait_until_ready(admin, "/readyz").await.expect("oncekey should become ready");
-        Self { process, address, admin, file, directory: None, store: store.to_owned() }
+        Self { process, address, admin, file, _directory: directory, store: store.to_owned() }
     }
 
-    /// Replaces the configuration file and sends SIGHUP.
-    pub(crate) fn trigger_reload(&mut self, settings: &str) {
+    /// Reloads with `settings`, asserts success and returns the reload's log.
+    pub(crate) async fn reload(&mut self, settings: &str) -> String {
+        let (reloaded, log) = self.try_reload(settings).await;
+        assert!(reloaded, "{log:?}");
+        log.join("\n")
+    }
+
+    /// Reloads with `settings` and waits for the result. Returns whether the reload succeeded and
+    /// its log lines.
+    pub(crate) async fn try_reload(&mut self, settings: &str) -> (bool, Vec<String>) {
+        let before = self.process.stderr().all().len();
         // Replace the file atomically, as an editor or a mounted volume does.
         let temporary = self.file.with_extension("new");
         std::fs::write(&temporary, settings).expect("write file");
         std::fs::rename(&temporary, &self.file).expect("rename file");
         self.process.hang_up().expect("SIGHUP");
-    }
-
-    /// Reloads with `settings` and waits for the result. Returns whether the reload succeeded and
-    /// its log lines.
-    pub(crate) async fn reload(&mut self, settings: &str) -> (bool, Vec<String>) {
-        let before = self.process.stderr().all().len();
-        self.trigger_reload(settings);
         let poll = || {
             let lines = self.process.stderr().all().split_off(before);
             let last = lines.iter().position(|line| line.contains("the configuration was "));
             last.map(|last| (!lines[last].contains("was not reloaded"), lines[..=last].to_vec()))
         };
-        wait_until("the reload to finish", || std::future::ready(poll())).await
+        wait_until("the reload to finish", async || poll()).await
     }
 
     /// Returns the path of the configuration file.
@@ -140,9 +141,17 @@ impl Gateway {
         RawClient::connect(self.address).await.expect("connect")
     }
 
-    /// Sends one request on a new connection.
-    pub(crate) async fn send(&self, call: &TestRequest) -> TestResponse {
-        self.client().call(call).await.expect("response")
+    /// Sends one request on a new connection. The future borrows nothing, so it can be spawned.
+    pub(crate) fn send(&self, request: &TestRequest) -> impl Future<Output = TestResponse> + use<> {
+        let client = self.client();
+        let request = request.clone();
+        async move { client.call(&request).await.expect("response") }
+    }
+
+    /// Like [`Self::send`], but starts without being awaited. Dropping the future disconnects.
+    pub(crate) fn send_in_background(&self, request: &TestRequest) -> impl Future<Output = TestResponse> + use<> {
+        let task = JoinSet::from_iter([self.send(request)]);
+        async move { task.join_all().await.remove(0) }
     }
 
     /// Sends raw bytes on a new connection and reads one response.
@@ -152,9 +161,37 @@ impl Gateway {
         client.read_response().await.expect("response")
     }
 
-    /// Sends a GET request to the admin listener.
+    /// Sends a request to the admin listener.
+    pub(crate) async fn admin_send(&self, request: &TestRequest) -> TestResponse {
+        Client::new(self.admin).call(request).await.expect("response")
+    }
+
     pub(crate) async fn admin_get(&self, path: &str) -> TestResponse {
-        Client::new(self.admin).call(&TestRequest::get(path)).await.expect("response")
+        self.admin_send(&TestRequest::get(path)).await
+    }
+
+    pub(crate) async fn stats(&self) -> Value {
+        self.admin_get("/api/stats").await.json()
+    }
+
+    pub(crate) async fn metrics(&self) -> String {
+        String::from_utf8(self.admin_get("/metrics").await.body.into()).expect("UTF-8")
+    }
+
+    /// Waits until `/metrics` contains exactly this line.
+    pub(crate) async fn wait_for_metric(&self, expected: &str) {
+        wait_until(expected, async || self.metrics().await.lines().any(|line| line == expected).then_some(())).await;
+    }
+
+    /// Waits until the effective guarantee level is `level`.
+    pub(crate) async fn wait_for_guarantee(&self, level: &str) {
+        wait_until(level, async || (self.stats().await["class"] == level).then_some(())).await;
+        self.wait_for_metric(&format!("oncekey_promise_class{{class=\"{level}\"}} 1")).await;
+    }
+
+    /// Waits for a log line that contains `text` and returns it.
+    pub(crate) async fn wait_for_log(&self, text: &str) -> String {
+        self.process.stderr().wait_for(text).await.expect(text)
     }
 
     /// Runs an `oncekey` subcommand on this gateway's store.
@@ -169,10 +206,51 @@ impl Gateway {
 
     /// Sends SIGTERM and asserts a successful exit.
     pub(crate) async fn stop(mut self) {
+        self.terminate().await;
+    }
+
+    /// Like [`Self::stop`], but keeps the store and the log.
+    pub(crate) async fn terminate(&mut self) {
         self.process.terminate().expect("SIGTERM");
         let status = self.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
         assert!(status.success(), "{status}; {:?}", self.process.stderr().all());
     }
+}
+
+/// Starts an upstream and a gateway in front of it, on SQLite.
+pub(crate) async fn setup(settings: &str) -> (CountingUpstream, Gateway) {
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::start(&upstream.url(), settings).await;
+    (upstream, gateway)
+}
+
+/// Runs `serve` in `directory` and expects it to exit.
+pub(crate) fn serve_in(directory: &Path, settings: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Output {
+    let file = directory.join("oncekey.toml");
+    std::fs::write(&file, settings).expect("write file");
+    let mut command = oncekey();
+    command.current_dir(directory).envs(environment.iter().copied());
+    command.arg("serve").arg("--config").arg(&file).args(arguments);
+    for flag in ["--listen", "--admin"].into_iter().filter(|flag| !arguments.contains(flag)) {
+        command.args([flag, &free_address().expect("allocate port").to_string()]);
+    }
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("run oncekey");
+    if block_until("the process to exit", || child.try_wait().expect("poll child process").is_some()).is_err() {
+        let _ = child.kill();
+        panic!("startup should have failed: {settings}");
+    }
+    child.wait_with_output().expect("run oncekey")
+}
+
+/// Runs `serve` on `store` and expects it to exit.
+pub(crate) fn serve_to_exit(store: &str, settings: &str) -> Output {
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    serve_in(directory.path(), settings, &["--store", store], &[])
+}
+
+#[track_caller]
+pub(crate) fn assert_problem(response: &TestResponse, status: u16, code: &str) {
+    assert_eq!((response.status.as_u16(), response.problem()), (status, Some(code)), "{response:?}");
 }
 
 /// Asserts that large unprotected uploads and downloads barely increase peak memory.
@@ -209,9 +287,14 @@ async fn transfer(gateway: &Gateway, bytes: usize) {
     client.read_until("HTTP/1.1 200 OK\r\n").await.expect("next response after the full body");
 }
 
-/// Builds a keyed `POST /orders` request for account `acc-1`.
+/// Builds a keyed `POST /orders` request for account `acc-1`, without a body.
+pub(crate) fn keyed(key: &str) -> TestRequest {
+    TestRequest::post("/orders").scope("acc-1").key(key)
+}
+
+/// Like [`keyed`], with a JSON body.
 pub(crate) fn order(key: &str) -> TestRequest {
-    TestRequest::post("/orders").scope("acc-1").key(key).json(r#"{"amount":1200}"#)
+    keyed(key).json(r#"{"amount":1200}"#)
 }
 
 /// Like [`order`], as raw bytes with extra header lines.

@@ -2,14 +2,10 @@
 
 use std::io;
 
-use bytes::Bytes;
 use oncekey_testkit::frames::{StreamOutcome, encode_headers, flag, kind};
-use oncekey_testkit::{
-    CountingUpstream, FrameClient, Http2Client, TEST_TIMEOUT, TestRequest, collect_response, wait_until,
-};
-use tokio::task::JoinSet;
+use oncekey_testkit::{FrameClient, Http2Client, TEST_TIMEOUT, TestRequest};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, order, setup};
 
 impl Gateway {
     async fn http2(&self) -> Http2Client {
@@ -36,103 +32,10 @@ fn order_head(key: &str, extra: &[(&str, &str)]) -> Vec<u8> {
     encode_headers(&headers)
 }
 
-#[tokio::test]
-async fn request_is_translated_to_http1_and_executed_once() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let client = gateway.http2().await;
-    let call = order("k").header("cookie", "a=1").header("cookie", "b=2").header("te", "trailers");
-    let (first, replay) = (client.call(&call).await.expect("response"), client.call(&call).await.expect("response"));
-    assert_eq!((first.status.as_u16(), first.is_replay()), (201, false), "{first:?}");
-    assert_eq!((replay.status.as_u16(), replay.is_replay(), &replay.body), (201, true, &first.body));
-    // The HTTP version does not affect the fingerprint.
-    assert!(gateway.send(&call).await.is_replay());
-    assert_eq!(upstream.executions("acc-1", "k"), 1);
-    let headers = &upstream.requests()[0].headers;
-    for (name, value) in [
-        ("host", &*gateway.address.to_string()),
-        ("via", "2.0 oncekey"),
-        ("x-forwarded-proto", "http"),
-        ("x-forwarded-for", "127.0.0.1"),
-        ("cookie", "a=1; b=2"),
-        ("content-length", "15"),
-    ] {
-        assert!(headers.get_all(name).iter().eq([value]), "{name}: {headers:?}");
-    }
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn concurrent_streams_execute_once() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
-    let client = gateway.http2().await;
-    let call = order("one").header("x-test-gate", "one");
-    let mut responses = JoinSet::new();
-    for _ in 0..20 {
-        let (response, mut body) = client.open(&call, false).await.expect("stream");
-        body.send_data(Bytes::from_static(b"{\"amount\":1200}"), true).expect("send");
-        responses.spawn(async move {
-            collect_response(response.await.expect("response")).await.expect("complete response")
-        });
-    }
-    upstream.wait_for_requests(1).await;
-    upstream.open_gate("one");
-    let responses = responses.join_all().await;
-    assert!(responses.iter().all(|response| response.status == 201 && response.body == responses[0].body));
-    assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    assert_eq!(upstream.executions("acc-1", "one"), 1);
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn reset_does_not_cancel_complete_request() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let mut client = gateway.frame_client().await;
-    client.head(1, order_head("k", &[("x-test-gate", "k")]), false).await.expect("send");
-    client.data(1, "{\"amount\":1200}", true).await.expect("send");
-    upstream.wait_for_requests(1).await;
-    client.reset(1).await.expect("send");
-    // A later request on the connection shows that the reset has been processed.
-    client
-        .head(3, encode_headers(&[(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")]), true)
-        .await
-        .expect("send");
-    assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(200));
-    upstream.open_gate("k");
-    let replay = wait_until("the outcome", async || {
-        let response = gateway.send(&order("k").header("x-test-gate", "k")).await;
-        (response.status == 201).then_some(response)
-    })
-    .await;
-    assert!(replay.is_replay());
-    assert_eq!(upstream.executions("acc-1", "k"), 1);
-    drop(client);
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn reset_during_body_creates_no_claim() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let mut client = gateway.frame_client().await;
-    client.head(1, order_head("k", &[]), false).await.expect("send");
-    client.data(1, "{\"amount\":12", false).await.expect("send");
-    client.reset(1).await.expect("send");
-    client.head(3, order_head("k", &[]), false).await.expect("send");
-    client.data(3, "{\"amount\":1300}", true).await.expect("send");
-    assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(201));
-    assert_eq!(upstream.total(), 1, "{:?}", upstream.requests());
-    drop(client);
-    gateway.stop().await;
-}
-
 /// Some clients abort with `NO_ERROR`, which must not be mistaken for `END_STREAM`.
 #[tokio::test]
 async fn no_error_reset_does_not_complete_body() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for (key, length) in [("open", None), ("length", Some(("content-length", "15")))] {
         let mut client = gateway.frame_client().await;
         client.head(1, order_head(key, length.as_slice()), false).await.expect("send");
@@ -160,8 +63,7 @@ async fn no_error_reset_does_not_complete_body() {
 
 #[tokio::test]
 async fn disconnect_during_body_creates_no_claim() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let mut client = gateway.frame_client().await;
     client.head(1, order_head("k", &[]), false).await.expect("send");
     client.data(1, "{\"amount\":12", false).await.expect("send");
@@ -175,8 +77,7 @@ async fn disconnect_during_body_creates_no_claim() {
 /// The reset tells the client to stop sending the body. The connection stays usable.
 #[tokio::test]
 async fn early_response_resets_stream_with_no_error() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
     let mut client = gateway.frame_client().await;
     for (stream, key, length, status) in
         [(1, "long", Some("20000"), 413), (3, "chunks", None, 413), (5, "not a key", Some("15"), 400)]
@@ -202,8 +103,7 @@ async fn early_response_resets_stream_with_no_error() {
 
 #[tokio::test]
 async fn expect_header_is_not_forwarded() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let client = gateway.http2().await;
     let response = client.call(&order("k").header("expect", "100-continue")).await.expect("response");
     assert_eq!(response.status, 201);
@@ -212,19 +112,8 @@ async fn expect_header_is_not_forwarded() {
 }
 
 #[tokio::test]
-async fn response_trailers_are_forwarded() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
-    let call = TestRequest::get("/a").header("te", "trailers").header("x-test-framing", "chunked");
-    let response = gateway.http2().await.call(&call.header("x-test-trailer", "X-Sum: 42")).await.expect("response");
-    assert_eq!((response.status.as_u16(), response.trailers["x-sum"].to_str().expect("string")), (200, "42"));
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn large_bodies_are_streamed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let client = gateway.http2().await;
     let sent = vec![7; 8 * 1024 * 1024];
     let response = client.call(&TestRequest::new(http::Method::PUT, "/f").body(sent)).await.expect("response");
@@ -239,8 +128,7 @@ async fn large_bodies_are_streamed() {
 /// The first GOAWAY announces the shutdown. The second gives the last accepted stream.
 #[tokio::test]
 async fn shutdown_sends_two_goaways_and_finishes_streams() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, mut gateway) = setup("").await;
     let mut client = gateway.frame_client().await;
     client.head(1, order_head("k", &[("x-test-gate", "k")]), false).await.expect("send");
     client.data(1, "{\"amount\":1200}", true).await.expect("send");
@@ -279,21 +167,18 @@ async fn read_goaway(client: &mut FrameClient) -> (u32, u32) {
 /// A client that ignores pings must not use up the whole drain timeout.
 #[tokio::test]
 async fn unresponsive_client_does_not_delay_shutdown() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "drain = \"1h\"\n").await;
+    let (_upstream, mut gateway) = setup("drain = \"1h\"\n").await;
     let mut silent = gateway.frame_client().await;
     assert_eq!(silent.read().await.expect("frames").expect("settings").kind, kind::SETTINGS);
     let mut partial = gateway.raw().await;
     partial.write("PRI * HT").await.expect("send");
-    gateway.process.terminate().expect("SIGTERM");
-    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    gateway.terminate().await;
     drop((silent, partial));
 }
 
 #[tokio::test]
 async fn max_streams_is_enforced() -> io::Result<()> {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "max_streams = 3\n").await;
+    let (upstream, gateway) = setup("max_streams = 3\n").await;
     let mut client = gateway.frame_client().await;
     for stream in [1, 3, 5, 7] {
         client.head(stream, order_head(&stream.to_string(), &[("x-test-gate", "g")]), false).await?;

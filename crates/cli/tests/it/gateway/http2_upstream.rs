@@ -42,7 +42,7 @@ async fn concurrent_keys_execute_once_each() {
     let calls: Vec<TestRequest> = (0..200).map(|number| order(&format!("k-{number}"))).collect();
     let send_twice = async |call| tokio::join!(gateway.send(call), gateway.send(call));
     for (one, other) in join_all(calls.iter().map(send_twice)).await {
-        assert_eq!((one.status, other.status), (201.try_into().expect("status"), 201.try_into().expect("status")));
+        assert_eq!([one.status, other.status], [201, 201]);
         assert_eq!(one.body, other.body);
     }
     assert_eq!(upstream.total(), 200);
@@ -74,27 +74,6 @@ async fn trailers_are_recorded_without_te_header() {
     assert_eq!(replay.values("idempotent-replayed"), ["true"]);
     assert_eq!(replay.trailers, [("x-sum".to_owned(), "42".to_owned())]);
     assert_eq!(upstream.total(), 1);
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn upgrade_is_rejected() {
-    let upstream = CountingUpstream::start_http2().await;
-    let gateway = Gateway::start(&upstream.url(), HTTP2_CONFIG).await;
-    let request = "GET /socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n";
-    let rejected = gateway.exchange(request).await;
-    assert_eq!((rejected.status, rejected.values("oncekey-problem")), (502, vec!["upstream-unreachable"]));
-    assert_eq!(upstream.total(), 0);
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn http1_upstream_is_unreachable() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), HTTP2_CONFIG).await;
-    let response = gateway.send(&order("k")).await;
-    assert_eq!((response.status.as_u16(), response.problem()), (502, Some("upstream-unreachable")));
-    assert_eq!(upstream.total(), 0);
     gateway.stop().await;
 }
 

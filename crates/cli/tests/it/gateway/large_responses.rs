@@ -1,17 +1,16 @@
 //! Responses up to `max_response` are stored. Larger ones are streamed in full and recorded without
 //! their body.
 
-use oncekey_testkit::{CountingUpstream, payload};
+use oncekey_testkit::payload;
 
-use super::harness::{Gateway, raw_order};
+use super::harness::{raw_order, setup};
 use super::responses::replayed_headers;
 
 const TEN_MEGABYTES: u64 = 10 * 1024 * 1024;
 
 #[tokio::test]
 async fn response_within_limit_is_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_response = \"16MiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_response = \"16MiB\"\n").await;
     let request = raw_order("k", &[&format!("X-Test-Body-Bytes: {TEN_MEGABYTES}")]);
     let (first, replay) = (gateway.exchange(&request).await, gateway.exchange(&request).await);
     assert_eq!((first.status, replay.status), (201, 201));
@@ -24,8 +23,7 @@ async fn response_within_limit_is_replayed() {
 
 #[tokio::test]
 async fn oversized_response_is_streamed_and_never_rerun() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for (serial, framing) in [(1, "length"), (2, "chunked"), (3, "close")] {
         let lines = [&*format!("X-Test-Body-Bytes: {TEN_MEGABYTES}"), &format!("X-Test-Framing: {framing}")];
         let request = raw_order(framing, &lines);
@@ -44,8 +42,7 @@ async fn oversized_response_is_streamed_and_never_rerun() {
 
 #[tokio::test]
 async fn max_response_is_inclusive() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nmax_response = \"100KiB\"\n").await;
+    let (_upstream, gateway) = setup("[defaults]\nmax_response = \"100KiB\"\n").await;
     for framing in ["length", "chunked"] {
         for (bytes, expected) in [(100 * 1024, 201), (100 * 1024 + 1, 409)] {
             let lines = [&*format!("X-Test-Body-Bytes: {bytes}"), &format!("X-Test-Framing: {framing}")];

@@ -2,16 +2,20 @@
 //!
 //! The legacy code inserted a PostgreSQL row, ran the handler and updated the row, all in one transaction.
 
+use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, LEGACY_TABLE, TestRequest, TestResponse, wait_until};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, keyed, order};
+use crate::command::stdout_json;
 
-async fn start_gateway(upstream: &CountingUpstream, settings: &str) -> (String, Gateway) {
+/// Starts an upstream and a gateway on a new database, whose name is also returned.
+async fn setup(settings: &str) -> (CountingUpstream, Gateway, String) {
+    let upstream = CountingUpstream::start().await;
     let database = POSTGRES_15.database().await.expect("create database");
     let gateway = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), settings).await;
-    (database, gateway)
+    (upstream, gateway, database)
 }
 
 fn summary(response: &TestResponse) -> (u16, bool, Option<&str>) {
@@ -21,16 +25,11 @@ fn summary(response: &TestResponse) -> (u16, bool, Option<&str>) {
 /// Legacy bug: both `INSERT 0 1` and `INSERT 0 0` counted as a successful claim.
 #[tokio::test]
 async fn duplicates_are_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let (_, gateway) = start_gateway(&upstream, "").await;
+    let (upstream, gateway, _) = setup("").await;
     let first = gateway.send(&order("k")).await;
     assert_eq!(summary(&first), (201, false, None));
-    let mut duplicates = JoinSet::new();
-    for _ in 0..20 {
-        let client = gateway.client();
-        duplicates.spawn(async move { client.call(&order("k")).await.expect("response") });
-    }
-    for duplicate in duplicates.join_all().await {
+    let request = order("k");
+    for duplicate in join_all((0..20).map(|_| gateway.send(&request))).await {
         assert_eq!((summary(&duplicate), &duplicate.body), ((201, true, None), &first.body));
     }
     assert_eq!(upstream.executions("acc-1", "k"), 1);
@@ -39,14 +38,9 @@ async fn duplicates_are_replayed() {
 /// Legacy bug: a duplicate blocked in its `INSERT` and held a pooled connection.
 #[tokio::test]
 async fn waiters_do_not_hold_connections() {
-    let upstream = CountingUpstream::start().await;
-    let (database, gateway) = start_gateway(&upstream, "[defaults]\nwait = \"20s\"\nmax_waiters = 64\n").await;
+    let (upstream, gateway, database) = setup("[defaults]\nwait = \"20s\"\nmax_waiters = 64\n").await;
     let slow = order("slow").header("x-test-gate", "slow");
-    let mut requests = JoinSet::new();
-    for _ in 0..51 {
-        let (client, slow) = (gateway.client(), slow.clone());
-        requests.spawn(async move { client.call(&slow).await.expect("response") });
-    }
+    let mut requests: JoinSet<_> = (0..51).map(|_| gateway.send(&slow)).collect();
     upstream.wait_for_requests(1).await;
     // Other keys proceed while duplicates wait, and no transaction stays open.
     for n in 0..50 {
@@ -75,8 +69,7 @@ async fn waiters_do_not_hold_connections() {
 /// Legacy bug: `expires_at` was never read, so a key lived until the next purge.
 #[tokio::test]
 async fn expired_record_counts_as_absent() {
-    let upstream = CountingUpstream::start().await;
-    let (database, gateway) = start_gateway(&upstream, "cache_for = \"0s\"\n[sweep]\nevery = \"1h\"\n").await;
+    let (upstream, gateway, database) = setup("cache_for = \"0s\"\n[sweep]\nevery = \"1h\"\n").await;
     assert_eq!(summary(&gateway.send(&order("k")).await), (201, false, None));
     assert_eq!(summary(&gateway.send(&order("k")).await), (201, true, None));
     let past = "UPDATE idempotency_keys SET expires_at = now() - interval '1 second'";
@@ -88,8 +81,7 @@ async fn expired_record_counts_as_absent() {
 /// Legacy bug: the fingerprint covered only the path and body.
 #[tokio::test]
 async fn fingerprint_includes_query() {
-    let upstream = CountingUpstream::start().await;
-    let (_, gateway) = start_gateway(&upstream, "").await;
+    let (upstream, gateway, _) = setup("").await;
     let pay =
         |query: &str| TestRequest::post(format!("/orders?{query}")).scope("acc-1").key("k").json(r#"{"amount":1}"#);
     assert_eq!(summary(&gateway.send(&pay("currency=EUR")).await), (201, false, None));
@@ -98,57 +90,39 @@ async fn fingerprint_includes_query() {
     assert_eq!(upstream.executions("acc-1", "k"), 1);
 }
 
-/// Legacy bug: JSONB rejects NUL, so the handler ran but its response was replaced by a 500.
-#[tokio::test]
-async fn nul_in_json_is_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let (_, gateway) = start_gateway(&upstream, "").await;
-    let nul = TestRequest::post("/orders")
-        .scope("acc-1")
-        .key("k")
-        .json(r#"{"note":"a\u0000b"}"#)
-        .header("x-test-body", "echo");
-    let first = gateway.send(&nul).await;
-    assert_eq!((summary(&first), &first.body[..]), ((201, false, None), &br#"{"note":"a\u0000b"}"#[..]));
-    let retry = gateway.send(&nul).await;
-    assert_eq!((summary(&retry), &retry.body), ((201, true, None), &first.body));
-    assert_eq!(upstream.executions("acc-1", "k"), 1);
-}
-
-/// Legacy bug: JSONB normalized numbers, duplicate members, escapes and member order.
+/// Legacy bug: JSONB normalized numbers, duplicate members, escapes and member order. It also
+/// rejected NUL, so the handler ran but its response was replaced by a 500.
 #[tokio::test]
 async fn replay_preserves_exact_bytes() {
-    let upstream = CountingUpstream::start().await;
-    let (_, gateway) = start_gateway(&upstream, "").await;
+    let (upstream, gateway, _) = setup("").await;
     for (n, body) in [
         r#"{"b": 1.0, "a": 1e2}"#,
         r#"{"a":1,"a":2}"#,
         "{\"name\":\"Zoë \\u00e9 😀\"}",
         r#"{"z":1,"y":2, "n":12345678901234567890.0}"#,
+        r#"{"note":"a\u0000b"}"#,
         "no JSON at all\n",
     ]
     .into_iter()
     .enumerate()
     {
-        let echo =
-            TestRequest::post("/orders").scope("acc-1").key(&format!("k-{n}")).json(body).header("x-test-body", "echo");
+        let echo = keyed(&format!("k-{n}")).json(body).header("x-test-body", "echo");
         let (first, retry) = (gateway.send(&echo).await, gateway.send(&echo).await);
         assert_eq!((summary(&first), &first.body[..]), ((201, false, None), body.as_bytes()));
         assert_eq!((summary(&retry), &retry.body[..]), ((201, true, None), body.as_bytes()));
         assert_eq!(retry.header("content-type"), first.header("content-type"));
+        assert_eq!(upstream.executions("acc-1", &format!("k-{n}")), 1);
     }
 }
 
 /// Legacy bug: a handler error rolled back the `failed` row and its fingerprint.
 #[tokio::test]
 async fn failed_record_keeps_fingerprint() {
-    let upstream = CountingUpstream::start().await;
-    let (_, gateway) = start_gateway(&upstream, "").await;
+    let (upstream, gateway, _) = setup("").await;
     assert_eq!(summary(&gateway.send(&order("k").header("x-test-status", "429")).await), (429, false, None));
-    let listed = gateway.run_cli(&["records", "list", "--state", "failed", "--json"]);
-    let listed: serde_json::Value = serde_json::from_slice(&listed.stdout).expect("JSON");
+    let listed = stdout_json(&gateway.run_cli(&["records", "list", "--state", "failed", "--json"]));
     assert_eq!(listed["records"].as_array().map(Vec::len), Some(1), "{listed}");
-    let other = TestRequest::post("/orders").scope("acc-1").key("k").json(r#"{"amount":999}"#);
+    let other = keyed("k").json(r#"{"amount":999}"#);
     assert_eq!(summary(&gateway.send(&other).await), (409, false, Some("key-reused")));
     assert_eq!(summary(&gateway.send(&order("k")).await), (201, false, None));
     assert_eq!(upstream.executions("acc-1", "k"), 2);
@@ -157,12 +131,9 @@ async fn failed_record_keeps_fingerprint() {
 /// Legacy bug: the purge deleted rows of running requests, so their retries ran concurrently.
 #[tokio::test]
 async fn sweep_keeps_running_records() {
-    let upstream = CountingUpstream::start().await;
-    let (database, gateway) = start_gateway(&upstream, "[defaults]\nwait = \"0s\"\n").await;
+    let (upstream, gateway, database) = setup("[defaults]\nwait = \"0s\"\n").await;
     let slow = order("slow").header("x-test-gate", "slow");
-    let (client, call) = (gateway.client(), slow.clone());
-    let mut requests = JoinSet::new();
-    requests.spawn(async move { client.call(&call).await.expect("response") });
+    let running = gateway.send_in_background(&slow);
     upstream.wait_for_requests(1).await;
     // Backdate the row's timestamps far beyond any TTL.
     let old = "UPDATE idempotency_keys SET created_at = now() - interval '99 days', started_at = now() - interval '99 days', \
@@ -172,10 +143,7 @@ async fn sweep_keeps_running_records() {
     assert!(swept.status.success(), "{swept:?}");
     assert_eq!(gateway.send(&slow).await.status, 202);
     upstream.open_gate("slow");
-    assert_eq!(
-        summary(&requests.join_next().await.expect("at least one item").expect("join task")),
-        (201, false, None)
-    );
+    assert_eq!(summary(&running.await), (201, false, None));
     assert_eq!(summary(&gateway.send(&slow).await), (201, true, None));
     assert_eq!(upstream.executions("acc-1", "slow"), 1);
 }
@@ -208,9 +176,9 @@ async fn legacy_table_is_imported_and_served() {
             assert_eq!((summary(&replay), &replay.body[..]), ((201, true, None), body.as_bytes()), "{key}");
             assert_eq!(replay.header("content-type"), Some("application/json"));
         }
-        let reformatted = TestRequest::post("/orders").scope("acc-1").key("done").json(" { \"amount\" : 1200 } ");
+        let reformatted = keyed("done").json(" { \"amount\" : 1200 } ");
         assert_eq!(summary(&gateway.send(&reformatted).await), (201, true, None));
-        let other = TestRequest::post("/orders").scope("acc-1").key("done").json(r#"{"amount":1201}"#);
+        let other = keyed("done").json(r#"{"amount":1201}"#);
         assert_eq!(summary(&gateway.send(&other).await), (409, false, Some("key-reused")));
         for key in ["strange", "failed-otherwise"] {
             assert_eq!(summary(&gateway.send(&order(key)).await), (409, false, Some("key-reused")), "{key}");

@@ -2,21 +2,13 @@
 
 use std::time::Duration;
 
-use oncekey_testkit::CountingUpstream;
-
-use super::harness::{Gateway, order, raw_order};
+use super::harness::{order, raw_order, setup};
 
 const GET: &str = "GET /a HTTP/1.1\r\nHost: a\r\n\r\n";
 
-async fn start(settings: &str) -> (CountingUpstream, Gateway) {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), settings).await;
-    (upstream, gateway)
-}
-
 #[tokio::test]
 async fn oversized_head_is_rejected() {
-    let (upstream, gateway) = start("max_header_bytes = \"8KiB\"\nmax_headers = 20\n").await;
+    let (upstream, gateway) = setup("max_header_bytes = \"8KiB\"\nmax_headers = 20\n").await;
     let many = "X-Many: a\r\n".repeat(20);
     let long = format!("X-Long: {}\r\n", "x".repeat(8 * 1024));
     for (label, lines) in [("many headers", many), ("long header", long)] {
@@ -32,7 +24,7 @@ async fn oversized_head_is_rejected() {
 
 #[tokio::test]
 async fn head_timeout_closes_connection() {
-    let (upstream, gateway) = start("head_timeout = \"100ms\"\n").await;
+    let (upstream, gateway) = setup("head_timeout = \"100ms\"\n").await;
     for partial in ["G", "P", "PRI * HTTP/2.0\r\n\r\nS", "GET / HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
         let mut client = gateway.raw().await;
         client.write(partial).await.expect("send");
@@ -51,7 +43,7 @@ async fn head_timeout_closes_connection() {
 #[tokio::test]
 async fn idle_timeout_closes_only_idle_connections() {
     // Long enough to send the first request, even on a busy machine.
-    let (upstream, gateway) = start("idle_timeout = \"3s\"\n").await;
+    let (upstream, gateway) = setup("idle_timeout = \"3s\"\n").await;
     let mut busy = gateway.raw().await;
     busy.write(raw_order("k", &["X-Test-Gate: k"])).await.expect("send");
     upstream.wait_for_requests(1).await;
@@ -70,7 +62,7 @@ async fn idle_timeout_closes_only_idle_connections() {
 
 #[tokio::test]
 async fn body_timeout_rejects_without_claiming() {
-    let (upstream, gateway) = start("body_timeout = \"100ms\"\n").await;
+    let (upstream, gateway) = setup("body_timeout = \"100ms\"\n").await;
     let request = raw_order("k", &[]);
     let partial = &request[..request.len() - 5];
     let chunks = b"POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n\
@@ -91,7 +83,7 @@ async fn body_timeout_rejects_without_claiming() {
 
 #[tokio::test]
 async fn body_timeout_applies_to_unprotected_requests() {
-    let (upstream, gateway) = start("body_timeout = \"100ms\"\n").await;
+    let (upstream, gateway) = setup("body_timeout = \"100ms\"\n").await;
     let mut client = gateway.raw().await;
     client.write("PUT /f HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc").await.expect("send");
     upstream.wait_for_requests(1).await;
@@ -102,7 +94,7 @@ async fn body_timeout_applies_to_unprotected_requests() {
 
 #[tokio::test]
 async fn write_timeout_releases_connection_permit() {
-    let (_upstream, gateway) = start("write_timeout = \"300ms\"\nmax_connections = 1\n").await;
+    let (_upstream, gateway) = setup("write_timeout = \"300ms\"\nmax_connections = 1\n").await;
     let mut stalled = gateway.raw().await;
     stalled.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Body-Bytes: 100000000\r\n\r\n").await.expect("send");
     assert!(
@@ -117,7 +109,7 @@ async fn write_timeout_releases_connection_permit() {
 
 #[tokio::test]
 async fn connection_limit_evicts_longest_idle() {
-    let (upstream, gateway) = start("max_connections = 3\n").await;
+    let (upstream, gateway) = setup("max_connections = 3\n").await;
     let (mut busy, mut oldest, mut newer) = (gateway.raw().await, gateway.raw().await, gateway.raw().await);
     busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("send");
     upstream.wait_for_requests(1).await;
@@ -138,7 +130,7 @@ async fn connection_limit_evicts_longest_idle() {
 
 #[tokio::test]
 async fn connection_limit_waits_when_none_is_idle() {
-    let (upstream, gateway) = start("max_connections = 1\n").await;
+    let (upstream, gateway) = setup("max_connections = 1\n").await;
     let mut busy = gateway.raw().await;
     busy.write(raw_order("slow", &["X-Test-Gate: g"])).await.expect("send");
     upstream.wait_for_requests(1).await;

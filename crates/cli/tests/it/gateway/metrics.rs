@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, TestRequest, by_tier, free_address, wait_until};
+use oncekey_testkit::{CountingUpstream, TestRequest, free_address, wait_until};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
-use crate::server;
+use super::harness::{Gateway, assert_problem, keyed, order, setup};
+use crate::server::postgres_url;
 
 const OUTCOMES: [&str; 22] = [
     "executed",
@@ -40,7 +39,7 @@ type Counters = BTreeMap<String, u64>;
 
 /// Returns a metric's values, keyed by label set (`route="…",outcome="…"`).
 async fn counters(gateway: &Gateway, name: &str) -> Counters {
-    let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+    let text = gateway.metrics().await;
     let values = text.lines().filter_map(|line| {
         let (labels, value) = line.strip_prefix(name)?.strip_prefix('{')?.split_once("} ")?;
         Some((labels.to_owned(), value.parse().expect("count")))
@@ -56,9 +55,8 @@ fn find_counter(counters: &Counters, route: &str, label: &str) -> Option<u64> {
 
 #[tokio::test]
 async fn route_counters_start_at_zero() {
-    let upstream = CountingUpstream::start().await;
     let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (_upstream, gateway) = setup(settings).await;
     let requests = counters(&gateway, "oncekey_requests_total").await;
     let problems = counters(&gateway, "oncekey_problems_total").await;
     for route in ["/orders", "/payments/{id}"] {
@@ -91,10 +89,9 @@ async fn route_counters_start_at_zero() {
 
 #[tokio::test]
 async fn counters_match_client_outcomes() {
-    let upstream = CountingUpstream::start().await;
     let settings =
         "[defaults]\nwait = \"50s\"\nmax_waiters = 3\nmax_request = \"1KiB\"\n[[route]]\npath = \"/orders\"\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (upstream, gateway) = setup(settings).await;
     let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
     let mut problems: BTreeMap<&str, u64> = BTreeMap::new();
     let keyless = || TestRequest::post("/orders").scope("acc-1").json("{}");
@@ -103,7 +100,7 @@ async fn counters_match_client_outcomes() {
         ("executed", None, order("b").header("x-test-status", "422")),
         ("replayed", None, order("a")),
         ("replayed", None, order("b")),
-        ("mismatch", Some("key-reused"), TestRequest::post("/orders").scope("acc-1").key("a").json("{}")),
+        ("mismatch", Some("key-reused"), keyed("a").json("{}")),
         ("failed", None, order("c").header("x-test-status", "429")),
         ("executed", None, order("c")),
         ("unknown", Some("outcome-unknown"), order("d").header("x-test-cut", "rst")),
@@ -111,13 +108,9 @@ async fn counters_match_client_outcomes() {
         ("unknown", None, order("e").header("x-test-status", "502")),
         ("rejected", Some("key-invalid"), keyless().header("idempotency-key", "a b")),
         ("rejected", Some("scope-missing"), TestRequest::post("/orders").key("a")),
-        (
-            "rejected",
-            Some("body-too-large"),
-            TestRequest::post("/orders").scope("acc-1").key("f").body(vec![b' '; 1025]),
-        ),
-        ("executed", None, TestRequest::post("/orders").scope("acc-1").key("g").header("x-test-body-bytes", "2000000")),
-        ("replayed", Some("response-not-stored"), TestRequest::post("/orders").scope("acc-1").key("g")),
+        ("rejected", Some("body-too-large"), keyed("f").body(vec![b' '; 1025])),
+        ("executed", None, keyed("g").header("x-test-body-bytes", "2000000")),
+        ("replayed", Some("response-not-stored"), keyed("g")),
         ("no_key", None, keyless()),
         ("unguarded", None, TestRequest::get("/orders").key("a").scope("acc-1")),
         ("unguarded", None, TestRequest::post("/elsewhere").key("a").scope("acc-1")),
@@ -133,8 +126,7 @@ async fn counters_match_client_outcomes() {
     let before = upstream.total();
     let mut clients = JoinSet::new();
     for number in 0..5 {
-        let client = gateway.client();
-        clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+        clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
         if number == 0 {
             upstream.wait_for_requests(before + 1).await;
         }
@@ -170,7 +162,7 @@ async fn unreachable_upstream_counts_as_failed() {
     let gateway = Gateway::start(&format!("http://{closed_port}"), "").await;
     for _ in 0..2 {
         let response = gateway.send(&order("k")).await;
-        assert_eq!((response.status.as_u16(), response.problem()), (502, Some("upstream-unreachable")));
+        assert_problem(&response, 502, "upstream-unreachable");
         assert_eq!(response.header("retry-after"), Some("2"));
     }
     let requests = counters(&gateway, "oncekey_requests_total").await;
@@ -180,11 +172,10 @@ async fn unreachable_upstream_counts_as_failed() {
 
 #[tokio::test]
 async fn exposes_version_and_guarantee_level() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let build = counters(&gateway, "oncekey_build_info").await;
     assert_eq!(build.keys().collect::<Vec<_>>(), [&format!("version=\"{}\"", env!("CARGO_PKG_VERSION"))]);
-    let class = gateway.admin_get("/api/stats").await.json()["class"].as_str().expect("guarantee level").to_owned();
+    let class = gateway.stats().await["class"].as_str().expect("guarantee level").to_owned();
     let classes = counters(&gateway, "oncekey_promise_class").await;
     let effective: Vec<_> =
         classes.iter().filter(|(_, value)| **value == 1).map(|(labels, _)| labels.clone()).collect();
@@ -198,16 +189,14 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
         gateway.send(&order(&format!("done-{n}"))).await;
     }
     gateway.send(&order("cut").header("x-test-cut", "rst")).await;
-    let client = gateway.client();
     let mut clients = JoinSet::new();
-    clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+    clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
     upstream.wait_for_requests(7).await;
-    let client = gateway.client();
-    clients.spawn(async move { client.call(&order("slow").header("x-test-gate", "g")).await.expect("response") });
+    clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
     let expected = ["oncekey_inflight 1", "oncekey_waiters 1", "oncekey_store_up 1", "oncekey_async_backlog 0"];
     let records = [("processing", 1), ("completed", 5), ("failed", 0), ("unknown", 1)];
     wait_until("the gauges", || async {
-        let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+        let text = gateway.metrics().await;
         let has = |line: &str| text.lines().any(|other| other == line);
         let counts_match =
             records.iter().all(|(state, count)| has(&format!("oncekey_records{{state=\"{state}\"}} {count}")));
@@ -226,8 +215,7 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
 
 #[tokio::test]
 async fn gauges_match_sqlite_store() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
     gateway.stop().await;
 }
@@ -235,23 +223,8 @@ async fn gauges_match_sqlite_store() {
 #[tokio::test]
 async fn gauges_match_postgres_store() {
     let upstream = CountingUpstream::start().await;
-    let store = POSTGRES_15.url(&server::database().await);
+    let store = postgres_url().await;
     let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn keys_and_scopes_do_not_add_series() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
-    let lines = async || String::from_utf8_lossy(&gateway.admin_get("/metrics").await.body).lines().count();
-    let before = lines().await;
-    let client = gateway.client();
-    for n in 0..by_tier(100, 1000) {
-        let call = TestRequest::post("/orders").scope(&format!("acc-{n}")).key(&format!("key-{n}")).json("{}");
-        assert_eq!(client.call(&call).await.expect("response").status, 201);
-    }
-    assert_eq!(lines().await, before);
     gateway.stop().await;
 }

@@ -1,21 +1,19 @@
 //! Unprotected traffic: streamed bodies, upgrades, trailers and interim responses.
 
-use oncekey_testkit::{CountingUpstream, payload};
+use oncekey_testkit::payload;
 
-use super::harness::{Gateway, assert_bodies_are_streamed};
+use super::harness::{assert_bodies_are_streamed, setup};
 
 #[tokio::test]
 async fn large_bodies_are_streamed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     assert_bodies_are_streamed(&gateway).await;
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn large_response_is_unchanged() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for framing in ["length", "chunked", "close"] {
         let request =
             format!("GET /f HTTP/1.1\r\nHost: a\r\nX-Test-Body-Bytes: 10485760\r\nX-Test-Framing: {framing}\r\n\r\n");
@@ -29,8 +27,7 @@ const UPGRADE: &str = "GET /socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\
 
 #[tokio::test]
 async fn upgrade_tunnels_both_directions() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let mut client = gateway.raw().await;
     client.write(format!("{UPGRADE}\r\n")).await.expect("send");
     let head =
@@ -47,8 +44,7 @@ async fn upgrade_tunnels_both_directions() {
 
 #[tokio::test]
 async fn keyed_upgrade_is_rejected() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let upgrade = UPGRADE.replace("GET", "POST");
     let keyed = format!("{upgrade}X-Account-Id: acc-1\r\nIdempotency-Key: k\r\nContent-Length: 0\r\n\r\n");
     let rejected = gateway.exchange(keyed).await;
@@ -60,8 +56,7 @@ async fn keyed_upgrade_is_rejected() {
 
 #[tokio::test]
 async fn final_response_and_trailers_follow_interim_response() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let mut client = gateway.raw().await;
     let request = "GET /a HTTP/1.1\r\nHost: a\r\nTE: trailers\r\nConnection: TE\r\nX-Test-Informational: 103\r\n\
                    X-Test-Framing: chunked\r\nX-Test-Trailer: X-Sum: 42\r\n\r\n";

@@ -1,49 +1,20 @@
 //! Gateways that share a PostgreSQL server.
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, PostgresServer, Release, free_address, wait_until};
-use serde_json::Value;
-use tokio::task::{JoinSet, spawn_blocking};
+use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, wait_until};
+use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
-use crate::command::{oncekey, run, stderr, stdout};
+use super::harness::{Gateway, assert_problem, order};
+use crate::command::{assert_failure, oncekey, run, stderr, stdout, stdout_json};
 use crate::server;
-
-async fn database_url() -> String {
-    POSTGRES_15.url(&server::database().await)
-}
+use crate::server::{blocking, postgres_url, start_postgres};
 
 const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
 
-/// Both nodes start concurrently on an empty database, and each receives every key twice.
-#[tokio::test]
-async fn two_nodes_execute_each_key_once() {
-    let (upstream, store) = (CountingUpstream::start().await, database_url().await);
-    let url = upstream.url();
-    let (one, two) = tokio::join!(Gateway::on_store(&store, &url, SETTINGS), Gateway::on_store(&store, &url, SETTINGS));
-    let mut clients = JoinSet::new();
-    for n in 0..160 {
-        let client = if n % 2 == 0 { one.client() } else { two.client() };
-        clients.spawn(async move { (n / 4, client.call(&order(&format!("key-{}", n / 4))).await) });
-    }
-    let mut originals = 0;
-    for (key, response) in clients.join_all().await {
-        let response = response.expect("response");
-        assert_eq!(response.status, 201, "{key}: {response:?}");
-        originals += usize::from(!response.is_replay());
-    }
-    assert_eq!(originals, 40);
-    for n in 0..40 {
-        assert_eq!(upstream.executions("acc-1", &format!("key-{n}")), 1);
-    }
-    assert_eq!(one.admin_get("/api/stats").await.json()["records"]["completed"], 40);
-    one.stop().await;
-    two.stop().await;
-}
-
 #[tokio::test]
 async fn killed_node_leaves_outcome_unknown() {
-    let (upstream, store) = (CountingUpstream::start().await, database_url().await);
+    let upstream = CountingUpstream::start().await;
+    let store = postgres_url().await;
     let settings = format!("lease = \"1s\"\n{SETTINGS}");
     let mut one = Gateway::on_store(&store, &upstream.url(), &settings).await;
     let two = Gateway::on_store(&store, &upstream.url(), &settings).await;
@@ -55,11 +26,10 @@ async fn killed_node_leaves_outcome_unknown() {
     upstream.wait_for_requests(1).await;
     one.process.kill9().await.expect("SIGKILL");
     let response = two.send(&slow).await;
-    assert_eq!((response.status.as_u16(), response.problem()), (504, Some("outcome-unknown")), "{response:?}");
+    assert_problem(&response, 504, "outcome-unknown");
     upstream.open_gate("slow");
     assert_eq!(upstream.executions("acc-1", "slow"), 1);
-    let output = two.run_cli(&["records", "list", "--state", "unknown", "--json"]);
-    let listed: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let listed = stdout_json(&two.run_cli(&["records", "list", "--state", "unknown", "--json"]));
     let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
     let resolved = two.run_cli(&["records", "resolve", &id, "--as", "failed", "--yes"]);
     assert!(resolved.status.success(), "{}", stderr(&resolved));
@@ -72,21 +42,19 @@ async fn killed_node_leaves_outcome_unknown() {
 
 #[tokio::test]
 async fn store_outage_fails_closed_and_recovers() {
-    let server =
-        spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("join task").expect("start server");
-    let server = std::sync::Arc::new(server);
+    let server = start_postgres("").await;
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::on_store(&server.url("postgres"), &upstream.url(), SETTINGS).await;
     assert_eq!(gateway.send(&order("before")).await.status, 201);
     let stopped = server.clone();
-    spawn_blocking(move || stopped.stop()).await.expect("join task").expect("stop server");
+    blocking(move || stopped.stop()).await.expect("stop server");
     let response = gateway.send(&order("during")).await;
-    assert_eq!((response.status.as_u16(), response.problem()), (503, Some("store-unavailable")), "{response:?}");
+    assert_problem(&response, 503, "store-unavailable");
     assert_eq!(gateway.admin_get("/readyz").await.status, 200);
     assert_eq!(gateway.admin_get("/readyz?store").await.status, 503);
     assert_eq!(upstream.executions("acc-1", "during"), 0);
     let restarted = server.clone();
-    spawn_blocking(move || restarted.restart()).await.expect("join task").expect("restart server");
+    blocking(move || restarted.restart()).await.expect("restart server");
     let response = wait_until("the store to recover", || async {
         let response = gateway.send(&order("during")).await;
         (response.status == 201).then_some(response)
@@ -100,7 +68,7 @@ async fn store_outage_fails_closed_and_recovers() {
 
 #[tokio::test]
 async fn migrate_prints_and_applies_schema_without_leaking_password() {
-    let store = database_url().await.replace("postgres@", "postgres:s3cret@");
+    let store = postgres_url().await.replace("postgres@", "postgres:s3cret@");
     let printed = run(&["migrate", "--store", &store, "--print-sql"]);
     assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
@@ -121,7 +89,7 @@ async fn unusable_store_fails_startup_with_reason() {
     let foreign = server::database().await;
     POSTGRES_15.execute(&foreign, "CREATE TABLE idempotency_keys (id INTEGER)").await.expect("create foreign table");
     let closed_port = free_address().expect("address");
-    let empty = database_url().await;
+    let empty = postgres_url().await;
     for (store, code, expected) in [
         (POSTGRES_15.url(&foreign), 64, "`idempotency_keys`"),
         (POSTGRES_15.url("no_such_database"), 64, "no_such_database"),
@@ -132,8 +100,6 @@ async fn unusable_store_fails_startup_with_reason() {
         command.args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--store", &store]);
         command.env("ONCEKEY_START_TIMEOUT", "0s").env("ONCEKEY_AUTO_MIGRATE", "false");
         let output = command.output().expect("run oncekey");
-        let stderr = stderr(&output);
-        assert_eq!(output.status.code(), Some(code), "{store}: {stderr}");
-        assert!(stderr.contains(expected), "{store}: {stderr}");
+        assert_failure(&output, code, &[expected]);
     }
 }

@@ -2,7 +2,7 @@
 
 use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, assert_problem, keyed, order};
 
 fn problem_type(response: &TestResponse) -> String {
     response.json()["type"].as_str().expect("problem type").to_owned()
@@ -15,7 +15,7 @@ async fn profile_selects_statuses() {
         let settings = format!("profile = \"{profile}\"\n[defaults]\nwait = \"0s\"\n");
         let gateway = Gateway::start(&upstream.url(), &settings).await;
         gateway.send(&order("\"used\"")).await;
-        let other = TestRequest::post("/orders").scope("acc-1").key("\"used\"").json("{}");
+        let other = keyed("\"used\"").json("{}");
         let rejected = gateway.send(&other).await;
         assert_eq!((rejected.status.as_u16(), rejected.problem()), (reused, Some("key-reused")), "{profile}");
 
@@ -45,7 +45,7 @@ async fn unrouted_errors_use_default_settings() {
     let gateway = Gateway::start(&format!("http://{closed_port}"), settings).await;
 
     let unprotected = gateway.send(&TestRequest::get("/anything")).await;
-    assert_eq!((unprotected.status.as_u16(), unprotected.problem()), (502, Some("upstream-unreachable")));
+    assert_problem(&unprotected, 502, "upstream-unreachable");
     assert_eq!(problem_type(&unprotected), "https://errors.example/upstream-unreachable");
     assert_eq!(unprotected.header("retry-after"), Some("7"));
     assert_eq!(unprotected.header("access-control-allow-origin"), Some("https://shop.example"));

@@ -8,7 +8,7 @@ use oncekey_testkit::frames::{encode_headers, kind};
 use oncekey_testkit::tls::TlsProxy;
 use oncekey_testkit::{CountingUpstream, FrameClient, Http2Client, TestRequest, TestResponse};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, assert_problem, order};
 use super::tls::{TestCa, TlsFixture, client};
 
 #[derive(Clone, Copy, Debug)]
@@ -109,6 +109,7 @@ async fn replay_matches_for_all_protocol_combinations() {
                 ("cookie", "a=1; b=2"),
                 ("x-forwarded-proto", if use_tls { "https" } else { "http" }),
                 ("via", if http2 { "2.0 oncekey" } else { "1.1 oncekey" }),
+                ("x-forwarded-for", "127.0.0.1"),
                 ("content-length", "15"),
                 ("te", "trailers"),
             ] {
@@ -165,7 +166,7 @@ async fn failed_http2_negotiation_sends_nothing() {
         let backend = TestUpstream::start(UpstreamKind { http2: false, alpn: Some(alpn), setting: "2" }, &certs).await;
         let gateway = Gateway::start("", &backend.settings).await;
         let response = gateway.send(&order("k")).await;
-        assert_eq!((response.status.as_u16(), response.problem()), (502, Some("upstream-unreachable")));
+        assert_problem(&response, 502, "upstream-unreachable");
         assert_eq!(backend.upstream.total(), 0);
         let record = &gateway.admin_get("/api/records").await.json()["records"][0];
         assert_eq!(record["state"], "failed");
@@ -187,7 +188,7 @@ async fn truncated_response_resets_with_internal_error() {
         ("x-test-go-away", "yes"),
         ("x-test-cut", "rst"),
     ];
-    for (method, (name, value)) in aborts.into_iter().flat_map(|aborts| [("GET", aborts), ("POST", aborts)]) {
+    for (method, (name, value)) in aborts.into_iter().flat_map(|abort| [("GET", abort), ("POST", abort)]) {
         let gate = format!("{method}-{name}-{value}");
         let head = encode_headers(&[
             (":method", method),

@@ -6,14 +6,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{
-    Client, CloseMode, CountingUpstream, FaultProxy, Process, TEST_TIMEOUT, TestRequest, TestResponse,
-};
+use oncekey_testkit::{CloseMode, CountingUpstream, FaultProxy, Process, TestRequest, TestResponse};
 
 use super::harness::Gateway;
 use super::scopes::Issuer;
 use super::traces::collector::Collector;
-use crate::command::oncekey;
+use crate::command::{oncekey, stderr, stdout};
 use crate::server;
 
 const CANARY: &str = "canary";
@@ -131,9 +129,8 @@ const MALFORMED: [&str; 9] = [
 
 /// Stops the gateway and returns all logs, metrics and spans that contain the canary.
 async fn collect_leaks(mut gateway: Gateway, collector: &Collector) -> Vec<String> {
-    let metrics = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
-    gateway.process.terminate().expect("SIGTERM");
-    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    let metrics = gateway.metrics().await;
+    gateway.terminate().await;
     let log = gateway.process.stderr().wait_for_eof().await;
     assert!(log.iter().any(|line| line.contains("\"level\":\"DEBUG\"")), "debug logging should be enabled: {log:?}");
     let spans = collector.spans();
@@ -153,8 +150,8 @@ fn environment<'a>(collector: &'a str, broken_rules: &'a str) -> [(&'a str, &'a 
     ]
 }
 
-const WRITE_TOKEN: &str = "canary-secret-acting";
-const READ_TOKEN: &str = "canary-secret-looking";
+const WRITE_TOKEN: &str = "canary-secret-write";
+const READ_TOKEN: &str = "canary-secret-read";
 
 /// Values that must not appear even in the audit log or tap output.
 const SECRETS: [&str; 8] = [
@@ -179,7 +176,7 @@ async fn start_tap(gateway: &Gateway) -> Process {
 
 async fn admin_call(gateway: &Gateway, call: TestRequest, token: &str) -> TestResponse {
     let call = call.header("authorization", &format!("Bearer {token}"));
-    Client::new(gateway.admin).call(&call).await.expect("response")
+    gateway.admin_send(&call).await
 }
 
 /// Sends admin requests with each role and a wrong token, then checks the audit log and tap output
@@ -232,8 +229,9 @@ async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
 
 #[tokio::test]
 async fn no_leaks_on_sqlite() {
-    let (upstream, collector, issuer) =
-        (CountingUpstream::start().await, Collector::http().await, Issuer::start().await);
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::http().await;
+    let issuer = Issuer::start().await;
     let url = collector.url();
     let settings = settings(&upstream, &issuer);
     let gateway = Gateway::start_with_env(&environment(&url, ""), &upstream.url(), &settings).await;
@@ -245,15 +243,16 @@ async fn no_leaks_on_sqlite() {
     gateway.send(&canary_request("/unguarded", "unreachable")).await;
     // Admin commands print record data to stdout but must not log it.
     let listed = gateway.run_cli(&["records", "list", "--json", "--log-level", "trace"]);
-    assert!(String::from_utf8_lossy(&listed.stdout).contains("canary-key-orders-a"), "listing should show keys");
-    assert!(!String::from_utf8_lossy(&listed.stderr).contains(CANARY));
+    assert!(stdout(&listed).contains("canary-key-orders-a"), "listing should show keys");
+    assert!(!stderr(&listed).contains(CANARY));
     assert_eq!(collect_leaks(gateway, &collector).await, [""; 0]);
 }
 
 /// Like the SQLite test, with store connection resets and timeouts. Returns the leaks.
 async fn leaks_on_postgres(broken_rules: &str) -> Vec<String> {
-    let (upstream, collector, issuer) =
-        (CountingUpstream::start().await, Collector::http().await, Issuer::start().await);
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::http().await;
+    let issuer = Issuer::start().await;
     let url = collector.url();
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = oncekey_testkit::PostgresServer::url_at(proxy.address(), &server::database().await);

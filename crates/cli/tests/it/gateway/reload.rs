@@ -7,24 +7,18 @@ use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_
 use rustix::fs::{CWD, FileType, Mode, OFlags, mknodat, openat};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, keyed, order, setup};
 
 const GAUGE: &str = "oncekey_config_last_reload_successful";
 
 /// Returns the value of the `/metrics` line that starts with `prefix`.
 async fn metric(gateway: &Gateway, prefix: &str) -> Option<String> {
-    let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+    let text = gateway.metrics().await;
     text.lines().find_map(|line| Some(line.strip_prefix(prefix)?.trim().to_owned()))
 }
 
 fn traced(key: &str, trace: &str) -> TestRequest {
     order(key).header("x-trace", trace)
-}
-
-async fn reload(gateway: &mut Gateway, settings: &str) -> String {
-    let (reloaded, log) = gateway.reload(settings).await;
-    assert!(reloaded, "{log:?}");
-    log.join("\n")
 }
 
 #[tokio::test]
@@ -35,20 +29,20 @@ async fn reload_applies_to_open_connections() {
     let client = gateway.client();
     let used = order("\"used\"");
     client.call(&used).await.expect("response");
-    let mismatch = TestRequest::post("/orders").scope("acc-1").key("\"used\"").json("{}");
+    let mismatch = keyed("\"used\"").json("{}");
     assert_eq!(client.call(&mismatch).await.expect("response").status, 409);
 
     let settings = format!(
         "upstream = \"{}\"\nprofile = \"ietf\"\n[defaults]\nkey = \"required\"\n[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/refunds\"\n",
         other.url()
     );
-    reload(&mut gateway, &settings).await;
+    gateway.reload(&settings).await;
     assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
     for route in ["/orders", "/refunds"] {
         let counter = format!("oncekey_requests_total{{route=\"{route}\",outcome=\"executed\"}}");
         assert_eq!(metric(&gateway, &counter).await.as_deref(), Some("0"), "{route}");
     }
-    let classes = gateway.admin_get("/api/stats").await.json()["classes"].clone();
+    let classes = gateway.stats().await["classes"].clone();
     assert_eq!(classes, serde_json::json!({"/orders": "at_most_once", "/refunds": "at_most_once"}));
 
     assert_eq!(client.call(&mismatch).await.expect("response").status, 422);
@@ -59,7 +53,7 @@ async fn reload_applies_to_open_connections() {
     assert_eq!((one.total(), other.total()), (1, 1));
 
     // Without routes, every path is protected again and the key is optional.
-    reload(&mut gateway, &format!("upstream = \"{}\"\n", one.url())).await;
+    gateway.reload(&format!("upstream = \"{}\"\n", one.url())).await;
     assert_eq!(client.call(&TestRequest::post("/refunds").json("{}")).await.expect("response").status, 201);
     assert_eq!(one.total(), 2);
     gateway.stop().await;
@@ -67,10 +61,9 @@ async fn reload_applies_to_open_connections() {
 
 #[tokio::test]
 async fn invalid_config_is_rejected_with_all_errors() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, mut gateway) = setup("").await;
     let invalid = "profile = \"ietf\"\n[defaults]\nwait = 3\nkey = \"required\"\n[[route]]\npath = \"orders\"\n";
-    let (reloaded, log) = gateway.reload(invalid).await;
+    let (reloaded, log) = gateway.try_reload(invalid).await;
     let log = log.join("\n");
     assert!(!reloaded, "{log}");
     for diagnostic in ["oncekey.toml:3:8: defaults.wait: 3 needs a unit", "oncekey.toml:6:8: route.path: `orders`"] {
@@ -78,11 +71,11 @@ async fn invalid_config_is_rejected_with_all_errors() {
     }
     assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("0"));
     gateway.send(&order("\"used\"")).await;
-    let mismatch = TestRequest::post("/orders").scope("acc-1").key("\"used\"").json("{}");
+    let mismatch = keyed("\"used\"").json("{}");
     assert_eq!(gateway.send(&mismatch).await.status, 409);
     assert_eq!(gateway.send(&TestRequest::post("/orders").json("{}")).await.status, 201);
 
-    reload(&mut gateway, "profile = \"ietf\"\n").await;
+    gateway.reload("profile = \"ietf\"\n").await;
     assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
     assert_eq!(gateway.send(&mismatch).await.status, 422);
     gateway.stop().await;
@@ -90,14 +83,13 @@ async fn invalid_config_is_rejected_with_all_errors() {
 
 #[tokio::test]
 async fn restart_only_settings_are_reported_and_ignored() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, mut gateway) = setup("").await;
     gateway.send(&order("\"k\"")).await;
-    let log = reload(&mut gateway, "namespace = \"other\"\nlease = \"1m\"\nprofile = \"stripe\"\n").await;
+    let log = gateway.reload("namespace = \"other\"\nlease = \"1m\"\nprofile = \"stripe\"\n").await;
     assert!(log.contains("namespace, lease"), "{log}");
     // A replay shows that the namespace did not change.
     assert!(gateway.send(&order("\"k\"")).await.is_replay());
-    let mismatch = TestRequest::post("/orders").scope("acc-1").key("\"k\"").json("{}");
+    let mismatch = keyed("\"k\"").json("{}");
     assert_eq!(gateway.send(&mismatch).await.status, 400);
     assert_eq!(upstream.total(), 1);
     gateway.stop().await;
@@ -105,10 +97,9 @@ async fn restart_only_settings_are_reported_and_ignored() {
 
 #[tokio::test]
 async fn unmet_guarantee_rejects_reload() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, mut gateway) = setup("").await;
     let settings = "[[route]]\npath = \"/orders\"\nkey = \"required\"\nrequire = \"exactly_once\"\n";
-    let (reloaded, log) = gateway.reload(settings).await;
+    let (reloaded, log) = gateway.try_reload(settings).await;
     let log = log.join("\n");
     assert!(!reloaded && log.contains("route /orders: require = "), "{log}");
     assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("0"));
@@ -117,7 +108,7 @@ async fn unmet_guarantee_rejects_reload() {
         201,
         "key should still be optional"
     );
-    reload(&mut gateway, &settings.replace("exactly", "at_most")).await;
+    gateway.reload(&settings.replace("exactly", "at_most")).await;
     assert_eq!(gateway.send(&TestRequest::post("/orders").json("{}")).await.problem(), Some("key-missing"));
     gateway.stop().await;
 }
@@ -130,13 +121,13 @@ async fn record_keeps_recipe_across_reloads() {
         ("cache_for = \"0s\"\n", "cache_for = \"0s\"\n[defaults]\nfingerprint.headers = [\"X-Trace\"]\n");
     let mut gateway = Gateway::start(&upstream.url(), plain).await;
     assert_eq!(gateway.send(&traced("\"old\"", "1")).await.status, 201);
-    reload(&mut gateway, traces).await;
+    gateway.reload(traces).await;
     assert!(gateway.send(&traced("\"old\"", "2")).await.is_replay());
     // New records use the new recipe.
     assert_eq!(gateway.send(&traced("\"new\"", "1")).await.status, 201);
     assert_eq!(gateway.send(&traced("\"new\"", "2")).await.problem(), Some("key-reused"));
 
-    reload(&mut gateway, plain).await;
+    gateway.reload(plain).await;
     assert!(gateway.send(&traced("\"new\"", "1")).await.is_replay());
     assert_eq!(gateway.send(&traced("\"new\"", "2")).await.problem(), Some("key-reused"));
     assert!(gateway.send(&traced("\"old\"", "3")).await.is_replay());
@@ -145,32 +136,14 @@ async fn record_keeps_recipe_across_reloads() {
 }
 
 #[tokio::test]
-async fn gateways_with_different_recipes_agree() {
-    let upstream = CountingUpstream::start().await;
-    let plain = Gateway::start(&upstream.url(), "").await;
-    let traces = plain.start_peer(&upstream.url(), "[defaults]\nfingerprint.headers = [\"X-Trace\"]\n").await;
-    plain.send(&traced("\"of-plain\"", "1")).await;
-    traces.send(&traced("\"of-traces\"", "1")).await;
-    for gateway in [&plain, &traces] {
-        assert!(gateway.send(&traced("\"of-plain\"", "2")).await.is_replay());
-        assert!(gateway.send(&traced("\"of-traces\"", "1")).await.is_replay());
-        assert_eq!(gateway.send(&traced("\"of-traces\"", "2")).await.problem(), Some("key-reused"));
-    }
-    assert_eq!(upstream.total(), 2);
-    traces.stop().await;
-    plain.stop().await;
-}
-
-#[tokio::test]
 async fn running_request_keeps_original_policy() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, mut gateway) = setup("").await;
     let gated = order("\"held\"").header("x-test-gate", "end");
     let client = gateway.client();
     let (first, ()) = tokio::join!(client.call(&gated), async {
         upstream.wait_for_requests(1).await;
         // Under the new policy, a 201 is recorded as `failed` and a retry executes.
-        reload(&mut gateway, "[defaults]\nretry_status = [201]\n").await;
+        gateway.reload("[defaults]\nretry_status = [201]\n").await;
         upstream.open_gate("end");
     });
     assert_eq!(first.expect("response").status, 201);
@@ -185,14 +158,13 @@ async fn running_request_keeps_original_policy() {
 
 #[tokio::test]
 async fn reload_applies_node_limits() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "max_inflight = 1\n").await;
+    let (upstream, mut gateway) = setup("max_inflight = 1\n").await;
     let (one, other) = (gateway.client(), gateway.client());
     let gated = |key| order(key).header("x-test-gate", "end");
     let (first, second) = (gated("\"first\""), gated("\"second\""));
     let (first, second, ()) = tokio::join!(one.call(&first), other.call(&second), async {
         upstream.wait_for_requests(1).await;
-        let log = reload(&mut gateway, "max_inflight = 2\n").await;
+        let log = gateway.reload("max_inflight = 2\n").await;
         assert!(!log.contains("need a restart"), "{log}");
         upstream.wait_for_requests(2).await;
         upstream.open_gate("end");
@@ -203,11 +175,10 @@ async fn reload_applies_node_limits() {
 
 #[tokio::test]
 async fn admin_token_is_reloaded_and_validated() {
-    let upstream = CountingUpstream::start().await;
-    let token_file = tempfile::NamedTempFile::new().expect("read file");
+    let token_file = tempfile::NamedTempFile::new().expect("create file");
     std::fs::write(token_file.path(), "first").expect("write file");
     let settings = format!("[admin]\ntoken = \"file:{}\"\n", token_file.path().display());
-    let mut gateway = Gateway::start(&upstream.url(), &settings).await;
+    let (_upstream, mut gateway) = setup(&settings).await;
     let client = Client::new(gateway.admin);
     let status_with = async |token: &str| {
         let call = TestRequest::get("/api/stats").header("authorization", &format!("Bearer {token}"));
@@ -215,10 +186,10 @@ async fn admin_token_is_reloaded_and_validated() {
     };
     assert_eq!((status_with("first").await, status_with("second").await), (200, 401));
     std::fs::write(token_file.path(), "second").expect("write file");
-    reload(&mut gateway, &settings).await;
+    gateway.reload(&settings).await;
     assert_eq!((status_with("first").await, status_with("second").await), (401, 200));
     std::fs::write(token_file.path(), "").expect("write file");
-    let (reloaded, log) = gateway.reload(&settings).await;
+    let (reloaded, log) = gateway.try_reload(&settings).await;
     assert!(!reloaded && log.iter().any(|line| line.contains("admin.token: file:")), "{log:?}");
     assert_eq!((status_with("first").await, status_with("second").await, status_with("").await), (401, 200, 401));
     gateway.stop().await;
@@ -262,7 +233,7 @@ async fn check_requests(client: &Client, key: &str) -> Result<(), String> {
     if first.status != 201 || first.is_replay() || !retry.is_replay() || first.body != retry.body {
         return Err(format!("{key}: {first:?}, then {retry:?}"));
     }
-    let other = TestRequest::post("/orders").scope("acc-1").key(key).json("{}");
+    let other = keyed(key).json("{}");
     let other = client.call(&other).await.map_err(|error| format!("{key}, other: {error}"))?;
     if CONFIGS.iter().filter(|config| config.matches(&other)).count() != 1 {
         return Err(format!("{key}: response matches neither configuration: {other:?}"));
@@ -296,8 +267,7 @@ async fn control_mixed_config_and_lost_requests() {
 
 #[tokio::test]
 async fn reloads_under_load_are_atomic() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), &CONFIGS[0].settings()).await;
+    let (upstream, mut gateway) = setup(&CONFIGS[0].settings()).await;
     let stop = std::sync::Arc::new(AtomicBool::new(false));
     let mut clients = JoinSet::new();
     for number in 0..8 {
@@ -313,13 +283,9 @@ async fn reloads_under_load_are_atomic() {
         });
     }
     for round in 1..=60 {
-        reload(&mut gateway, &CONFIGS[round % 2].settings()).await;
+        gateway.reload(&CONFIGS[round % 2].settings()).await;
         let before = upstream.total();
-        wait_until("requests under this configuration", || {
-            let more = upstream.total() > before + 8;
-            std::future::ready(more.then_some(()))
-        })
-        .await;
+        wait_until("requests under this configuration", async || (upstream.total() > before + 8).then_some(())).await;
         // Repeated signals may be coalesced, but the last file written must take effect.
         for _ in 0..round % 4 {
             gateway.process.hang_up().expect("SIGHUP");
@@ -347,17 +313,6 @@ async fn blocked_reload_does_not_delay_shutdown() {
     gateway.process.hang_up().expect("SIGHUP");
     // A non-blocking open for writing fails until the gateway opens the FIFO for reading.
     let write = || openat(CWD, &gateway.file, OFlags::WRONLY | OFlags::NONBLOCK, Mode::empty()).ok();
-    let _writer = wait_until("the gateway to open the FIFO", || std::future::ready(write())).await;
+    let _writer = wait_until("the gateway to open the FIFO", async || write()).await;
     gateway.stop().await;
-}
-
-#[tokio::test]
-async fn emptied_config_is_rejected() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "[defaults]\nscope = [\"static:us\"]\n").await;
-    let (reloaded, log) = gateway.reload("").await;
-    assert!(!reloaded && log.join("\n").contains("the file is now empty"), "{log:?}");
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("0"));
-    let call = TestRequest::post("/orders").key("\"k\"").json("{}");
-    assert_eq!(gateway.send(&call).await.status, 201, "previous scope should remain in effect");
 }

@@ -1,8 +1,8 @@
 //! Compares original responses and their replays on the wire.
 
-use oncekey_testkit::{CountingUpstream, RawResponse, payload};
+use oncekey_testkit::{RawResponse, payload};
 
-use super::harness::{Gateway, raw_order};
+use super::harness::{Gateway, raw_order, setup};
 
 /// Headers that are not stored, or that the server adds to each response.
 const IGNORED_HEADERS: [&str; 9] = [
@@ -41,8 +41,7 @@ async fn send_and_replay(gateway: &Gateway, request: &[u8]) -> (RawResponse, Raw
 
 #[tokio::test]
 async fn body_is_replayed_with_any_framing() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for (number, framing) in ["length", "chunked", "close"].into_iter().enumerate() {
         let lines = ["X-Test-Body-Bytes: 70000", &format!("X-Test-Framing: {framing}")];
         let (first, _) = send_and_replay(&gateway, &raw_order(framing, &lines)).await;
@@ -57,8 +56,7 @@ async fn body_is_replayed_with_any_framing() {
 /// Only clients that send `TE: trailers` receive them.
 #[tokio::test]
 async fn trailers_are_forwarded_and_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let script = ["X-Test-Framing: chunked", "X-Test-Trailer: X-Sum: 7", "X-Test-Trailer: Set-Cookie: a=1"];
     let with_te = [&script[..], &["TE: trailers", "Connection: TE"]].concat();
     let (first, replay) = send_and_replay(&gateway, &raw_order("trailers", &with_te)).await;
@@ -78,8 +76,7 @@ async fn trailers_are_forwarded_and_replayed() {
 
 #[tokio::test]
 async fn bodiless_redirect_and_error_responses_are_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let statuses = [200, 202, 204, 206, 301, 302, 303, 304, 307, 308, 400, 402, 404, 409, 410, 418, 422, 451, 500, 501];
     for status in statuses {
         let key = format!("status-{status}");
@@ -104,8 +101,7 @@ async fn bodiless_redirect_and_error_responses_are_replayed() {
 
 #[tokio::test]
 async fn empty_body_is_replayed() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     for framing in ["length", "chunked", "close"] {
         let lines = ["X-Test-Body: none", &format!("X-Test-Framing: {framing}")];
         let (first, _) = send_and_replay(&gateway, &raw_order(framing, &lines)).await;
@@ -116,8 +112,7 @@ async fn empty_body_is_replayed() {
 
 #[tokio::test]
 async fn replay_preserves_header_order_and_bytes() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let lines = [
         "X-Test-Header: X-Note: z",
         "X-Test-Header: Link: </a>; rel=prev",
@@ -141,9 +136,8 @@ async fn replay_preserves_header_order_and_bytes() {
 
 #[tokio::test]
 async fn transient_headers_are_not_replayed() {
-    let upstream = CountingUpstream::start().await;
     let settings = "[defaults]\ndrop_headers = [\"X-Trace\"]\n[[route]]\npath = \"/cookies\"\nstore_set_cookie = true\n[[route]]\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
+    let (_upstream, gateway) = setup(settings).await;
     let lines = [
         "X-Test-Header: Date: Sun, 06 Nov 1994 08:49:37 GMT",
         "X-Test-Header: Age: 7",
@@ -216,8 +210,7 @@ async fn reason_phrase_matches_on_replay() {
 
 #[tokio::test]
 async fn server_sent_events_are_streamed_not_stored() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let request = raw_order("k", &["X-Test-Body: sse", "X-Test-Framing: chunked", "X-Test-Body-Gate: rest"]);
     let mut client = gateway.raw().await;
     client.write(&request).await.expect("send");
@@ -238,8 +231,7 @@ async fn server_sent_events_are_streamed_not_stored() {
 
 #[tokio::test]
 async fn only_retryable_statuses_allow_reexecution() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     for (status, header) in [(429, "X-Test-Header: X-A: b"), (503, "X-Test-Header: Retry-After: 1")] {
         let key = format!("status-{status}");
         let rejected = gateway.exchange(raw_order(&key, &[&format!("X-Test-Status: {status}"), header])).await;

@@ -1,27 +1,19 @@
 //! Scopes from verified JWTs and cookies, JWKS rotation, derived keys, quotas and fail-open routes.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use bytes::Bytes;
-use http::{Request, Response};
-use http_body_util::Full;
-use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
-use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse, free_address, scratch_dir, wait_until};
+use oncekey_testkit::{TestRequest, free_address, wait_until};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order};
-use crate::command::oncekey;
+use super::harness::{Gateway, assert_problem, order, serve_to_exit, setup};
+use crate::command::{assert_failure, stdout_json};
 
 /// A JWT issuer that serves its JWKS until dropped.
 pub(super) struct Issuer {
@@ -35,21 +27,15 @@ impl Issuer {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
         let address = listener.local_addr().expect("address");
         let keys: Arc<Mutex<Vec<(&'static str, EncodingKey)>>> = Arc::default();
-        let (mut server, published) = (JoinSet::new(), Arc::clone(&keys));
-        server.spawn(async move {
-            let mut connections = JoinSet::new();
-            loop {
-                let (stream, _) = listener.accept().await.expect("connection");
-                let published = Arc::clone(&published);
-                let service = service_fn(move |_: Request<Incoming>| {
-                    let set = json!({ "keys": published.lock().expect("lock keys").iter().map(public_jwk).collect::<Vec<_>>() });
-                    async move { Ok::<_, Infallible>(Response::new(Full::new(Bytes::from(set.to_string())))) }
-                });
-                connections.spawn(async move {
-                    let _ = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
-                });
-            }
-        });
+        let published = Arc::clone(&keys);
+        let jwks = move || async move {
+            let keys: Vec<_> = published.lock().expect("lock keys").iter().map(public_jwk).collect();
+            // A connection that is kept alive would outlive the issuer.
+            ([("connection", "close")], json!({ "keys": keys }).to_string())
+        };
+        let router = axum::Router::new().route("/jwks", axum::routing::get(jwks));
+        let mut server = JoinSet::new();
+        server.spawn(async move { axum::serve(listener, router).await.expect("serve JWKS") });
         let issuer = Self { address, keys, _server: server };
         issuer.rotate("first");
         issuer
@@ -98,8 +84,7 @@ fn bearer_order(token: &str, key: &str) -> TestRequest {
 }
 
 fn stored_scopes(gateway: &Gateway) -> Vec<(String, String)> {
-    let listed = gateway.run_cli(&["records", "list", "--json"]);
-    let listed: Value = serde_json::from_slice(&listed.stdout).expect("JSON");
+    let listed = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
     let text = |record: &Value, name: &str| record[name].as_str().expect(name).to_owned();
     let records = listed["records"].as_array().expect("records");
     records.iter().map(|record| (text(record, "scope_source"), text(record, "scope"))).collect()
@@ -107,8 +92,8 @@ fn stored_scopes(gateway: &Gateway) -> Vec<(String, String)> {
 
 #[tokio::test]
 async fn jwt_scope_survives_token_renewal() {
-    let (upstream, issuer) = (CountingUpstream::start().await, Issuer::start().await);
-    let gateway = Gateway::start(&upstream.url(), &issuer.settings()).await;
+    let issuer = Issuer::start().await;
+    let (upstream, gateway) = setup(&issuer.settings()).await;
     let token = issuer.token("acc-1", 600);
     assert!(!gateway.send(&bearer_order(&token, "k")).await.is_replay());
     assert!(
@@ -136,21 +121,16 @@ async fn jwt_scope_survives_token_renewal() {
 
 #[tokio::test]
 async fn jwks_rotates_and_survives_issuer_outage() {
-    let (upstream, issuer) = (CountingUpstream::start().await, Issuer::start().await);
-    let gateway = Gateway::start(&upstream.url(), &issuer.settings()).await;
+    let issuer = Issuer::start().await;
+    let (upstream, gateway) = setup(&issuer.settings()).await;
     let old = issuer.token("acc-1", 600);
     assert_eq!(gateway.send(&bearer_order(&old, "k-1")).await.problem(), None);
     issuer.rotate("second");
-    let (gateway, new) = (&gateway, &issuer.token("acc-1", 600));
-    wait_until("the new key", || async move {
+    let new = &issuer.token("acc-1", 600);
+    wait_until("the new key", async || {
         let response = gateway.send(&bearer_order(new, "k-2")).await;
-        match response.problem() {
-            None => Some(()),
-            problem => {
-                assert_eq!(problem, Some("scope-invalid"));
-                None
-            }
-        }
+        assert!(matches!(response.problem(), None | Some("scope-invalid")), "{response:?}");
+        response.problem().is_none().then_some(())
     })
     .await;
     assert_eq!(
@@ -165,54 +145,41 @@ async fn jwks_rotates_and_survives_issuer_outage() {
 
 #[tokio::test]
 async fn reload_keeps_jwks_until_replacement_loads() {
-    let (upstream, issuer) = (CountingUpstream::start().await, Issuer::start().await);
-    let mut gateway = Gateway::start(&upstream.url(), &issuer.settings()).await;
+    let issuer = Issuer::start().await;
+    let (_upstream, mut gateway) = setup(&issuer.settings()).await;
     let token = issuer.token("acc-1", 600);
     assert!(!gateway.send(&bearer_order(&token, "k")).await.is_replay());
-    let (settings, other) = (issuer.settings(), Issuer::start().await);
+    let settings = issuer.settings();
+    let other = Issuer::start().await;
     drop(issuer);
-    let (reloaded, log) = gateway.reload(&format!("{settings}wait = \"3s\"\n")).await;
+    let (reloaded, log) = gateway.try_reload(&format!("{settings}wait = \"3s\"\n")).await;
     assert!(reloaded, "issuer outage should not block the reload: {log:?}");
     assert!(gateway.send(&bearer_order(&token, "k")).await.is_replay());
-    let (reloaded, log) = gateway.reload(&other.settings()).await;
-    assert!(reloaded, "{log:?}");
+    gateway.reload(&other.settings()).await;
     assert_eq!(
         gateway.send(&bearer_order(&token, "k")).await.problem(),
         Some("scope-invalid"),
         "old issuer should no longer be trusted"
     );
     assert!(gateway.send(&bearer_order(&other.token("acc-1", 600), "k")).await.is_replay());
-    let (reloaded, log) = gateway.reload("[jwt]\njwks = \"file:absent\"\n[defaults]\nscope = [\"jwt:sub\"]\n").await;
+    let (reloaded, log) =
+        gateway.try_reload("[jwt]\njwks = \"file:absent\"\n[defaults]\nscope = [\"jwt:sub\"]\n").await;
     assert!(!reloaded && log.iter().any(|line| line.contains("jwt.jwks: file:absent")), "{log:?}");
     assert!(gateway.send(&bearer_order(&other.token("acc-1", 600), "k")).await.is_replay());
 }
 
-#[tokio::test]
-async fn missing_jwks_fails_startup() {
+#[test]
+fn missing_jwks_fails_startup() {
     let closed_port = free_address().expect("allocate port");
-    let directory = scratch_dir().expect("create directory");
-    let serve = |jwks: &str| {
-        let settings = format!("start_timeout = \"0s\"\n[jwt]\njwks = \"{jwks}\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
-        let file = directory.path().join("oncekey.toml");
-        std::fs::write(&file, settings).expect("write file");
-        let (listen, admin) = (free_address().expect("allocate port"), free_address().expect("allocate port"));
-        let mut command = oncekey();
-        command.current_dir(directory.path()).arg("serve").arg("--config").arg(&file);
-        command.args(["--listen", &listen.to_string(), "--admin", &admin.to_string()]);
-        let output = command.output().expect("run oncekey");
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-    };
     for (jwks, code) in [(format!("http://{closed_port}/jwks"), 69), ("file:absent.json".to_owned(), 64)] {
-        let (exit, log) = serve(&jwks);
-        assert_eq!(exit, Some(code), "{log}");
-        assert!(log.contains(&format!("jwt.jwks: {jwks}: ")), "{log}");
+        let settings = format!("start_timeout = \"0s\"\n[jwt]\njwks = \"{jwks}\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
+        assert_failure(&serve_to_exit("sqlite:oncekey.db", &settings), code, &[&format!("jwt.jwks: {jwks}: ")]);
     }
 }
 
 #[tokio::test]
 async fn cookie_scope_is_hashed_and_cannot_be_stripped() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nscope = [\"cookie:sid\"]\n").await;
+    let (upstream, gateway) = setup("[defaults]\nscope = [\"cookie:sid\"]\n").await;
     let cookie_order = |cookie: &str| TestRequest::post("/orders").key("k").header("cookie", cookie).json("{}");
     assert!(!gateway.send(&cookie_order("theme=dark; sid=secret-1")).await.is_replay());
     assert!(gateway.send(&cookie_order("sid=secret-1")).await.is_replay());
@@ -225,8 +192,7 @@ async fn cookie_scope_is_hashed_and_cannot_be_stripped() {
 
 #[tokio::test]
 async fn derived_key_cannot_be_forged_or_stripped() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nforward_key_as = [\"Idempotence-Key\"]\n").await;
+    let (upstream, gateway) = setup("[defaults]\nforward_key_as = [\"Idempotence-Key\"]\n").await;
     let call = order("abc").header("idempotence-key", "mine").header("connection", "idempotence-key");
     assert_eq!(gateway.send(&call).await.problem(), None);
     let headers = &upstream.requests()[0].headers;
@@ -237,12 +203,11 @@ async fn derived_key_cannot_be_forged_or_stripped() {
 
 #[tokio::test]
 async fn scope_quota_is_enforced() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "max_records_per_scope = 2\n").await;
+    let (upstream, gateway) = setup("max_records_per_scope = 2\n").await;
     let problem = async |call: TestRequest| gateway.send(&call).await.problem().map(str::to_owned);
     assert_eq!((problem(order("a")).await, problem(order("b")).await), (None, None));
-    let rejected: TestResponse = gateway.send(&order("c")).await;
-    assert_eq!((rejected.status.as_u16(), rejected.problem()), (429, Some("quota-exceeded")));
+    let rejected = gateway.send(&order("c")).await;
+    assert_problem(&rejected, 429, "quota-exceeded");
     assert_eq!((rejected.header("retry-after"), rejected.header("oncekey-operation-id")), (Some("2"), None));
     assert_eq!(rejected.json()["retry"], "same-key");
     assert!(gateway.send(&order("a")).await.is_replay());
@@ -251,19 +216,13 @@ async fn scope_quota_is_enforced() {
     assert_eq!(upstream.total(), 3);
     let purged = gateway.run_cli(&["records", "purge", "--key", "a", "--yes"]);
     assert!(purged.status.success(), "{purged:?}");
-    let gateway = &gateway;
-    wait_until(
-        "quota to be freed",
-        || async move { gateway.send(&order("c")).await.problem().is_none().then_some(()) },
-    )
-    .await;
+    wait_until("quota to be freed", async || gateway.send(&order("c")).await.problem().is_none().then_some(())).await;
 }
 
 #[tokio::test]
 async fn only_fail_open_route_serves_during_store_outage() {
-    let upstream = CountingUpstream::start().await;
     let routes = "[[route]]\npath = \"/orders\"\non_store_error = \"open\"\n[[route]]\npath = \"/payments\"\n";
-    let gateway = Gateway::start(&upstream.url(), &format!("store_timeout = \"100ms\"\n{routes}")).await;
+    let (upstream, gateway) = setup(&format!("store_timeout = \"100ms\"\n{routes}")).await;
     // Uses the default `store_timeout`, which a busy machine may need.
     let peer = gateway.start_peer(&upstream.url(), routes).await;
     assert_eq!(peer.send(&order("before")).await.header("oncekey-unguarded"), None);
@@ -279,12 +238,9 @@ async fn only_fail_open_route_serves_during_store_outage() {
         assert_eq!(upstream.executions("acc-1", "k"), executions);
     }
     assert!(upstream.requests().last().expect("last request").headers.get("oncekey-attempt").is_none());
-    let metrics = gateway.admin_get("/metrics").await;
-    let expected = "oncekey_requests_total{route=\"/orders\",outcome=\"unguarded\"} 2";
-    assert!(String::from_utf8_lossy(&metrics.body).contains(expected));
+    gateway.wait_for_metric("oncekey_requests_total{route=\"/orders\",outcome=\"unguarded\"} 2").await;
     database.execute_batch("ROLLBACK").expect("unlock database");
-    let gateway = &gateway;
-    wait_until("the store to recover", || async move {
+    wait_until("the store to recover", async || {
         let response = gateway.send(&order("after")).await;
         (response.problem().is_none() && response.header("oncekey-unguarded").is_none()).then_some(())
     })

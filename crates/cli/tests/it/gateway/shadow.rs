@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, PostgresServer, Release, TestRequest, wait_until};
+use oncekey_testkit::{CountingUpstream, TestRequest, wait_until};
 use serde_json::{Value, json};
-use tokio::task::JoinSet;
 
-use super::harness::{Gateway, order, raw_order};
-use crate::command::{oncekey, stdout_json};
-use crate::server::{self, RedisVariant, redis};
+use super::harness::{Gateway, keyed, order, raw_order, setup};
+use crate::command::{oncekey, stderr, stdout, stdout_json};
+use crate::server::{RedisVariant, postgres_url, redis, start_postgres};
 
 const SHADOW: &str = "[defaults]\nmode = \"shadow\"\nmax_request = \"1KiB\"\n\
     [[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments\"\nkey = \"required\"\n";
@@ -18,7 +16,7 @@ const ENFORCE: &str = "[[route]]\npath = \"/orders\"\n";
 
 /// Returns the nonzero outcome counters of `/orders`.
 async fn outcomes(gateway: &Gateway) -> BTreeMap<String, u64> {
-    let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+    let text = gateway.metrics().await;
     let counts = text.lines().filter_map(|line| {
         let rest = line.strip_prefix("oncekey_requests_total{route=\"/orders\",outcome=\"")?;
         let (outcome, count) = rest.split_once("\"} ")?;
@@ -95,7 +93,7 @@ async fn responses_match_plain_proxy() {
 /// Sends a fixed sequence of requests to two gateways and returns the expected report.
 async fn send_mixed_traffic(one: &Gateway, two: &Gateway, upstream: &CountingUpstream) -> Value {
     let (first, other) = (one.client(), two.client());
-    let other_body = |key: &str| TestRequest::post("/orders").scope("acc-1").key(key).json("{\"amount\":1}");
+    let other_body = |key: &str| keyed(key).json("{\"amount\":1}");
     let status = |key: &str, status: &str| order(key).header("x-test-status", status);
     for (call, outcome, count) in [
         (order("a"), "shadow_executed", 1),
@@ -122,17 +120,13 @@ async fn send_mixed_traffic(one: &Gateway, two: &Gateway, upstream: &CountingUps
     }
     let before = upstream.total();
     let slow = order("race").header("x-test-gate", "race");
-    let mut running = JoinSet::new();
-    running.spawn(async move { first.call(&slow).await });
+    let running = one.send_in_background(&slow);
     upstream.wait_for_requests(before + 1).await;
-    wait_until("a claim", async || {
-        (one.admin_get("/api/stats").await.json()["records"]["processing"] == 1).then_some(())
-    })
-    .await;
+    wait_until("a claim", async || (one.stats().await["records"]["processing"] == 1).then_some(())).await;
     assert_eq!(other.call(&order("race")).await.expect("response").status, 201, "duplicate should not wait");
     wait_for_count(two, "shadow_waited", 1).await;
     upstream.open_gate("race");
-    running.join_next().await.expect("run command").expect("join task").expect("response");
+    running.await;
     wait_for_count(one, "shadow_executed", 4).await;
     json!({
         "route": "/orders", "requests": 17, "executed": 4, "replayed": 3, "waited": 1, "mismatch": 2, "unknown": 2,
@@ -149,14 +143,9 @@ async fn assert_report(mut one: Gateway, two: Gateway, upstream: &CountingUpstre
     assert_eq!(one.send(&keyless).await.status, 201);
     assert_eq!(upstream.total(), 18, "each request was executed");
     wait_for_report(&two, &expected).await;
-    let (requests, shadows): (u64, u64) = {
-        let mut all = outcomes(&one).await;
-        for (outcome, count) in outcomes(&two).await {
-            *all.entry(outcome).or_default() += count;
-        }
-        (all.values().sum(), all.iter().filter(|(name, _)| name.starts_with("shadow_")).map(|(_, n)| n).sum())
-    };
-    assert_eq!((requests, shadows), (17, 16));
+    let all: Vec<_> = outcomes(&one).await.into_iter().chain(outcomes(&two).await).collect();
+    let total = |prefix| all.iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, count)| count).sum::<u64>();
+    assert_eq!((total(""), total("shadow_")), (17, 16));
     let payments = json!({"key-missing": 1});
     // Wait for the counts to be saved, or the kill would lose them.
     wait_until("the counts to be saved", async || (report(&two)["routes"][1]["refused"] == payments).then_some(()))
@@ -170,18 +159,17 @@ async fn assert_report(mut one: Gateway, two: Gateway, upstream: &CountingUpstre
     expected["requests"] = json!(18);
     wait_for_report(&third, &expected).await;
     assert_eq!(report(&third)["routes"][1]["refused"], payments);
-    let text = third.run_cli(&["report"]);
-    let (text, log) = (String::from_utf8_lossy(&text.stdout).into_owned(), text.stderr);
+    let output = third.run_cli(&["report"]);
+    let text = stdout(&output);
     assert!(text.lines().nth(1).is_some_and(|line| line.starts_with("18 ") && line.ends_with(" /orders")), "{text}");
-    assert!(String::from_utf8_lossy(&log).contains("5 were duplicates"), "{}", String::from_utf8_lossy(&log));
+    assert!(stderr(&output).contains("5 were duplicates"), "{output:?}");
     third.stop().await;
     two.stop().await;
 }
 
 #[tokio::test]
 async fn report_is_exact_on_sqlite() {
-    let upstream = CountingUpstream::start().await;
-    let one = Gateway::start(&upstream.url(), SHADOW).await;
+    let (upstream, one) = setup(SHADOW).await;
     let two = one.start_peer(&upstream.url(), SHADOW).await;
     assert_report(one, two, &upstream, SHADOW).await;
 }
@@ -195,7 +183,7 @@ async fn assert_report_on(store: &str, settings: &str) {
 
 #[tokio::test]
 async fn report_is_exact_on_postgres() {
-    assert_report_on(&POSTGRES_15.url(&server::database().await), SHADOW).await;
+    assert_report_on(&postgres_url().await, SHADOW).await;
 }
 
 #[tokio::test]
@@ -210,15 +198,14 @@ async fn report_is_exact_on_redis() {
 async fn report_is_exact_on_tiered_store() {
     for mode in ["cache", "lock"] {
         let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
-        assert_report_on(&POSTGRES_15.url(&server::database().await), &format!("{cache_config}{SHADOW}")).await;
+        assert_report_on(&postgres_url().await, &format!("{cache_config}{SHADOW}")).await;
     }
 }
 
 #[tokio::test]
 async fn store_outage_is_counted_without_failing_requests() {
     let upstream = CountingUpstream::start().await;
-    let server = tokio::task::spawn_blocking(|| PostgresServer::start(Release::V15)).await;
-    let server = server.expect("join task").expect("PostgreSQL");
+    let server = start_postgres("").await;
     let store = server.url(&server.database().await.expect("open database"));
     let settings = format!("store_timeout = \"200ms\"\n{SHADOW}");
     let gateway = Gateway::on_store(&store, &upstream.url(), &settings).await;
@@ -230,8 +217,7 @@ async fn store_outage_is_counted_without_failing_requests() {
     wait_for_count(&gateway, "shadow_store_error", 20).await;
     server.restart().expect("restart server");
     // Counts from the outage are saved after recovery.
-    let route = |routes: Value| routes["routes"][0].clone();
-    wait_until("the counts", async || (route(try_report(&gateway)?)["store_error"] == 20).then_some(())).await;
+    wait_until("the counts", async || (try_report(&gateway)?["routes"][0]["store_error"] == 20).then_some(())).await;
     wait_until("a count", async || {
         gateway.send(&order("back")).await;
         (outcomes(&gateway).await.get("shadow_executed") == Some(&1)).then_some(())
@@ -255,10 +241,9 @@ async fn switch_to_enforce(rules: &str) -> (u32, [bool; 2]) {
     wait_for_count(&gateway, "shadow_executed", 1).await;
     gateway.send(&order("k")).await;
     wait_for_count(&gateway, "shadow_replayed", 1).await;
-    assert_eq!(gateway.admin_get("/api/stats").await.json()["shadow"], json!(["/orders", "/payments"]));
-    let (reloaded, log) = gateway.reload(ENFORCE).await;
-    assert!(reloaded, "{log:?}");
-    assert_eq!(gateway.admin_get("/api/stats").await.json().get("shadow"), None);
+    assert_eq!(gateway.stats().await["shadow"], json!(["/orders", "/payments"]));
+    gateway.reload(ENFORCE).await;
+    assert_eq!(gateway.stats().await.get("shadow"), None);
     let mut replays = [false; 2];
     for replay in &mut replays {
         let response = gateway.send(&order("k")).await;
@@ -281,17 +266,15 @@ async fn control_shadow_claims_in_real_namespace() {
 
 #[tokio::test]
 async fn shadow_route_is_reported_without_guarantee() {
-    let upstream = CountingUpstream::start().await;
     let settings = "[[route]]\npath = \"/orders\"\nmode = \"shadow\"\nrequire = \"exactly_once\"\n[[route]]\npath = \"/refunds\"\n";
-    let gateway = Gateway::start(&upstream.url(), settings).await;
-    let log = gateway.process.stderr().all().join("\n");
-    assert!(log.contains("shadow mode: requests are observed but not protected"), "{log}");
-    let stats = gateway.admin_get("/api/stats").await.json();
+    let (_upstream, gateway) = setup(settings).await;
+    gateway.wait_for_log("shadow mode: requests are observed but not protected").await;
+    let stats = gateway.stats().await;
     assert_eq!((&stats["classes"], &stats["shadow"]), (&json!({"/refunds": "at_most_once"}), &json!(["/orders"])));
     assert_eq!(gateway.admin_get("/api/status").await.json()["shadow"], json!(["/orders"]));
     let output = oncekey().args(["check-config", gateway.config_file()]).output().expect("run command");
     assert!(output.status.success(), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stdout).contains("mode = \"shadow\""), "{output:?}");
+    assert!(stdout(&output).contains("mode = \"shadow\""), "{output:?}");
     gateway.stop().await;
 }
 

@@ -6,7 +6,6 @@ mod cases;
 mod http2;
 
 use oncekey_testkit::CountingUpstream;
-use tokio::task::JoinSet;
 
 use self::cases::{Case, NextRequest, cases};
 use super::harness::{Gateway, order, raw_order};
@@ -57,9 +56,7 @@ async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start_broken(broken_rules, &upstream.url(), SETTINGS).await;
     gateway.exchange(raw_order("seed", &[])).await;
-    let (slow, call) = (gateway.client(), order("slow").header("x-test-gate", "slow"));
-    let mut running = JoinSet::new();
-    running.spawn(async move { slow.call(&call).await });
+    let running = gateway.send_in_background(&order("slow").header("x-test-gate", "slow"));
     upstream.wait_for_requests(2).await;
     let mut violations = Vec::new();
     for &prelude in preludes {
@@ -74,7 +71,7 @@ async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String
         }
     }
     upstream.open_gate("slow");
-    running.join_next().await.expect("client").expect("join task").expect("response");
+    running.await;
     violations
 }
 

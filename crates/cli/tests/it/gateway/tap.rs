@@ -3,12 +3,12 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
-use oncekey_testkit::{Client, CountingUpstream, Process, RawClient, TEST_TIMEOUT, TestRequest, wait_until};
+use oncekey_testkit::{Process, RawClient, TEST_TIMEOUT, TestRequest, wait_until};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::harness::{Gateway, connect_with_small_buffers, order};
-use crate::command::oncekey;
+use super::harness::{Gateway, connect_with_small_buffers, order, setup};
+use crate::command::{assert_failure, oncekey, stderr};
 
 /// Starts `oncekey tap` and waits until it has subscribed.
 async fn start_tap(gateway: &Gateway, arguments: &[&str]) -> Process {
@@ -35,8 +35,7 @@ const SETTINGS: &str =
 
 #[tokio::test]
 async fn events_describe_each_outcome() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let (_upstream, gateway) = setup(SETTINGS).await;
     gateway.send(&order("before")).await;
     let tap = start_tap(&gateway, &["--json"]).await;
     let first = gateway.send(&order("k")).await;
@@ -54,17 +53,9 @@ async fn events_describe_each_outcome() {
     let actual: Vec<_> = events
         .iter()
         .map(|line| {
-            let [outcome, problem, follows] =
-                ["outcome", "problem", "follows"].map(|name| line[name].as_str().unwrap_or("-"));
-            let key = line["key"].as_str().unwrap_or("-");
-            (
-                outcome,
-                line["status"].as_u64().unwrap_or(0),
-                problem,
-                line["attempt"].as_u64().unwrap_or(0),
-                follows,
-                key,
-            )
+            let text = |name| line[name].as_str().unwrap_or("-");
+            let number = |name| line[name].as_u64().unwrap_or(0);
+            (text("outcome"), number("status"), text("problem"), number("attempt"), text("follows"), text("key"))
         })
         .collect();
     assert_eq!(
@@ -103,16 +94,11 @@ async fn events_describe_each_outcome() {
 
 #[tokio::test]
 async fn waiter_event_includes_wait_time() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "[defaults]\nwait = \"60s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nwait = \"60s\"\n").await;
     let tap = start_tap(&gateway, &["--json"]).await;
     let slow = order("k").header("x-test-gate", "g");
     let release = async {
-        wait_until("a waiter", || async {
-            let metrics = gateway.admin_get("/metrics").await;
-            String::from_utf8_lossy(&metrics.body).contains("oncekey_waiters 1").then_some(())
-        })
-        .await;
+        gateway.wait_for_metric("oncekey_waiters 1").await;
         upstream.open_gate("g");
     };
     tokio::join!(gateway.send(&slow), gateway.send(&slow), release);
@@ -128,8 +114,7 @@ async fn waiter_event_includes_wait_time() {
 
 #[tokio::test]
 async fn filters_events_and_escapes_text_output() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
+    let (_upstream, gateway) = setup(SETTINGS).await;
     let mismatches =
         start_tap(&gateway, &["--json", "--outcome", "mismatch,shadow_mismatch", "--scope", "acc-1"]).await;
     let text_tap = start_tap(&gateway, &["--route", "/orders"]).await;
@@ -148,32 +133,21 @@ async fn filters_events_and_escapes_text_output() {
         "{lines:?}"
     );
     wait_until("both mismatches", || async { (mismatches.stdout().all().len() >= 2).then_some(()) }).await;
-    assert!(
-        mismatches
-            .stdout()
-            .all()
-            .iter()
-            .all(|line| line.contains("\"scope\":\"acc-1\"") && line.contains("\"mismatch\""))
-    );
+    for line in mismatches.stdout().all() {
+        assert!(line.contains(r#""scope":"acc-1""#) && line.contains(r#""mismatch""#), "{line}");
+    }
 
     let invalid = command(&gateway, &["--outcome", "replyed"]).output().expect("run command");
-    let stderr = String::from_utf8_lossy(&invalid.stderr).into_owned();
-    assert_eq!(invalid.status.code(), Some(64), "{stderr}");
-    assert!(stderr.contains("replayed") && stderr.contains("shadow_mismatch"), "{stderr}");
+    assert_failure(&invalid, 64, &["replayed", "shadow_mismatch"]);
     let invalid = gateway.admin_get("/api/tap?outcome=replyed").await;
     assert_eq!(invalid.status, 400);
-    assert!(
-        invalid.json()["detail"].as_str().expect("string").contains("allowed: executed, replayed"),
-        "{:?}",
-        invalid.json()
-    );
+    assert!(invalid.json()["detail"].as_str().expect("string").contains("allowed: executed, replayed"), "{invalid:?}");
 }
 
 #[tokio::test]
 async fn slow_subscriber_skips_events_without_blocking() {
     const REQUESTS: u64 = 2000;
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, gateway) = setup("").await;
     let mut reader = connect_with_small_buffers(gateway.admin).await;
     reader.write_all(b"GET /api/tap HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("send");
     let mut head = [0; 12];
@@ -207,15 +181,14 @@ async fn slow_subscriber_skips_events_without_blocking() {
 
 #[tokio::test]
 async fn taps_are_limited_and_exit_on_shutdown() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, mut gateway) = setup("").await;
     let mut taps = Vec::new();
     for _ in 0..8 {
         taps.push(start_tap(&gateway, &["--json"]).await);
     }
     let rejected = command(&gateway, &[]).output().expect("run command");
     assert_eq!(rejected.status.code(), Some(69), "{rejected:?}");
-    assert!(String::from_utf8_lossy(&rejected.stderr).contains("8 taps are open"));
+    assert!(stderr(&rejected).contains("8 taps are open"));
     let mut killed = taps.pop().expect("at least one item");
     killed.kill9().await.expect("SIGKILL");
     wait_until("the killed tap's permit to be released", async || {
@@ -230,7 +203,7 @@ async fn taps_are_limited_and_exit_on_shutdown() {
     let shutdown = async {
         upstream.wait_for_requests(1).await;
         gateway.process.terminate().expect("SIGTERM");
-        gateway.process.stderr().wait_for("draining").await.expect("shutdown should be logged");
+        gateway.wait_for_log("draining").await;
         upstream.open_gate("g");
         assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
     };
@@ -247,8 +220,7 @@ async fn taps_are_limited_and_exit_on_shutdown() {
 
 #[tokio::test]
 async fn exit_code_distinguishes_gateway_crash_from_closed_pipe() {
-    let upstream = CountingUpstream::start().await;
-    let mut gateway = Gateway::start(&upstream.url(), "").await;
+    let (_upstream, mut gateway) = setup("").await;
     let mut tap = start_tap(&gateway, &[]).await;
     let mut head =
         command(&gateway, &["--json"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("run command");
@@ -267,7 +239,6 @@ async fn exit_code_distinguishes_gateway_crash_from_closed_pipe() {
 
 #[tokio::test]
 async fn tap_uses_read_token_from_config() {
-    let upstream = CountingUpstream::start().await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let [write_token, read_token] = ["write", "read"].map(|name| directory.path().join(name));
     std::fs::write(&write_token, "write-secret").expect("write file");
@@ -277,12 +248,12 @@ async fn tap_uses_read_token_from_config() {
         write_token.display(),
         read_token.display()
     );
-    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let (_upstream, gateway) = setup(&settings).await;
     let rejected = command(&gateway, &[]).output().expect("run command");
     assert_eq!(rejected.status.code(), Some(64), "{rejected:?}");
     let tap = start_tap(&gateway, &["--config", gateway.config_file(), "--json"]).await;
     let read_request = TestRequest::get("/api/records").header("authorization", "Bearer read-secret");
-    assert_eq!(Client::new(gateway.admin).call(&read_request).await.expect("response").status, 200);
+    assert_eq!(gateway.admin_send(&read_request).await.status, 200);
     gateway.send(&TestRequest::get("/last")).await;
     assert_eq!(events_until(&tap, "/last").await.len(), 1);
 }

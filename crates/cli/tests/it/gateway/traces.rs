@@ -4,12 +4,12 @@ pub(crate) mod collector;
 
 use std::net::TcpListener;
 
-use futures_util::future::{Either, select};
-use oncekey_testkit::{CountingUpstream, TEST_TIMEOUT, free_address};
+use futures_util::future::select;
+use oncekey_testkit::{CountingUpstream, TestRequest, free_address, wait_until};
 use rusqlite::{Connection, OpenFlags};
 
-use super::harness::{Gateway, order};
-use crate::command::oncekey;
+use super::harness::{Gateway, order, setup};
+use crate::command::{assert_failure, oncekey};
 use collector::{Collector, ExportedSpan};
 
 const TRACEPARENTS: [&str; 2] = [
@@ -37,6 +37,15 @@ fn exporter_env<'a>(collector: &'a str, protocol: &'a str) -> [(&'a str, &'a str
     ]
 }
 
+/// Starts an upstream, an HTTP collector and a gateway that exports to it.
+async fn setup_traced(settings: &str) -> (CountingUpstream, Collector, Gateway) {
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::http().await;
+    let url = collector.url();
+    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    (upstream, collector, gateway)
+}
+
 /// Returns the trace ID and span ID.
 fn parse_traceparent(parent: &str) -> (&str, &str) {
     let mut parts = parent.split('-').skip(1);
@@ -59,7 +68,8 @@ fn stored_head(gateway: &Gateway) -> String {
 
 #[tokio::test]
 async fn replay_span_links_to_remote_execution() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::http().await;
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\n";
     let one = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
@@ -117,21 +127,15 @@ async fn replay_span_links_to_remote_execution() {
 
 #[tokio::test]
 async fn waiter_span_links_to_execution() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
-    let url = collector.url();
     let settings = "[defaults]\nwait = \"60s\"\nmax_waiters = 1\n";
-    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let (upstream, collector, gateway) = setup_traced(settings).await;
     let call = |client: &str| order("k").header("x-test-gate", "g").header("traceparent", client);
     let (slow, duplicate) = (call(TRACEPARENTS[0]), call(TRACEPARENTS[1]));
     let duplicates = async {
         upstream.wait_for_requests(1).await;
         // Only one may wait, so the other's in-progress response shows that a waiter exists.
-        let (one, other) = (gateway.send(&duplicate), gateway.send(&duplicate));
-        let (one, other) = (std::pin::pin!(one), std::pin::pin!(other));
-        let (overflow, waiting) = match select(one, other).await {
-            Either::Left((response, other)) => (response, Either::Left(other)),
-            Either::Right((response, one)) => (response, Either::Right(one)),
-        };
+        let (one, other) = (Box::pin(gateway.send(&duplicate)), Box::pin(gateway.send(&duplicate)));
+        let (overflow, waiting) = select(one, other).await.factor_first();
         assert_eq!(overflow.problem(), Some("in-progress"));
         upstream.open_gate("g");
         waiting.await
@@ -156,14 +160,11 @@ async fn waiter_span_links_to_execution() {
 
 #[tokio::test]
 async fn only_request_logs_include_trace_id() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
-    let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n";
-    let mut gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let (upstream, _collector, mut gateway) = setup_traced(settings).await;
     gateway.send(&order("k").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
     gateway.send(&order("k").header("traceparent", TRACEPARENTS[1])).await;
-    gateway.process.terminate().expect("SIGTERM");
-    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    gateway.terminate().await;
     let log = gateway.process.stderr().wait_for_eof().await;
     let trace = |message: &str| {
         let line = log.iter().find(|line| line.contains(message)).unwrap_or_else(|| panic!("{message}: {log:?}"));
@@ -178,14 +179,15 @@ async fn only_request_logs_include_trace_id() {
 
     let gateway = Gateway::start(&upstream.url(), settings).await;
     gateway.send(&order("off").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
-    gateway.process.stderr().wait_for("the outcome is unknown").await.expect("log message");
+    gateway.wait_for_log("the outcome is unknown").await;
     assert!(gateway.process.stderr().all().iter().all(|line| !line.contains("trace_id")));
 }
 
 /// The upstream always receives the gateway's span as its parent.
 #[tokio::test]
 async fn keyless_and_unprotected_requests_are_traced() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::http().await;
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\nkey = \"optional\"\n";
     let environment = [
@@ -194,13 +196,12 @@ async fn keyless_and_unprotected_requests_are_traced() {
     ]
     .concat();
     let gateway = Gateway::start_with_env(&environment, &upstream.url(), settings).await;
-    let no_key = oncekey_testkit::TestRequest::post("/orders").header("traceparent", TRACEPARENTS[0]);
-    let unprotected = oncekey_testkit::TestRequest::get("/orders/7?q=1").header("traceparent", TRACEPARENTS[1]);
+    let no_key = TestRequest::post("/orders").header("traceparent", TRACEPARENTS[0]);
+    let unprotected = TestRequest::get("/orders/7?q=1").header("traceparent", TRACEPARENTS[1]);
     for call in [&no_key, &unprotected] {
         assert!(gateway.send(call).await.status.is_success());
     }
-    let malformed =
-        oncekey_testkit::TestRequest::get("/orders/7").header("traceparent", "00-xyz-1-01").header("tracestate", "a=1");
+    let malformed = TestRequest::get("/orders/7").header("traceparent", "00-xyz-1-01").header("tracestate", "a=1");
     assert!(gateway.send(&malformed).await.status.is_success());
     gateway.stop().await;
     let spans = collector.spans();
@@ -224,8 +225,7 @@ async fn keyless_and_unprotected_requests_are_traced() {
 
 #[tokio::test]
 async fn context_passes_through_without_exporter() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     gateway.send(&order("k").header("traceparent", TRACEPARENTS[0]).header("tracestate", "vendor=1")).await;
     let arrivals = upstream.requests();
     assert_eq!(arrivals[0].headers["traceparent"], TRACEPARENTS[0]);
@@ -236,9 +236,7 @@ async fn context_passes_through_without_exporter() {
 /// The client's sampling decision is honored and propagated.
 #[tokio::test]
 async fn unsampled_trace_is_not_exported_or_stored() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::http().await);
-    let url = collector.url();
-    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), "").await;
+    let (upstream, collector, gateway) = setup_traced("").await;
     let (trace, _) = parse_traceparent(TRACEPARENTS[0]);
     gateway.send(&order("k").header("traceparent", &TRACEPARENTS[0].replace("-01", "-00"))).await;
     assert!(stored_head(&gateway).starts_with("1 201 stored\n"), "{}", stored_head(&gateway));
@@ -250,12 +248,14 @@ async fn unsampled_trace_is_not_exported_or_stored() {
 
 #[tokio::test]
 async fn spans_are_exported_over_grpc() {
-    let (upstream, collector) = (CountingUpstream::start().await, Collector::grpc().await);
+    let upstream = CountingUpstream::start().await;
+    let collector = Collector::grpc().await;
     let url = collector.url();
     let gateway = Gateway::start_with_env(&exporter_env(&url, "grpc"), &upstream.url(), "").await;
     gateway.send(&order("k").header("traceparent", TRACEPARENTS[0])).await;
-    let execution = collector.wait_for_spans("execute", 1).await;
-    assert_eq!(execution[0].trace, parse_traceparent(TRACEPARENTS[0]).0);
+    let execution =
+        wait_until("a span", async || collector.spans().into_iter().find(|span| span.name == "execute")).await;
+    assert_eq!(execution.trace, parse_traceparent(TRACEPARENTS[0]).0);
     gateway.stop().await;
 }
 
@@ -276,10 +276,9 @@ async fn collector_outage_does_not_affect_requests_or_shutdown() {
                 assert_eq!(gateway.send(&order(&key)).await.status, 201);
             }
             if address == closed_port {
-                gateway.process.stderr().wait_for("cannot export spans").await.expect("log message");
+                gateway.wait_for_log("cannot export spans").await;
             }
-            gateway.process.terminate().expect("SIGTERM");
-            assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+            gateway.terminate().await;
             let log = gateway.process.stderr().wait_for_eof().await;
             let warnings = log.iter().filter(|line| line.contains("cannot export spans")).count();
             assert!(warnings <= 1, "{log:?}");
@@ -293,9 +292,7 @@ fn invalid_exporter_config_fails_startup() {
         let mut serve = oncekey();
         serve.args(["serve", "--upstream", "http://127.0.0.1:1", "--store", "memory:"]).env(name, value);
         let rejected = serve.output().expect("run command");
-        let stderr = String::from_utf8_lossy(&rejected.stderr).into_owned();
-        assert_eq!(rejected.status.code(), Some(64), "{stderr}");
-        assert!(stderr.contains("OTEL_"), "{stderr}");
+        assert_failure(&rejected, 64, &["OTEL_"]);
     }
     // Other commands do not export spans and ignore these variables.
     let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("run command");

@@ -2,7 +2,8 @@
 
 use oncekey_testkit::{CountingUpstream, Options};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, order, setup};
+use crate::command::stdout_json;
 
 const ROUTES: &str = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n\
                       [[route]]\npath = \"/asked\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
@@ -10,23 +11,21 @@ const ROUTES: &str = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n\
 
 #[tokio::test]
 async fn route_policy_lowers_guarantee_level() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), ROUTES).await;
+    let (upstream, gateway) = setup(ROUTES).await;
     let baseline = Gateway::start(&upstream.url(), "[[route]]\npath = \"/held\"\n").await;
     // The store's own guarantee level depends on the test machine's file system.
-    let store = baseline.admin_get("/api/stats").await.json()["class"].as_str().expect("guarantee level").to_owned();
-    let stats = gateway.admin_get("/api/stats").await.json();
+    let store = baseline.stats().await["class"].as_str().expect("guarantee level").to_owned();
+    let stats = gateway.stats().await;
     let lowered = if store == "at_most_once" { "at_most_once_until_failover" } else { store.as_str() };
     assert_eq!(stats["classes"], serde_json::json!({"/orders": "best_effort", "/asked": lowered, "/held": store}));
     assert_eq!(stats["class"], "best_effort");
     for (route, class) in stats["classes"].as_object().expect("classes") {
         let line = format!("\"message\":\"guarantee level\",\"route\":\"{route}\",\"class\":{class}");
-        gateway.process.stderr().wait_for(&line).await.expect("the guarantee is logged");
+        gateway.wait_for_log(&line).await;
     }
-    let output = gateway.run_cli(&["stats", "--json", "--config", gateway.config_file()]);
-    let output: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let output = stdout_json(&gateway.run_cli(&["stats", "--json", "--config", gateway.config_file()]));
     assert_eq!((&output["class"], &output["classes"]), (&stats["class"], &stats["classes"]));
-    let metrics = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
+    let metrics = gateway.metrics().await;
     assert!(metrics.contains("oncekey_promise_class{class=\"best_effort\"} 1"), "{metrics}");
     assert!(metrics.contains("oncekey_takeovers_total 0"), "{metrics}");
 }
@@ -48,7 +47,7 @@ async fn retry_policy_reexecutes_and_counts_takeover() {
     let attempts: Vec<_> =
         upstream.requests().iter().map(|arrival| arrival.headers["oncekey-attempt"].clone()).collect();
     assert_eq!(attempts, ["1", "2"]);
-    let metrics = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("string");
+    let metrics = gateway.metrics().await;
     assert!(metrics.contains("oncekey_takeovers_total 1"), "{metrics}");
 }
 
@@ -71,12 +70,8 @@ async fn probe_response_becomes_outcome() {
 
 #[tokio::test]
 async fn trusted_outcome_header_is_applied_and_stripped() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(
-        &upstream.url(),
-        "[[route]]\npath = \"/orders\"\ntrust_outcome = true\n[[route]]\nmethods = [\"PUT\"]\n",
-    )
-    .await;
+    let (upstream, gateway) =
+        setup("[[route]]\npath = \"/orders\"\ntrust_outcome = true\n[[route]]\nmethods = [\"PUT\"]\n").await;
     let request = |key: &str, outcome: &str| {
         order(key).header("x-test-header", &format!("Oncekey-Outcome: {outcome}")).header("x-test-status", "200")
     };

@@ -18,13 +18,12 @@ use oncekey_store::{Clock, ManualClock, Store};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store_test::{Fault, FaultyStore, Op, START};
-use oncekey_testkit::TempDir;
-use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{TempDir, wait_until};
 use oncekey_tower::{BodyError, IdempotencyLayer, RequestBody, ResponseBody, Route, Routes, ScopeExtractor};
 use tokio::sync::{Semaphore, watch};
 use tower::{Layer, ServiceExt, service_fn};
 
-use crate::server;
+use crate::server::postgres_url;
 
 type UpstreamResult = Result<Response<Full<Bytes>>, BodyError>;
 type ResponseFuture = BoxFuture<'static, Response<ResponseBody>>;
@@ -82,7 +81,7 @@ pub(super) async fn on_sqlite() -> (TempDir, Fixture) {
 }
 
 pub(super) async fn on_postgres() -> Fixture {
-    let url = POSTGRES_15.url(&server::database().await);
+    let url = postgres_url().await;
     let clock = Arc::new(ManualClock::at(START));
     let options = || PostgresOptions::from_url(&url).expect("valid URL").with_clock(clock.clone());
     oncekey_store_postgres::migrate(&options()).await.expect("migrate database");
@@ -144,7 +143,8 @@ impl Fixture {
         let layer = IdempotencyLayer::new(engine.clone(), Namespace::default(), 64 << 20)
             .with_routes(routes)
             .expect("supported routes");
-        let (gate, (arrival_tx, arrivals)) = (Arc::new(Semaphore::new(0)), watch::channel(0));
+        let gate = Arc::new(Semaphore::new(0));
+        let (arrival_tx, arrivals) = watch::channel(0);
         let upstream_gate = Arc::clone(&gate);
         let service =
             layer.layer(service_fn(move |request| upstream(request, Arc::clone(&upstream_gate), arrival_tx.clone())));
@@ -165,11 +165,11 @@ impl Fixture {
     }
 
     /// Sends a request and returns the response status.
-    pub(super) fn call(&self, route: &str, key: &str, script: &str) -> impl Future<Output = u16> + Send + 'static {
-        self.call_with_body(route, key, script, "{}")
+    pub(super) fn send(&self, route: &str, key: &str, script: &str) -> impl Future<Output = u16> + Send + 'static {
+        self.send_with_body(route, key, script, "{}")
     }
 
-    fn call_with_body(
+    pub(super) fn send_with_body(
         &self,
         route: &str,
         key: &str,
@@ -191,14 +191,6 @@ impl Fixture {
         }
     }
 
-    pub(super) async fn send(&self, route: &str, key: &str, script: &str) -> u16 {
-        self.call(route, key, script).await
-    }
-
-    pub(super) async fn send_with_body(&self, route: &str, key: &str, script: &str, body: &str) -> u16 {
-        self.call_with_body(route, key, script, body).await
-    }
-
     /// Makes the next `op` call fail and counts the expected error.
     pub(super) fn fail(&mut self, op: Op, fault: Fault) {
         self.store.fail_next(op, fault);
@@ -213,9 +205,7 @@ impl Fixture {
     }
 
     pub(super) async fn wait_for_waiters(&self, waiters: usize) {
-        while self.engine.waiters() < waiters {
-            tokio::task::yield_now().await;
-        }
+        wait_until("the waiters", async || (self.engine.waiters() >= waiters).then_some(())).await;
     }
 
     /// Releases one execution.

@@ -48,7 +48,7 @@ impl Exposition {
         for call in [order("a"), order("a"), order("b").header("x-test-cut", "rst"), TestRequest::get("/orders")] {
             gateway.send(&call).await;
         }
-        let text = String::from_utf8(gateway.admin_get("/metrics").await.body.to_vec()).expect("UTF-8");
+        let text = gateway.metrics().await;
         gateway.stop().await;
         (Self::parse(&text), text)
     }

@@ -5,17 +5,25 @@ use oncekey_testkit::TestResponse;
 
 use super::{Counts, Observation, RecordRow, Stats, check_key};
 
-/// Builds an upstream response, or a problem response if `problem` is set.
-fn response(body: &str, replay: bool, problem: Option<&str>) -> TestResponse {
-    let mut headers = HeaderMap::new();
-    if replay {
-        headers.insert("idempotent-replayed", "true".parse().expect("value"));
+fn original(body: &'static str) -> TestResponse {
+    TestResponse {
+        status: StatusCode::CREATED,
+        headers: HeaderMap::new(),
+        body: body.into(),
+        trailers: HeaderMap::new(),
     }
-    if let Some(code) = problem {
-        headers.insert("oncekey-problem", code.parse().expect("value"));
-    }
-    let status = if problem.is_some() { StatusCode::GATEWAY_TIMEOUT } else { StatusCode::CREATED };
-    TestResponse { status, headers, body: body.to_owned().into(), trailers: HeaderMap::new() }
+}
+
+fn replayed(body: &'static str) -> TestResponse {
+    let mut response = original(body);
+    response.headers.insert("idempotent-replayed", "true".parse().expect("header value"));
+    response
+}
+
+fn problem(code: &str) -> TestResponse {
+    let mut response = TestResponse { status: StatusCode::GATEWAY_TIMEOUT, ..original("") };
+    response.headers.insert("oncekey-problem", code.parse().expect("header value"));
+    response
 }
 
 fn check(observations: &[Observation], executions: u32, state: &str) -> Result<(), String> {
@@ -27,7 +35,7 @@ fn check(observations: &[Observation], executions: u32, state: &str) -> Result<(
 
 #[test]
 fn distinguishes_effects_from_executions() {
-    let observations = [Some(response("1", false, None)), Some(response("1", true, None))];
+    let observations = [Some(original("1")), Some(replayed("1"))];
     let record = RecordRow { state: "completed".to_owned(), response_status: Some(201), ..RecordRow::default() };
     let check = |executions, effects| {
         check_key(&observations, Counts { executions, effects, max_executions: 3 }, &record, &mut Stats::default())
@@ -39,8 +47,8 @@ fn distinguishes_effects_from_executions() {
 
 #[test]
 fn accepts_valid_histories() {
-    let (first, replay) = (Some(response("1", false, None)), Some(response("1", true, None)));
-    let unknown = Some(response("", false, Some("outcome-unknown")));
+    let (first, replay) = (Some(original("1")), Some(replayed("1")));
+    let unknown = Some(problem("outcome-unknown"));
     for (observations, executions, state) in [
         (vec![first.clone(), replay.clone()], 1, "completed"),
         (vec![None, replay.clone()], 1, "completed"),
@@ -54,11 +62,11 @@ fn accepts_valid_histories() {
 
 #[test]
 fn rejects_invalid_histories() {
-    let (first, replay) = (Some(response("1", false, None)), Some(response("1", true, None)));
-    let unknown = Some(response("", false, Some("outcome-unknown")));
+    let (first, replay) = (Some(original("1")), Some(replayed("1")));
+    let unknown = Some(problem("outcome-unknown"));
     for (observations, executions, state, expected) in [
         (vec![first.clone(), replay.clone()], 2, "completed", "executed 2 times"),
-        (vec![first.clone(), Some(response("2", true, None))], 1, "completed", "response changed"),
+        (vec![first.clone(), Some(replayed("2"))], 1, "completed", "response changed"),
         (vec![first.clone(), first.clone(), replay.clone()], 1, "completed", "not marked as replays"),
         (vec![first.clone(), unknown.clone()], 1, "unknown", "unknown after a response was sent"),
         (vec![first.clone(), None, replay.clone()], 1, "unknown", "after 1 executions"),
@@ -66,7 +74,7 @@ fn rejects_invalid_histories() {
         (vec![replay.clone()], 1, "processing", "after 1 executions"),
         (vec![unknown.clone()], 1, "completed", "after 1 executions"),
         (vec![replay, None], 1, "completed", "got no response"),
-        (vec![Some(response("", false, Some("overloaded"))), unknown], 1, "unknown", "unexpected problem"),
+        (vec![Some(problem("overloaded")), unknown], 1, "unknown", "unexpected problem"),
     ] {
         let error = check(&observations, executions, state).expect_err(expected);
         assert!(error.contains(expected), "{error} instead of {expected}");

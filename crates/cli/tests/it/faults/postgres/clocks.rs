@@ -1,13 +1,13 @@
 //! The server clock jumps by days while gateways sweep. No record may expire or be deleted early.
 
-use std::process::Command;
 use std::sync::Arc;
 
 use oncekey_testkit::{PostgresServer, Release, TestRequest, wait_until};
 use tokio::task::spawn_blocking;
 
+use crate::command::run;
 use crate::faults::fixture::{Fixture, Gateway};
-use crate::faults::history::{History, Stats, assert_caught};
+use crate::faults::history::{Stats, assert_caught};
 
 const DAY: i64 = 24 * 60 * 60;
 
@@ -38,47 +38,45 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
     let server = spawn_blocking(move || PostgresServer::start_with_clock(release));
     let server = Arc::new(server.await.expect("join task").expect("start server"));
     let url = server.url(&server.database().await.expect("create database"));
-    let (fixture, history) = (Fixture::on_store(url.clone()).await, History::default());
+    let fixture = Fixture::on_store(url.clone()).await;
     let builder = fixture.gateway().set("lease", "1m").set("sweep_every", "100ms").set("cache_for", "0s");
     let (one, two) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..KEYS).map(|number| format!("key-{number}")).collect();
     for key in &keys {
-        history.send(one.address, key, &[]).await;
+        fixture.send(one.address, key, &[]).await;
     }
     let mut fresh = Vec::new();
     // Jump ahead by more than `ttl`, back to the present, then into the past.
     for offset in [3 * DAY, 0, -3 * DAY] {
         server.set_clock(offset).expect("set clock");
         // Request a sweep immediately, before a heartbeat can reveal the jump.
-        let (rejected, sweep) = (offset > 0, TestRequest::post("/api/sweep").json(""));
+        let rejected = offset > 0;
+        let sweep = TestRequest::post("/api/sweep").json("");
         for gateway in [&one, &two] {
             let response = gateway.admin(&sweep).await;
             assert_eq!(response.status.as_u16(), if rejected { 503 } else { 200 }, "{offset}: {response:?}");
             gateway.wait_for_clock_ahead(rejected).await;
             for key in &keys {
-                history.send(gateway.address, key, &[]).await;
+                fixture.send(gateway.address, key, &[]).await;
             }
         }
         if offset > 0 && sweeper == Sweeper::Operator {
-            let mut sweep = Command::new(env!("CARGO_BIN_EXE_oncekey"));
-            let status = sweep.args(["sweep", "--store", &url]).env_clear().status().expect("run oncekey");
-            assert!(status.success());
+            assert!(run(&["sweep", "--store", &url]).status.success());
         }
         if offset >= 0 {
             // Records created while the clock is behind unavoidably expire early, so create none.
             let key = format!("fresh-{offset}");
             for gateway in [&one, &two] {
-                history.send(gateway.address, &key, &[]).await;
+                fixture.send(gateway.address, &key, &[]).await;
             }
             fresh.push(key);
         }
     }
     server.set_clock(0).expect("set clock");
     for key in keys.iter().chain(&fresh) {
-        history.send(two.address, key, &[]).await;
+        fixture.send(two.address, key, &[]).await;
     }
-    let stats = history.check(&fixture.upstream, &two.records().await)?;
-    eprintln!("{release:?}, clock jumps: {stats}");
+    let stats = fixture.check(&two.records().await)?;
     stats.all_completed()
 }
 

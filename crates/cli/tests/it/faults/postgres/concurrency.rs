@@ -3,13 +3,11 @@
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, Pooler, by_tier};
-use tokio::task::spawn_blocking;
 
-use super::fixture;
-use crate::faults::concurrency::run_rounds;
+use crate::faults::concurrency::{assert_executes_once, run_rounds};
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{History, assert_caught};
-use crate::server::database;
+use crate::faults::history::assert_caught;
+use crate::server::{blocking, database};
 
 /// Returns the number of keys. Set `ONCEKEYTEST_KEYS` for a longer run.
 #[expect(clippy::disallowed_methods, reason = "test-only variable")]
@@ -21,37 +19,33 @@ fn key_count() -> usize {
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
     let keys = key_count();
-    let stats = run_rounds(&fixture().await, 2, 128, keys, "").await.expect("history should be consistent");
-    assert_eq!((stats.completed, stats.replays), (keys, keys * 128));
+    assert_executes_once(&Fixture::on_postgres().await, 2, 128, keys, "").await;
 }
 
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(6, 20);
-    let stats = run_rounds(&fixture().await, 2, 32, keys, "no_flights").await.expect("history should be consistent");
-    assert_eq!((stats.completed, stats.replays), (keys, keys * 32));
+    assert_executes_once(&Fixture::on_postgres().await, 2, 32, keys, "no_flights").await;
 }
 
 #[tokio::test]
 async fn control_granting_every_claim() {
-    assert_caught(run_rounds(&fixture().await, 2, 64, 10, "grant_every_claim").await, "executed ");
+    assert_caught(run_rounds(&Fixture::on_postgres().await, 2, 64, 10, "grant_every_claim").await, "executed ");
 }
 
 /// Half of the clients share one key. All get a response, and new claims do not starve outcome writes.
 #[tokio::test]
 async fn two_connections_serve_500_clients() {
     const CLIENTS: usize = 500;
-    let pooler =
-        spawn_blocking(|| Pooler::start_with(&POSTGRES_15, 2)).await.expect("join task").expect("start server");
+    let pooler = blocking(|| Pooler::start_with(&POSTGRES_15, 2)).await.expect("start server");
     let database = database().await;
     let fixture = Fixture::on_store(pooler.url(&database)).await;
     let builder = fixture.gateway().set("lease", "30s").set("max_waiters", "1000");
     let (one, two) = tokio::join!(builder.start(), builder.start());
-    let history = History::default();
     let requests = (0..CLIENTS).map(|number| {
         let address = if number / 2 % 2 == 0 { one.address } else { two.address };
         let key = if number % 2 == 0 { "hot".to_owned() } else { format!("own-{number}") };
-        let history = &history;
+        let history = &fixture.history;
         async move {
             let client = Client::new(address);
             let first = history.send_on(&client, &key, &[("x-test-delay-ms", "10")]).await;
@@ -75,7 +69,6 @@ async fn two_connections_serve_500_clients() {
             assert_eq!(response.map(|response| response.status.as_u16()), Some(201));
         }
     }
-    let stats = history.check(&fixture.upstream, &fixture.records()).expect("history should be consistent");
-    eprintln!("{CLIENTS} clients on two connections: {stats}");
+    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!((stats.completed, stats.executions as usize), (CLIENTS / 2 + 1, CLIENTS / 2 + 1));
 }

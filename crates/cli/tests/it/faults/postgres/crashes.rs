@@ -4,12 +4,14 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PostgresServer, Release, by_tier};
-use tokio::task::spawn_blocking;
+use oncekey_testkit::{PostgresServer, by_tier};
 
-use super::load::Load;
+use super::load;
+use crate::command::assert_failure;
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{History, Stats, assert_eventually_caught};
+use crate::faults::history::{Stats, assert_eventually_caught};
+use crate::gateway::harness::serve_to_exit;
+use crate::server::{blocking, start_postgres};
 
 fn crash_count() -> u32 {
     by_tier(2, 4)
@@ -19,13 +21,12 @@ const EXECUTIONS_PER_CRASH: u32 = 40;
 
 /// Starts a server with `fsync` on and additional settings.
 async fn start_server(settings: &'static str) -> Arc<PostgresServer> {
-    let start = move || PostgresServer::start_with(Release::V15, &format!("fsync = on\n{settings}"), &[]);
-    Arc::new(spawn_blocking(start).await.expect("join task").expect("start server"))
+    start_postgres(&format!("fsync = on\n{settings}")).await
 }
 
 async fn crash(server: &Arc<PostgresServer>) {
     let server = Arc::clone(server);
-    spawn_blocking(move || server.crash()).await.expect("join task").expect("crash and restart server");
+    blocking(move || server.crash()).await.expect("crash and restart server");
 }
 
 async fn fixture(server: &PostgresServer) -> Fixture {
@@ -39,17 +40,15 @@ async fn crashes_under_load_preserve_outcomes() {
     // Both outlast a crash, so no claim expires and every response is recorded before it is sent.
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("require", "at_most_once");
     let (one, two) = (builder.start().await, builder.start().await);
-    let load = Load::default();
     let crashes = async {
         for _ in 0..crash_count() {
             fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_CRASH).await;
             crash(&server).await;
         }
     };
-    let ((), keys) = load.run_during(&[one.address, two.address], crashes).await;
-    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
-    let stats = load.check(&fixture).expect("history should be consistent");
-    eprintln!("{} crashes of the server: {stats}", crash_count());
+    let keys = load::run_during(&fixture, &[one.address, two.address], crashes).await;
+    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!(stats.executions as usize, stats.keys);
     stats.all_completed().expect("all operations should complete");
 }
@@ -61,42 +60,40 @@ const ASYNC_COMMIT: &str = "synchronous_commit = off\nwal_writer_delay = 10s\nwa
 async fn async_commit_fails_required_guarantee() {
     let server = start_server(ASYNC_COMMIT).await;
     let fixture = fixture(&server).await;
-    let (code, stderr) = fixture.gateway().set("require", "at_most_once").run_to_exit().await;
-    assert_eq!(code, Some(64), "{stderr}");
-    assert!(stderr.contains("`synchronous_commit` is off"), "{stderr}");
+    let output = serve_to_exit(&fixture.store(), "[defaults]\nrequire = \"at_most_once\"\n");
+    assert_failure(&output, 64, &["`synchronous_commit` is off"]);
 }
 
 /// Crashes the server during execution and retries after it restarts.
 async fn crash_during_execution(settings: &'static str) -> Result<Stats, String> {
     let server = start_server(settings).await;
-    let (fixture, history) = (fixture(&server).await, History::default());
+    let fixture = fixture(&server).await;
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
     let (one, two) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..64).map(|number| format!("key-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| history.send(one.address, key, &[("x-test-gate", "shut")])));
+    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, &[("x-test-gate", "shut")])));
     let retries = async {
         fixture.upstream.wait_for_requests(64).await;
         crash(&server).await;
-        let retries = join_all(keys.iter().map(|key| history.send(two.address, key, &[])));
+        let retries = join_all(keys.iter().map(|key| fixture.send(two.address, key, &[])));
         let open = async {
             // After these round trips, each retry is either waiting or has executed again.
             two.wait_for_status("/readyz?store", 200).await;
-            history.send(two.address, "other", &[]).await;
+            fixture.send(two.address, "other", &[]).await;
             fixture.upstream.open_gate("shut");
         };
         tokio::join!(retries, open);
     };
     tokio::join!(first, retries);
     for key in keys.iter().chain([&"other".to_owned()]) {
-        history.send(two.address, key, &[]).await;
+        fixture.send(two.address, key, &[]).await;
     }
-    history.check(&fixture.upstream, &fixture.records())?.all_completed()
+    fixture.check(&fixture.records())?.all_completed()
 }
 
 #[tokio::test]
 async fn crash_during_execution_causes_no_duplicates() {
     let stats = crash_during_execution("").await.expect("history should be consistent");
-    eprintln!("crashed while executing: {stats}");
     assert_eq!(stats.executions, 65);
 }
 

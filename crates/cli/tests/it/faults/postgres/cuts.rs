@@ -4,7 +4,7 @@
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, CutPoint, by_tier};
 
-use super::load::Load;
+use super::load;
 use crate::faults::fixture::Fixture;
 use crate::faults::history::{Stats, assert_caught};
 use crate::server::database;
@@ -38,14 +38,12 @@ async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> R
     for statement in statements {
         cutter.cut_every(3, statement, at);
     }
-    let load = Load::default();
-    let ((), keys) = load.run_during(&[one.address, two.address], cutter.wait_for_cuts(cuts)).await;
+    let keys = load::run_during(&fixture, &[one.address, two.address], cutter.wait_for_cuts(cuts)).await;
     cutter.clear_faults();
-    let retried = load.retry(&[&one, &two], &keys).await;
+    let retried = load::retry(&fixture, &[&one, &two], &keys).await;
     // A history violation is a more useful error than a missing response.
-    let stats = load.check(&fixture)?;
+    let stats = fixture.check(&fixture.records())?;
     retried?;
-    eprintln!("{statements:?}, {} cuts {at:?}: {stats}", cutter.cuts());
     stats.all_completed()
 }
 
@@ -80,7 +78,6 @@ async fn control_sweeping_live_records() {
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     let builder = fixture.gateway().set("lease", "30s").set("cache_for", "0s");
     let (one, two) = (builder.start().await, builder.start().await);
-    let load = Load::default();
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;
         POSTGRES_15
@@ -88,9 +85,9 @@ async fn control_sweeping_live_records() {
             .await
             .expect("delete records");
     };
-    let ((), keys) = load.run_during(&[one.address, two.address], sweep).await;
-    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
-    assert_caught(load.check(&fixture), "executed 2 times");
+    let keys = load::run_during(&fixture, &[one.address, two.address], sweep).await;
+    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    assert_caught(fixture.check(&fixture.records()), "executed 2 times");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,7 +7,8 @@ use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 
 use crate::faults::fixture::{Fixture, Gateway};
-use crate::faults::history::{History, Stats, assert_caught};
+use crate::faults::history::{Stats, all_created, assert_caught};
+use crate::gateway::harness::assert_problem;
 
 /// A new database uses 7 MiB.
 const DISK_BYTES: u64 = 24 << 20;
@@ -20,21 +21,18 @@ const LARGE: &[(&str, &str)] = &[("x-test-gate", "shut"), ("x-test-status", "201
 const MAX_CLAIMS: usize = 400;
 
 /// Sends new keys until a claim is rejected. Returns the keys.
-async fn claim_until_rejected(fixture: &Fixture, history: &History, gateway: &Gateway) -> Result<Vec<String>, String> {
+async fn claim_until_rejected(fixture: &Fixture, gateway: &Gateway) -> Result<Vec<String>, String> {
     let mut keys = Vec::new();
     for number in 0..MAX_CLAIMS {
-        let (key, executed) = (format!("claimed-{number}"), fixture.upstream.total());
-        let response = history.send(gateway.address, &key, &[]).await.expect("response");
+        let key = format!("claimed-{number}");
+        let executed = fixture.upstream.total();
+        let response = fixture.send(gateway.address, &key, &[]).await.expect("response");
         if fixture.upstream.total() > executed && gateway.records().await.state(&key) == "absent" {
             return Err("executed without a claim".to_owned());
         }
         keys.push(key);
         if response.status != 201 {
-            assert_eq!(
-                (response.status.as_u16(), response.problem()),
-                (503, Some("store-unavailable")),
-                "{response:?}"
-            );
+            assert_problem(&response, 503, "store-unavailable");
             assert!(response.header("retry-after").is_some());
             return if fixture.upstream.total() > executed {
                 Err("rejected request was executed".to_owned())
@@ -50,26 +48,22 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
     let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK_BYTES));
     let server = server.await.expect("join task").expect("start server");
     let fixture = Fixture::on_store(server.url(&server.database_on_small_disk().await.expect("create database"))).await;
-    let history = History::default();
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
     let (one, two) = (builder.start().await, builder.start().await);
 
     let mut keys: Vec<_> = (0..RUNNING).map(|number| format!("running-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| history.send(one.address, key, LARGE)));
+    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, LARGE)));
     let fill = async {
         fixture.upstream.wait_for_requests(RUNNING).await;
         server.fill_disk(true).await.expect("fill disk");
-        let claimed = claim_until_rejected(&fixture, &history, &two).await;
+        let claimed = claim_until_rejected(&fixture, &two).await;
         fixture.upstream.open_gate("shut");
         claimed
     };
     let (responses, claimed) = tokio::join!(first, fill);
     keys.extend(claimed?);
-    assert!(
-        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
-        "responses should be sent"
-    );
+    assert!(all_created(&responses), "responses should be sent");
     let records = two.records().await;
     let pending = keys.iter().take(RUNNING as usize).filter(|key| records.state(key) == "processing").count();
     assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");
@@ -81,12 +75,11 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
     }
     for key in &keys {
         let retry =
-            async { while history.send(two.address, key, &[]).await.is_none_or(|response| response.status == 503) {} };
+            async { while fixture.send(two.address, key, &[]).await.is_none_or(|response| response.status == 503) {} };
         tokio::time::timeout(TEST_TIMEOUT, retry).await.map_err(|_| format!("{key}: no final response"))?;
-        history.send(two.address, key, &[]).await;
+        fixture.send(two.address, key, &[]).await;
     }
-    let stats = history.check(&fixture.upstream, &fixture.records())?;
-    eprintln!("{release:?}, full disk: {stats}, {} rejected", stats.unavailable);
+    let stats = fixture.check(&fixture.records())?;
     stats.all_completed()
 }
 

@@ -1,11 +1,10 @@
 //! The gateways' role temporarily loses privileges. Pending outcomes are recorded afterwards.
 
 use futures_util::future::join_all;
-use oncekey_testkit::PostgresServer;
 use oncekey_testkit::shared::POSTGRES_15;
 
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{History, Stats, assert_caught};
+use crate::faults::history::{Stats, all_created, assert_caught};
 use crate::server::database;
 
 /// Revokes `UPDATE` while eight executions finish.
@@ -14,8 +13,8 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     let role = format!("role_of_{database}");
     let sql = async |sql: String| POSTGRES_15.execute(&database, &sql).await.expect("execute SQL");
     sql(format!("CREATE ROLE {role} LOGIN; GRANT CREATE ON SCHEMA public TO {role}")).await;
-    let url = PostgresServer::url_at(POSTGRES_15.address(), &database).replace("//postgres@", &format!("//{role}@"));
-    let (fixture, history) = (Fixture::on_store(url).await, History::default());
+    let url = POSTGRES_15.url(&database).replace("//postgres@", &format!("//{role}@"));
+    let fixture = Fixture::on_store(url).await;
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
     let (one, two) = (builder.start().await, builder.start().await);
@@ -26,17 +25,14 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     .await;
 
     let keys: Vec<_> = (0..8).map(|number| format!("key-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| history.send(one.address, key, &[("x-test-gate", "shut")])));
+    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, &[("x-test-gate", "shut")])));
     let revoke = async {
         fixture.upstream.wait_for_requests(8).await;
         sql(format!("REVOKE UPDATE ON idempotency_keys FROM {role}")).await;
         fixture.upstream.open_gate("shut");
     };
     let (responses, ()) = tokio::join!(first, revoke);
-    assert!(
-        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
-        "{responses:?}"
-    );
+    assert!(all_created(&responses), "{responses:?}");
     for key in &keys {
         assert_eq!(one.records().await.state(key), "processing", "nothing was recorded yet");
     }
@@ -46,15 +42,14 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
         drop(one);
     }
     for key in &keys {
-        history.send(two.address, key, &[]).await;
+        fixture.send(two.address, key, &[]).await;
     }
-    history.check(&fixture.upstream, &two.records().await)?.all_completed()
+    fixture.check(&two.records().await)?.all_completed()
 }
 
 #[tokio::test]
 async fn outcomes_are_recorded_after_privilege_is_restored() {
     let stats = revoke_before_recording("").await.expect("history should be consistent");
-    eprintln!("privilege revoked and restored: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.replays), (8, 8, 8));
 }
 

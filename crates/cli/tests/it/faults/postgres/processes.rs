@@ -4,8 +4,8 @@
 use futures_util::future::join_all;
 use oncekey_testkit::by_tier;
 
-use super::fixture;
-use super::load::Load;
+use super::load;
+use crate::faults::fixture::Fixture;
 use crate::faults::history::{SCOPE, assert_caught};
 use crate::faults::pauses::{BrokenRules, retry_during_pause_on};
 
@@ -17,11 +17,10 @@ const EXECUTIONS_PER_KILL: u32 = 30;
 
 #[tokio::test]
 async fn alternating_kills_cause_no_duplicates() {
-    let fixture = fixture().await;
+    let fixture = Fixture::on_postgres().await;
     let builder = fixture.gateway();
     let mut gateways = [builder.start().await, builder.start().await];
     let addresses = gateways.each_ref().map(|gateway| gateway.address);
-    let load = Load::default();
     let kills = async {
         for number in 0..fault_count() {
             fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_KILL).await;
@@ -30,49 +29,46 @@ async fn alternating_kills_cause_no_duplicates() {
             *victim = builder.restart(victim).await;
         }
     };
-    let ((), keys) = load.run_during(&addresses, kills).await;
-    load.retry(&gateways.each_ref(), &keys).await.expect("retries should get a final response");
-    let stats = load.check(&fixture).expect("history should be consistent");
-    eprintln!("{} kills: {stats}", fault_count());
+    let keys = load::run_during(&fixture, &addresses, kills).await;
+    load::retry(&fixture, &gateways.each_ref(), &keys).await.expect("retries should get a final response");
+    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!(stats.completed + stats.unknown, stats.keys, "{stats:?}");
 }
 
 /// Each gateway is paused during execution, under load, until its peer sees its claims expire.
 #[tokio::test]
 async fn pause_past_lease_preserves_outcomes() {
-    let fixture = fixture().await;
+    let fixture = Fixture::on_postgres().await;
     // Ensure that every response is recorded before it is sent.
     let builder = fixture.gateway().set("record_timeout", "1m");
     let (mut one, mut two) = (builder.start().await, builder.start().await);
     let addresses = [one.address, two.address];
-    let load = Load::default();
+    let mut blocked_keys = Vec::new();
     let pauses = async {
-        let mut blocked_keys = Vec::new();
         for number in 0..fault_count() {
             let (owner, peer) = if number % 2 == 0 { (&mut one, &two) } else { (&mut two, &one) };
             let key = format!("held-{number}");
-            let (address, script) = (owner.address, [("x-test-gate", key.as_str())]);
+            let address = owner.address;
+            let script = [("x-test-gate", key.as_str())];
             let paused = async {
                 while fixture.upstream.executions(SCOPE, &key) == 0 {
                     fixture.upstream.wait_for_requests(fixture.upstream.total() + 1).await;
                 }
                 owner.process.pause().expect("SIGSTOP");
-                let response = load.history.send(peer.address, &key, &[]).await.expect("peer response");
+                let response = fixture.send(peer.address, &key, &[]).await.expect("peer response");
                 assert_eq!(response.problem(), Some("outcome-unknown"), "{response:?}");
                 fixture.upstream.open_gate(&key);
                 owner.process.resume().expect("SIGCONT");
             };
-            let (response, ()) = tokio::join!(load.history.send(address, &key, &script), paused);
+            let (response, ()) = tokio::join!(fixture.send(address, &key, &script), paused);
             assert_eq!(response.map(|response| response.status.as_u16()), Some(201), "{key}");
             blocked_keys.push(key);
         }
-        blocked_keys
     };
-    let (blocked_keys, mut keys) = load.run_during(&addresses, pauses).await;
+    let mut keys = load::run_during(&fixture, &addresses, pauses).await;
     keys.extend(blocked_keys);
-    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
-    let stats = load.check(&fixture).expect("history should be consistent");
-    eprintln!("{} pauses: {stats}", fault_count());
+    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert!(stats.unknown_responses >= fault_count() as usize, "{stats:?}");
     stats.all_completed().expect("all operations should complete");
 }
@@ -80,7 +76,7 @@ async fn pause_past_lease_preserves_outcomes() {
 #[tokio::test]
 async fn late_outcome_is_recorded_after_pause() {
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
-        let result = retry_during_pause_on(fixture().await, point, BrokenRules::default()).await;
+        let result = retry_during_pause_on(Fixture::on_postgres().await, point, BrokenRules::default()).await;
         let stats = result.unwrap_or_else(|error| panic!("{point}: {error}"));
         assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1), "{point}");
     }))
@@ -90,5 +86,8 @@ async fn late_outcome_is_recorded_after_pause() {
 #[tokio::test]
 async fn control_executing_expired_claim() {
     let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
-    assert_caught(retry_during_pause_on(fixture().await, "after_check@2", broken_rules).await, "executed 2 times");
+    assert_caught(
+        retry_during_pause_on(Fixture::on_postgres().await, "after_check@2", broken_rules).await,
+        "executed 2 times",
+    );
 }

@@ -4,35 +4,33 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PostgresServer, Release, wait_until};
-use tokio::task::spawn_blocking;
+use oncekey_testkit::{PostgresServer, wait_until};
 
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{History, Stats, assert_caught};
+use crate::faults::history::{Stats, all_created, assert_caught};
+use crate::gateway::harness::assert_problem;
+use crate::server::{blocking, start_postgres};
 
 const RUNNING: u32 = 8;
 
 async fn pause(server: &Arc<PostgresServer>, paused: bool) {
     let server = Arc::clone(server);
-    spawn_blocking(move || server.pause(paused)).await.expect("join task").expect("signal server");
+    blocking(move || server.pause(paused)).await.expect("signal server");
 }
 
 async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
-    let server =
-        spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("join task").expect("start server");
-    let server = Arc::new(server);
+    let server = start_postgres("").await;
     let fixture = Fixture::on_store(server.url(&server.database().await.expect("create database"))).await;
-    let history = History::default();
     let builder = fixture.gateway().set("lease", "5m").set("record_timeout", "300ms").break_rules(broken_rules);
     let (one, two) = (builder.start().await, builder.set("store_timeout", "500ms").start().await);
     let names = |prefix: &str| (0..RUNNING).map(|number| format!("{prefix}-{number}")).collect::<Vec<_>>();
     let (running, claimed) = (names("running"), names("claimed"));
 
-    let first = join_all(running.iter().map(|key| history.send(one.address, key, &[("x-test-gate", "shut")])));
+    let first = join_all(running.iter().map(|key| fixture.send(one.address, key, &[("x-test-gate", "shut")])));
     let stall = async {
         fixture.upstream.wait_for_requests(RUNNING).await;
         pause(&server, true).await;
-        let rejected = join_all(claimed.iter().map(|key| history.send(two.address, key, &[]))).await;
+        let rejected = join_all(claimed.iter().map(|key| fixture.send(two.address, key, &[]))).await;
         let executed = fixture.upstream.total();
         fixture.upstream.open_gate("shut");
         (rejected, executed)
@@ -42,23 +40,19 @@ async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
     if executed > RUNNING {
         return Err("executed without a claim".to_owned());
     }
-    assert!(
-        responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201)),
-        "responses should be sent: {responses:?}"
-    );
+    assert!(all_created(&responses), "responses should be sent: {responses:?}");
     for response in rejected {
         let response = response.expect("response");
-        assert_eq!((response.status.as_u16(), response.problem()), (503, Some("store-unavailable")), "{response:?}");
+        assert_problem(&response, 503, "store-unavailable");
     }
     one.wait_for_status("/readyz?store", 200).await;
     two.wait_for_status("/readyz?store", 200).await;
     for key in running.iter().chain(&claimed) {
-        let retry = async || history.send(two.address, key, &[]).await.filter(|response| response.status == 201);
+        let retry = async || fixture.send(two.address, key, &[]).await.filter(|response| response.status == 201);
         wait_until("the abandoned claim to be released", retry).await;
-        history.send(one.address, key, &[]).await;
+        fixture.send(one.address, key, &[]).await;
     }
-    let stats = history.check(&fixture.upstream, &fixture.records())?;
-    eprintln!("stalled server: {stats}, {} rejected", stats.unavailable);
+    let stats = fixture.check(&fixture.records())?;
     assert!(stats.unavailable >= RUNNING as usize, "{stats:?}");
     stats.all_completed()
 }

@@ -3,11 +3,11 @@
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{PostgresServer, by_tier, wait_until};
+use oncekey_testkit::{by_tier, wait_until};
 
-use super::load::Load;
+use super::load;
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{History, Stats, assert_caught};
+use crate::faults::history::{Stats, assert_caught};
 use crate::server::database;
 
 fn round_count() -> u32 {
@@ -23,7 +23,7 @@ const TERMINATE_ALL: &str = "DO $$ BEGIN IF (SELECT count(pg_terminate_backend(p
 /// Returns a fixture and its database name.
 async fn fixture() -> (Fixture, String) {
     let database = database().await;
-    let fixture = Fixture::on_store(PostgresServer::url_at(POSTGRES_15.address(), &database)).await;
+    let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     (fixture, database)
 }
 
@@ -32,17 +32,15 @@ async fn repeated_termination_preserves_outcomes() {
     let (fixture, database) = fixture().await;
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
     let (one, two) = (builder.start().await, builder.start().await);
-    let load = Load::default();
     let terminate = async {
         for _ in 0..round_count() {
             fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_ROUND).await;
             POSTGRES_15.execute(&database, TERMINATE_ALL).await.expect("terminate connections");
         }
     };
-    let ((), keys) = load.run_during(&[one.address, two.address], terminate).await;
-    load.retry(&[&one, &two], &keys).await.expect("retries should get a final response");
-    let stats = load.check(&fixture).expect("history should be consistent");
-    eprintln!("{} termination rounds: {stats}", round_count());
+    let keys = load::run_during(&fixture, &[one.address, two.address], terminate).await;
+    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!(stats.executions as usize, stats.keys);
     stats.all_completed().expect("all operations should complete");
 }
@@ -60,28 +58,33 @@ const WAIT_FOR_LOCK: &str = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks 
     AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
     AND mode = 'ShareLock' AND granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$";
 
-/// Terminates the connection before the claim (`at_claim`) or the outcome commits.
-async fn terminate_before_commit(at_claim: bool, broken_rules: &str) -> Result<Stats, String> {
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Write {
+    Claim,
+    Outcome,
+}
+
+/// Terminates the connection before `write` commits.
+async fn terminate_before_commit(write: Write, broken_rules: &str) -> Result<Stats, String> {
     let (fixture, database) = fixture().await;
-    let history = History::default();
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "1s").break_rules(broken_rules);
     let (one, two) = (builder.start().await, builder.start().await);
     // Prepare the statements first. A failure during preparation would not be ambiguous.
     for _ in 0..2 {
-        history.send(one.address, "before", &[]).await;
+        fixture.send(one.address, "before", &[]).await;
     }
     let terminate =
         async { POSTGRES_15.execute(&database, TERMINATE_BLOCKED_WRITER).await.expect("terminate connection") };
     let locked = async { POSTGRES_15.execute(&database, WAIT_FOR_LOCK).await.expect("table should be locked") };
     let script = [("x-test-gate", "shut")];
-    if at_claim {
+    if write == Write::Claim {
         fixture.upstream.open_gate("shut");
         let claim = async {
             locked.await;
             // A lock timeout results in 503, so retry.
             let retry =
-                async || history.send(one.address, "key", &script).await.filter(|response| response.status != 503);
+                async || fixture.send(one.address, "key", &script).await.filter(|response| response.status != 503);
             wait_until("the claim to succeed", retry).await;
         };
         tokio::join!(terminate, claim);
@@ -93,30 +96,33 @@ async fn terminate_before_commit(at_claim: bool, broken_rules: &str) -> Result<S
                 fixture.upstream.open_gate("shut");
             });
         };
-        tokio::join!(history.send(one.address, "key", &script), record);
+        tokio::join!(fixture.send(one.address, "key", &script), record);
     }
     if broken_rules == "forget_outcomes" {
         // Stop the owner so that its unrecorded claim expires.
         drop(one);
     }
-    join_all((0..2).map(|_| history.send(two.address, "key", &[]))).await;
-    history.check(&fixture.upstream, &fixture.records())?.all_completed()
+    join_all((0..2).map(|_| fixture.send(two.address, "key", &[]))).await;
+    fixture.check(&fixture.records())?.all_completed()
 }
 
 #[tokio::test]
 async fn terminated_write_is_retried() {
-    for at_claim in [true, false] {
-        let stats = terminate_before_commit(at_claim, "").await.expect("history should be consistent");
-        assert_eq!((stats.executions, stats.completed), (2, 2), "at the claim: {at_claim}");
+    for write in [Write::Claim, Write::Outcome] {
+        let stats = terminate_before_commit(write, "").await.expect("history should be consistent");
+        assert_eq!((stats.executions, stats.completed), (2, 2), "{write:?}");
     }
 }
 
 #[tokio::test]
 async fn control_assuming_terminated_claim_succeeded() {
-    assert_caught(terminate_before_commit(true, "grant_lost_claims").await, "executed 2 times");
+    assert_caught(terminate_before_commit(Write::Claim, "grant_lost_claims").await, "executed 2 times");
 }
 
 #[tokio::test]
 async fn control_dropping_unrecorded_outcome() {
-    assert_caught(terminate_before_commit(false, "forget_outcomes").await, "unknown after a response was sent");
+    assert_caught(
+        terminate_before_commit(Write::Outcome, "forget_outcomes").await,
+        "unknown after a response was sent",
+    );
 }

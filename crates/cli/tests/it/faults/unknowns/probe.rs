@@ -20,28 +20,27 @@ fn configure(fixture: &Fixture, settle: &str) -> GatewayBuilder {
         .set("probe_settle", settle)
 }
 
-/// Sequences of kill points, each with the expected execution count.
-const KILLS: [(&[&str], u32); 6] = [
+/// Sequences of kill points.
+const KILLS: [&[&str]; 6] = [
     // The request took effect, so retries probe and do not execute.
-    (&["before_record", "before_probe", "after_probe", "before_reply"], 1),
+    &["before_record", "before_probe", "after_probe", "before_reply"],
     // The request was not sent, so it executes after `probe_settle`.
-    (&["after_claim", "before_probe", "after_probe"], 1),
-    (&["after_check@2", "before_probe", "before_record", "after_probe"], 1),
-    (&["before_send@2", "after_claim", "after_check@2"], 1),
-    (&["before_claim", "before_record", "before_reply"], 1),
-    (&["before_reply"], 1),
+    &["after_claim", "before_probe", "after_probe"],
+    &["after_check@2", "before_probe", "before_record", "after_probe"],
+    &["before_send@2", "after_claim", "after_check@2"],
+    &["before_claim", "before_record", "before_reply"],
+    &["before_reply"],
 ];
 
 #[tokio::test]
 async fn operation_executes_once_despite_kills() {
-    let scenarios = KILLS.map(|(points, executions)| async move {
+    let scenarios = KILLS.map(|points| async move {
         let scenario = CrashLoop::new(Fixture::new().await, 1);
         let builder = configure(&scenario.fixture, SOON);
         scenario.kill_at(&builder, points).await;
         let stats = scenario.finish(&builder).await.0.and_then(Stats::all_completed);
         let stats = stats.unwrap_or_else(|error| panic!("{points:?}: {error}"));
-        eprintln!("killed at {points:?}: {stats}, {} probes", scenario.fixture.upstream.probes());
-        assert_eq!((stats.executions, scenario.fixture.upstream.effects(SCOPE, KEY)), (executions, 1), "{points:?}");
+        assert_eq!((stats.executions, scenario.fixture.upstream.effects(SCOPE, KEY)), (1, 1), "{points:?}");
     });
     join_all(scenarios).await;
 }
@@ -53,7 +52,7 @@ async fn probe_during_execution(broken_rules: &str) -> Result<Stats, String> {
     let upstream = &scenario.fixture.upstream;
     let builder = configure(&scenario.fixture, NEVER);
     let mut victim = builder.start().await;
-    tokio::join!(scenario.history.send(victim.address, KEY, scenario.script), async {
+    tokio::join!(scenario.fixture.send(victim.address, KEY, scenario.script), async {
         upstream.wait_for_bodies(1).await;
         victim.process.kill9().await.expect("SIGKILL");
     });
@@ -61,7 +60,7 @@ async fn probe_during_execution(broken_rules: &str) -> Result<Stats, String> {
     let successor = builder.clone().break_rules(broken_rules).start().await;
     let early = async {
         for _ in 0..3 {
-            let response = scenario.history.send(successor.address, KEY, scenario.script).await.expect("response");
+            let response = scenario.fixture.send(successor.address, KEY, scenario.script).await.expect("response");
             if !broken_rules.is_empty() {
                 continue;
             }
@@ -90,7 +89,6 @@ async fn probe_during_execution(broken_rules: &str) -> Result<Stats, String> {
 #[tokio::test]
 async fn early_404_does_not_trigger_execution() {
     let stats = probe_during_execution("").await.expect("history should be consistent");
-    eprintln!("probed during execution: {stats}");
     assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 3), "{stats:?}");
 }
 
@@ -107,7 +105,7 @@ async fn unsent_request_executes_only_after_probe_settle() {
     scenario.kill_at(&builder, &["after_check@2"]).await;
     let gateway = builder.start().await;
     for _ in 0..3 {
-        let response = scenario.history.send(gateway.address, KEY, &[]).await.expect("response");
+        let response = scenario.fixture.send(gateway.address, KEY, &[]).await.expect("response");
         assert_eq!(response.problem(), Some("outcome-unknown"));
     }
     assert_eq!(

@@ -5,7 +5,7 @@ use oncekey_testkit::TestResponse;
 
 use super::{CrashLoop, KEY};
 use crate::faults::fixture::{Fixture, Gateway, GatewayBuilder};
-use crate::faults::history::{History, SCOPE, Stats, assert_caught};
+use crate::faults::history::{SCOPE, Stats, assert_caught};
 
 /// Fault points around each step of an execution.
 const KILL_POINTS: [&str; 7] =
@@ -38,7 +38,6 @@ async fn operation_takes_effect_once_despite_kills() {
     let scenarios = KILL_POINTS.map(|point| async move {
         let (scenario, result, attempts) = kill_repeatedly(Fixture::idempotent().await, point, KILLS, "").await;
         let stats = result.and_then(Stats::all_completed).unwrap_or_else(|error| panic!("{point}: {error}"));
-        eprintln!("{KILLS} kills at {point} under retry: {stats}, {attempts} attempts");
         (point, stats.executions, scenario.fixture.upstream.effects(SCOPE, KEY), attempts)
     });
     for (point, executions, effects, attempts) in join_all(scenarios).await {
@@ -80,7 +79,6 @@ async fn control_ignoring_max_attempts() {
 
 struct PauseScenario {
     fixture: Fixture,
-    history: History,
     peer: Gateway,
 }
 
@@ -94,24 +92,24 @@ impl PauseScenario {
             owner = owner.fault(&format!("{point}=stop"));
         }
         let (owner, peer) = (owner.start().await, builder("").start().await);
-        (Self { fixture, history: History::with_max_executions(executions), peer }, owner)
+        (Self { fixture: fixture.with_max_executions(executions), peer }, owner)
     }
 
     /// Retries on the peer until it takes over the claim and executes.
     async fn take_over(&self) {
-        let unknown = self.history.send(self.peer.address, KEY, &[]).await.expect("response");
+        let unknown = self.fixture.send(self.peer.address, KEY, &[]).await.expect("response");
         assert_eq!(
             (unknown.problem(), unknown.header("retry-after")),
             (Some("outcome-unknown"), Some("2")),
             "{unknown:?}"
         );
-        let executed = self.history.send(self.peer.address, KEY, &[]).await.expect("response");
+        let executed = self.fixture.send(self.peer.address, KEY, &[]).await.expect("response");
         assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false), "{executed:?}");
     }
 
     /// Sends a request to the owner and takes it over while the owner is paused at its fault point.
     async fn take_over_at_pause(&self, owner: &mut Gateway) -> Option<TestResponse> {
-        let request = self.history.send(owner.address, KEY, &[]);
+        let request = self.fixture.send(owner.address, KEY, &[]);
         let takeover = async {
             self.fixture.wait_for_pause(owner).await;
             self.take_over().await;
@@ -122,9 +120,9 @@ impl PauseScenario {
 
     async fn check(self, owner: &Gateway) -> Result<Stats, String> {
         for gateway in [owner, &self.peer] {
-            self.history.send(gateway.address, KEY, &[]).await;
+            self.fixture.send(gateway.address, KEY, &[]).await;
         }
-        self.history.check(&self.fixture.upstream, &self.peer.records().await)
+        self.fixture.check(&self.peer.records().await)
     }
 }
 
@@ -141,7 +139,6 @@ async fn take_over_before_send(point: &str, broken_rules: &str) -> Result<Stats,
 async fn resumed_owner_does_not_send_after_takeover() {
     for point in ["before_send", "before_send@2"] {
         let stats = take_over_before_send(point, "").await.expect("history should be consistent");
-        eprintln!("paused at {point} and taken over: {stats}");
         assert_eq!((stats.executions, stats.completed), (1, 1), "{point}");
     }
 }
@@ -181,7 +178,7 @@ async fn late_response_is_discarded_after_takeover() {
         scenario.fixture.upstream.open_gate("slow");
         owner.process.resume().expect("SIGCONT");
     };
-    let (response, ()) = tokio::join!(scenario.history.send(address, KEY, &[("x-test-gate", "slow")]), takeover);
+    let (response, ()) = tokio::join!(scenario.fixture.send(address, KEY, &[("x-test-gate", "slow")]), takeover);
     assert!(response.is_some_and(|response| response.is_replay()), "late outcome should be rejected");
     let stats = scenario.check(&owner).await.expect("history should be consistent");
     assert_eq!((stats.executions, stats.completed), (2, 1));

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, RedisRelease, RedisServer, TestRequest};
-use tokio::task::spawn_blocking;
+use oncekey_testkit::{CountingUpstream, TestRequest};
 
 use super::{KEY_1, KEY_1_CONFIG};
 use crate::gateway::harness::Gateway;
 use crate::server;
+use crate::server::start_redis;
 
 /// The scope, key and path are stored unencrypted, so they contain no canary.
 fn call(key: &str) -> TestRequest {
@@ -38,7 +38,7 @@ async fn populate(gateway: &Gateway) {
     let id = lost.header("oncekey-operation-id").expect("operation ID");
     let resolution = r#"{"as":"completed","response":{"status":200,"body":"canary-verdict"}}"#;
     let resolve = TestRequest::post(format!("/api/records/{id}/resolve")).json(resolution);
-    let resolved = oncekey_testkit::Client::new(gateway.admin).call(&resolve).await.expect("response");
+    let resolved = gateway.admin_send(&resolve).await;
     assert_eq!(resolved.status, 200, "{resolved:?}");
     for (key, expected) in [("done", "canary-body"), ("lost", "canary-verdict")] {
         let replay = gateway.send(&call(key)).await;
@@ -74,7 +74,8 @@ async fn sqlite_files_contain_no_plaintext() {
 }
 
 async fn leaks_in_postgres(settings: &str) -> usize {
-    let (upstream, database) = (CountingUpstream::start().await, server::database().await);
+    let upstream = CountingUpstream::start().await;
+    let database = server::database().await;
     let gateway =
         Gateway::on_store_with_env(&[KEY_1, ALLOW_ASYNC], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
     populate(&gateway).await;
@@ -89,7 +90,7 @@ async fn postgres_dump_contains_no_plaintext() {
 
 /// Concatenates all files under `directory`.
 fn read_files(directory: &Path) -> Vec<u8> {
-    let entries = std::fs::read_dir(directory).expect("create directory").map(|entry| entry.expect("an entry").path());
+    let entries = std::fs::read_dir(directory).expect("list directory").map(|entry| entry.expect("an entry").path());
     entries
         .flat_map(|path| if path.is_dir() { read_files(&path) } else { std::fs::read(path).unwrap_or_default() })
         .collect()
@@ -98,9 +99,9 @@ fn read_files(directory: &Path) -> Vec<u8> {
 /// Counts canaries in Redis (keys and AOF) and in PostgreSQL. Redis is the store if `mode` is
 /// empty, and the cache tier otherwise.
 async fn leaks_in_redis(mode: &str, settings: &str) -> (usize, usize) {
-    let start = || RedisServer::start_with(RedisRelease::Redis7, "appendonly yes\nappendfsync always", &[]);
-    let server = spawn_blocking(start).await.expect("join task").expect("start Redis 7");
-    let (upstream, database) = (CountingUpstream::start().await, server::database().await);
+    let server = start_redis("appendonly yes\nappendfsync always").await;
+    let upstream = CountingUpstream::start().await;
+    let database = server::database().await;
     let (store, settings) = match mode {
         "" => (server.url(), settings.to_owned()),
         _ => (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url())),
@@ -115,9 +116,8 @@ async fn leaks_in_redis(mode: &str, settings: &str) -> (usize, usize) {
     assert!(count_matches(&dump, b"oncekey") >= 1, "dump should contain keys");
     let log = read_files(server.directory());
     assert!(count_matches(&log, b"SELECT") >= 1, "AOF should contain commands");
-    for gateway in [gateway, other] {
-        gateway.stop().await;
-    }
+    gateway.stop().await;
+    other.stop().await;
     let durable = count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes());
     (count_canaries(&dump) + count_canaries(&log), durable)
 }

@@ -1,11 +1,11 @@
 //! Missing, invalid and newly added encryption keys.
 
-use oncekey_testkit::{Client, CountingUpstream, TestRequest};
+use oncekey_testkit::{CountingUpstream, TestRequest, wait_until};
 use serde_json::json;
 
 use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
-use crate::command::{stderr, stdout_json};
-use crate::gateway::harness::{Gateway, order};
+use crate::command::{assert_failure, stderr, stdout, stdout_json};
+use crate::gateway::harness::{Gateway, assert_problem, order, setup};
 
 /// The record must not count as absent. Operators can still list and purge it.
 #[tokio::test]
@@ -23,11 +23,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
         for key in ["k", "lost"] {
             for _ in 0..2 {
                 let response = node.send(&order(key)).await;
-                assert_eq!(
-                    (response.status.as_u16(), response.problem()),
-                    (500, Some("record-unreadable")),
-                    "{response:?}"
-                );
+                assert_problem(&response, 500, "record-unreadable");
                 assert_eq!(response.json()["retry"], "never");
             }
         }
@@ -36,16 +32,16 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
         let id = records["records"][1]["id"].as_str().expect("operation ID");
         let shown = node.admin_get(&format!("/api/records/{id}?body=true")).await.json();
         assert_eq!(shown["response"], json!({ "status": 201, "headers": [], "body_readable": false }), "{shown}");
-        let problems = String::from_utf8_lossy(&node.admin_get("/metrics").await.body).into_owned();
+        let problems = node.metrics().await;
         assert!(problems.contains("oncekey_problems_total{route=\"*\",code=\"record-unreadable\"} 4"), "{problems}");
-        let logged = node.process.stderr().all().into_iter().filter(|line| line.contains("cannot read record"));
-        assert!(logged.count() >= 4);
+        let logged = || node.process.stderr().all().into_iter().filter(|line| line.contains("cannot read record"));
+        wait_until("four logged errors", async || logged().nth(3)).await;
     }
     // A gateway without keys must not store a plaintext response, because gateways with keys could
     // not distinguish it from a forgery.
     let resolution = r#"{"as":"completed","response":{"status":200,"body":"x"}}"#;
     let resolve = TestRequest::post(format!("/api/records/{lost}/resolve")).json(resolution);
-    let rejected = Client::new(no_key.admin).call(&resolve).await.expect("response");
+    let rejected = no_key.admin_send(&resolve).await;
     assert_eq!(rejected.status, 409, "{rejected:?}");
     assert_eq!(upstream.total(), 2, "no operation should run again");
 
@@ -62,8 +58,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
 /// Plaintext records stay readable. After `rekey`, plaintext can be rejected.
 #[tokio::test]
 async fn encryption_can_be_enabled_on_existing_store() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start(&upstream.url(), "").await;
+    let (upstream, gateway) = setup("").await;
     let first = gateway.send(&order("before")).await;
     let encrypted = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
     let strict_config = format!("{KEY_1_CONFIG}unencrypted = \"refuse\"\n");
@@ -83,7 +78,7 @@ async fn encryption_can_be_enabled_on_existing_store() {
     assert_eq!((&replay.body, replay.is_replay()), (&first.body, true));
     let shown =
         encrypted.run_cli_with_env(&[KEY_1], &["records", "show", "--key", "before", "--scope", "acc-1", "--body"]);
-    assert!(String::from_utf8_lossy(&shown.stdout).contains("\"key\":\"before\""), "{shown:?}");
+    assert!(stdout(&shown).contains("\"key\":\"before\""), "{shown:?}");
     for gateway in [gateway, encrypted, strict] {
         gateway.stop().await;
     }
@@ -98,12 +93,8 @@ async fn invalid_key_exits_64_without_leaking() {
         let environment: Vec<_> = value.map(|value| (KEY_1.0, value)).into_iter().collect();
         for command in [&["stats"][..], &["rekey"], &["records", "list"]] {
             let output = gateway.run_cli_with_env(&environment, command);
-            let message = stderr(&output);
-            assert_eq!(output.status.code(), Some(64), "{command:?}: {message}");
-            assert!(
-                message.contains("encryption.keys: ") && message.contains(expected) && !message.contains(short),
-                "{message}"
-            );
+            assert_failure(&output, 64, &["encryption.keys: ", expected]);
+            assert!(!stderr(&output).contains(short), "{output:?}");
         }
     }
     let report = gateway.run_cli_with_env(&[], &["report"]);
@@ -117,12 +108,11 @@ async fn invalid_key_exits_64_without_leaking() {
 async fn key_change_requires_restart() {
     let upstream = CountingUpstream::start().await;
     let mut gateway = Gateway::start_with_env(&[KEY_1, KEY_2], &upstream.url(), KEY_1_CONFIG).await;
-    let (reloaded, lines) = gateway.reload(KEY_2_CONFIG).await;
+    let (reloaded, lines) = gateway.try_reload(KEY_2_CONFIG).await;
     assert!(reloaded && lines.iter().any(|line| line.contains("encryption.keys")), "{lines:?}");
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     let first = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
     assert!(first.send(&order("k")).await.is_replay(), "old key should remain in use");
-    for gateway in [gateway, first] {
-        gateway.stop().await;
-    }
+    gateway.stop().await;
+    first.stop().await;
 }

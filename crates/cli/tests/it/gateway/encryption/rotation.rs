@@ -6,13 +6,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, CountingUpstream, by_tier, wait_until};
 use tokio::task::JoinSet;
 
 use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
 use crate::gateway::harness::{Gateway, order};
-use crate::server::{self, RedisVariant, redis};
+use crate::server::{RedisVariant, postgres_url, redis};
 
 const OLD_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_1\", \"env:ONCEKEY_KEY_2\"]\n";
 const NEW_FIRST: &str = "[encryption]\nkeys = [\"env:ONCEKEY_KEY_2\", \"env:ONCEKEY_KEY_1\"]\n";
@@ -48,8 +47,7 @@ impl Load {
     /// Waits until `orders` more orders have started.
     async fn wait_for_orders(&self, orders: usize) {
         let target = self.sent.load(Ordering::Acquire) + orders;
-        wait_until("more orders", || std::future::ready((self.sent.load(Ordering::Acquire) >= target).then_some(())))
-            .await;
+        wait_until("more orders", async || (self.sent.load(Ordering::Acquire) >= target).then_some(())).await;
     }
 
     /// Moves traffic to `replacement` and stops the old gateway.
@@ -131,7 +129,7 @@ async fn rotation_on_sqlite_preserves_records() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rotation_on_postgres_preserves_records() {
-    rotate(Some(POSTGRES_15.url(&server::database().await)), "").await;
+    rotate(Some(postgres_url().await), "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -143,6 +141,6 @@ async fn rotation_on_redis_preserves_records() {
 async fn rotation_on_tiered_store_preserves_records() {
     for mode in ["cache", "lock"] {
         let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
-        rotate(Some(POSTGRES_15.url(&server::database().await)), &cache_config).await;
+        rotate(Some(postgres_url().await), &cache_config).await;
     }
 }

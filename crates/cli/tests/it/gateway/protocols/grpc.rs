@@ -11,8 +11,8 @@ use tokio::task::JoinSet;
 use tonic::{Code, Request, Status};
 
 use self::shop::{Client, Order, Shop};
-use super::super::harness::Gateway;
-use super::super::tls::{TestCa, TlsFixture};
+use crate::gateway::harness::Gateway;
+use crate::gateway::tls::{TestCa, TlsFixture};
 
 const ROUTES: &str = "[[route]]\npath = \"/shop.Orders/Place\"\nmethods = [\"POST\"]\nkey = \"optional\"\n";
 
@@ -99,8 +99,9 @@ async fn bidirectional_stream_passes_through() {
     let certs = TlsFixture::new();
     for fixture in [Fixture::plain().await, Fixture::with_tls(&certs).await] {
         let Fixture { gateway, mut client, _server, _tls_proxy, .. } = fixture;
-        let (orders, receiver) = order_channel();
-        let mut placed = client.place_all(receiver).await.expect("stream").into_inner();
+        let (orders, mut receiver) = tokio::sync::mpsc::unbounded_channel();
+        let stream = futures_util::stream::poll_fn(move |cx| receiver.poll_recv(cx));
+        let mut placed = client.place_all(stream.boxed()).await.expect("stream").into_inner();
         for sku in ["tea", "coffee"] {
             orders.send(Order { sku: sku.to_owned() }).expect("send order");
             // Each response must arrive before the next order is sent.
@@ -112,9 +113,4 @@ async fn bidirectional_stream_passes_through() {
         assert_eq!(trailers.get("x-sum").expect("a trailer"), "42");
         gateway.stop().await;
     }
-}
-
-fn order_channel() -> (tokio::sync::mpsc::UnboundedSender<Order>, shop::OrderStream) {
-    let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
-    (sender, shop::OrderStream(receiver))
 }

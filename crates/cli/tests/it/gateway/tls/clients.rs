@@ -1,9 +1,10 @@
 //! The `client-cert` scope source.
 
 use oncekey_testkit::tls::rcgen::{CertificateParams, DnType, SanType};
-use oncekey_testkit::{CountingUpstream, Http2Client, TestRequest, TestResponse};
+use oncekey_testkit::{Http2Client, TestRequest, TestResponse};
 
 use super::*;
+use crate::gateway::harness::{assert_problem, setup};
 
 impl TlsFixture {
     /// Returns settings that request client certificates and take the scope from `sources`.
@@ -37,8 +38,8 @@ fn common_name(text: &str) -> impl FnOnce(&mut CertificateParams) {
 
 #[tokio::test]
 async fn certificate_scope_separates_clients_and_survives_renewal() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert"]"#)).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert"]"#)).await;
     let (first, second) = (certs.client(uri("spiffe://shop/a")), certs.client(common_name("b, O=shop")));
     for client in [&first, &second] {
         let response = send(&gateway, client, &order("k")).await;
@@ -64,14 +65,13 @@ async fn certificate_scope_separates_clients_and_survives_renewal() {
 
 #[tokio::test]
 async fn missing_certificate_falls_back_to_next_source() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway =
-        Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
     let anonymous = certs.trust();
     // Headers cannot stand in for a certificate.
     let forged = order("k").header("client-cert", "uri:spiffe://shop/a").header("x-forwarded-client-cert", "URI=a");
     let missing = send(&gateway, &anonymous, &forged).await;
-    assert_eq!((missing.status.as_u16(), missing.problem()), (400, Some("scope-missing")));
+    assert_problem(&missing, 400, "scope-missing");
     assert!(missing.json()["detail"].as_str().is_some_and(|detail| detail.contains("client-cert")));
     let nameless = certs.client(|_| {});
     assert_eq!(send(&gateway, &nameless, &order("k")).await.problem(), Some("scope-missing"));
@@ -86,21 +86,20 @@ async fn missing_certificate_falls_back_to_next_source() {
 
 #[tokio::test]
 async fn overlong_certificate_name_is_invalid_scope() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert"]"#)).await;
+    let certs = TlsFixture::new();
+    let (_upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert"]"#)).await;
     let fits = certs.client(uri(&"a".repeat(251)));
     assert_eq!(send(&gateway, &fits, &order("k")).await.status, 201);
     let long = certs.client(uri(&"a".repeat(252)));
     let response = send(&gateway, &long, &order("k")).await;
-    assert_eq!((response.status.as_u16(), response.problem()), (400, Some("scope-invalid")));
+    assert_problem(&response, 400, "scope-invalid");
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn invalid_certificate_closes_connection() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway =
-        Gateway::start(&upstream.url(), &certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
     let untrusted = TestCa::new("the shop's root").issue_with(&[], uri("spiffe://shop/a"));
     let expired = certs.authority.issue_expired(&["a"]);
     for issued in [untrusted, expired] {

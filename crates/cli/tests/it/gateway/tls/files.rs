@@ -3,7 +3,7 @@
 use std::process::Output;
 
 use super::*;
-use crate::command::{oncekey, stderr};
+use crate::command::{assert_failure, oncekey, stderr};
 
 impl TlsFixture {
     fn run(&self, arguments: &[&str], settings: &str, environment: &[(&str, &str)]) -> Output {
@@ -64,12 +64,7 @@ fn missing_system_roots_require_explicit_ca() {
     let empty = certs.path("empty").display().to_string();
     let no_roots = [("SSL_CERT_DIR", empty.as_str())];
     let output = certs.run(&["check-config"], settings, &no_roots);
-    assert_eq!(output.status.code(), Some(64), "{}", stderr(&output));
-    assert!(
-        stderr(&output).contains("upstream_tls.ca: the system has no certificate authorities"),
-        "{}",
-        stderr(&output)
-    );
+    assert_failure(&output, 64, &["upstream_tls.ca: the system has no certificate authorities"]);
     let with_ca = format!("{settings}{}", certs.upstream_tls());
     assert_eq!(certs.run(&["check-config"], &with_ca, &no_roots).status.code(), Some(0));
 }

@@ -3,15 +3,16 @@
 use std::io::ErrorKind;
 use std::process::Command;
 
-use oncekey_testkit::{CountingUpstream, Http2Client, RawClient};
+use oncekey_testkit::{Http2Client, RawClient};
 
-use super::super::harness::{order, raw_order};
 use super::*;
+use crate::gateway::harness::{order, raw_order, setup};
+use crate::server::blocking;
 
 #[tokio::test]
 async fn curl_gets_replay_over_tls12_and_tls13() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     for version in ["1.2", "1.3"] {
         let mut bodies = Vec::new();
         for _ in 0..2 {
@@ -22,8 +23,7 @@ async fn curl_gets_replay_over_tls12_and_tls13() {
             curl.args([&format!("--tlsv{version}"), "--tls-max", version, "--data", "{}"]);
             curl.args(["--write-out", "over %{http_version}"]);
             curl.args(["--header", "X-Account-Id: acc-1", "--header", &format!("Idempotency-Key: curl-{version}")]);
-            let task = tokio::task::spawn_blocking(move || curl.output());
-            let output = task.await.expect("join task").expect("run curl");
+            let output = blocking(move || curl.output()).await.expect("run curl");
             assert!(output.status.success(), "{version}: {}", String::from_utf8_lossy(&output.stderr));
             bodies.push(String::from_utf8(output.stdout).expect("UTF-8").to_ascii_lowercase());
         }
@@ -49,14 +49,13 @@ with urllib.request.urlopen(urllib.request.Request(url, b'{}', headers), context
 
 #[tokio::test]
 async fn python_strict_verification_succeeds() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     for expected in ["201 None True\n", "201 true True\n"] {
         let mut python = Command::new("python3");
         python.args(["-c", PYTHON, &format!("https://localhost:{}/orders", gateway.address.port())]);
         python.arg(certs.path("ca.pem"));
-        let task = tokio::task::spawn_blocking(move || python.output());
-        let output = task.await.expect("join task").expect("run python3");
+        let output = blocking(move || python.output()).await.expect("run python3");
         assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{output:?}");
     }
     assert_eq!(upstream.executions("acc-1", "python"), 1);
@@ -65,8 +64,8 @@ async fn python_strict_verification_succeeds() {
 
 #[tokio::test]
 async fn failed_server_verification_sends_nothing() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     let untrusted = TestCa::new("another root").connector("localhost");
     client(&gateway, &untrusted).call(&order("k")).await.expect_err("an unknown authority");
     client(&gateway, &certs.authority.connector("other.example")).call(&order("k")).await.expect_err("a wrong name");
@@ -76,8 +75,8 @@ async fn failed_server_verification_sends_nothing() {
 
 #[tokio::test]
 async fn plaintext_request_is_rejected() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     let mut plain = gateway.raw().await;
     plain.write(raw_order("k", &[])).await.expect("send");
     plain.read_response().await.expect_err("plaintext should get no HTTP response");
@@ -87,8 +86,8 @@ async fn plaintext_request_is_rejected() {
 
 #[tokio::test]
 async fn half_closed_client_gets_response_and_close_notify() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     let mut client = raw(&gateway, &certs.trust()).await;
     client.write(raw_order("k", &["X-Test-Gate: g"])).await.expect("send");
     client.finish().await.expect("half-close");
@@ -102,9 +101,9 @@ async fn half_closed_client_gets_response_and_close_notify() {
 
 #[tokio::test]
 async fn rejected_body_after_pipelining_closes_cleanly() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let certs = TlsFixture::new();
     let settings = format!("{}[defaults]\nmax_request = \"8KiB\"\n", certs.tls());
-    let gateway = Gateway::start(&upstream.url(), &settings).await;
+    let (_upstream, gateway) = setup(&settings).await;
     let mut client = raw(&gateway, &certs.trust()).await;
     client.write([raw_order("a", &[]), raw_order("b", &[])].concat()).await.expect("send");
     for _ in 0..2 {
@@ -123,19 +122,18 @@ async fn rejected_body_after_pipelining_closes_cleanly() {
 
 #[tokio::test]
 async fn alpn_selects_multiplexed_http2() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.tls()).await;
     let client = Http2Client::over_tls(gateway.address, &certs.trust()).await.expect("negotiate HTTP/2");
     let gated = order("a").header("x-test-gate", "g");
-    let both = async {
-        tokio::join!(client.call(&gated), async {
-            upstream.wait_for_requests(1).await;
-            let other = client.call(&order("b")).await;
-            upstream.open_gate("g");
-            other
-        })
+    let first = client.call(&gated);
+    let second = async {
+        upstream.wait_for_requests(1).await;
+        let response = client.call(&order("b")).await;
+        upstream.open_gate("g");
+        response
     };
-    let (first, second) = both.await;
+    let (first, second) = tokio::join!(first, second);
     for response in [first, second] {
         assert_eq!(response.expect("response").status, 201);
     }
@@ -152,8 +150,8 @@ async fn alpn_selects_multiplexed_http2() {
 /// An HTTP/1.0 response of unknown length is delimited by the connection close.
 #[tokio::test]
 async fn close_delimited_response_resets_only_if_truncated() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (_upstream, gateway) = setup(&certs.tls()).await;
     for (cut, complete) in [("", true), ("X-Test-Cut-After: 20000\r\nX-Test-Cut: fin\r\n", false)] {
         let mut client = raw(&gateway, &certs.trust()).await;
         let request = format!(
@@ -172,8 +170,8 @@ async fn close_delimited_response_resets_only_if_truncated() {
 
 #[tokio::test]
 async fn pending_handshake_does_not_delay_shutdown() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (_upstream, gateway) = setup(&certs.tls()).await;
     let mut silent = RawClient::connect(gateway.address).await.expect("connect");
     // Serving a later connection shows that the silent one has been accepted.
     assert_eq!(client(&gateway, &certs.trust()).call(&order("k")).await.expect("response").status, 201);
@@ -183,8 +181,8 @@ async fn pending_handshake_does_not_delay_shutdown() {
 
 #[tokio::test]
 async fn alpn_falls_back_to_http1() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (_upstream, gateway) = setup(&certs.tls()).await;
     for (offered, served) in [(&[&b"http/1.1"[..]][..], true), (&[], true), (&[b"acme-tls/1"], false)] {
         let call = client(&gateway, &certs.trust().with_alpn(offered)).call(&order("k")).await;
         assert_eq!(call.is_ok_and(|response| response.status == 201), served, "{offered:?}");

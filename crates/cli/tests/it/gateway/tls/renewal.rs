@@ -7,8 +7,8 @@ use oncekey_testkit::CountingUpstream;
 use oncekey_testkit::tls::TlsProxy;
 use tokio::task::JoinSet;
 
-use super::super::harness::order;
 use super::*;
+use crate::gateway::harness::{order, setup};
 
 const CLIENTS: usize = 4;
 const RENEWALS: usize = 50;
@@ -41,15 +41,14 @@ async fn served_certificate(gateway: &Gateway, trust: &TestConnector) -> Vec<u8>
 async fn renew(gateway: &mut Gateway, certs: &TlsFixture, trust: &TestConnector) {
     let issued = certs.authority.issue(&["localhost"]);
     certs.write_cert("server", &issued);
-    let (reloaded, log) = gateway.reload(&certs.tls()).await;
-    assert!(reloaded, "{log:?}");
+    gateway.reload(&certs.tls()).await;
     assert_eq!(served_certificate(gateway, trust).await, issued.chain()[0].to_vec());
 }
 
 #[tokio::test]
 async fn renewal_does_not_fail_requests() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let mut gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (upstream, mut gateway) = setup(&certs.tls()).await;
     let done = Arc::new(AtomicBool::new(false));
     let mut clients = JoinSet::new();
     for number in 0..CLIENTS {
@@ -66,19 +65,19 @@ async fn renewal_does_not_fail_requests() {
 
     // Negative control: an untrusted certificate does fail requests.
     certs.write_cert("server", &TestCa::new("another root").issue(&["localhost"]));
-    assert!(gateway.reload(&certs.tls()).await.0);
+    assert!(gateway.try_reload(&certs.tls()).await.0);
     Client::over_tls(gateway.address, trust).call(&order("k")).await.expect_err("an unknown authority");
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn invalid_renewal_keeps_old_certificate() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
-    let mut gateway = Gateway::start(&upstream.url(), &certs.tls()).await;
+    let certs = TlsFixture::new();
+    let (_upstream, mut gateway) = setup(&certs.tls()).await;
     let trust = certs.trust().without_resumption();
     let before = served_certificate(&gateway, &trust).await;
     certs.write("server.pem", &certs.authority.issue(&["localhost"]).cert);
-    let (reloaded, log) = gateway.reload(&certs.tls()).await;
+    let (reloaded, log) = gateway.try_reload(&certs.tls()).await;
     assert!(!reloaded);
     assert!(
         log.iter().any(|line| line.contains("tls.key: ") && line.contains("does not match the certificate")),
@@ -91,25 +90,25 @@ async fn invalid_renewal_keeps_old_certificate() {
 
 #[tokio::test]
 async fn reload_can_switch_to_tls_upstream() {
-    let (certs, upstream) = (TlsFixture::new(), CountingUpstream::start().await);
+    let certs = TlsFixture::new();
+    let upstream = CountingUpstream::start().await;
     let plain = format!("upstream = \"{}\"\n", upstream.url());
     let mut gateway = Gateway::start("", &plain).await;
     assert_eq!(gateway.send(&order("a")).await.status, 201);
     let config = TestCa::server_config(&certs.authority.issue(&["localhost"]), None);
     let tls_proxy = TlsProxy::start(upstream.address(), config).await;
     let tls_config = format!("upstream = \"{}\"\n{}", tls_proxy.local_url(), certs.upstream_tls());
-    let (reloaded, log) = gateway.reload(&tls_config).await;
-    assert!(reloaded, "{log:?}");
+    gateway.reload(&tls_config).await;
     assert_eq!(gateway.send(&order("b")).await.status, 201);
     assert_eq!((tls_proxy.handshakes(), upstream.total()), (1, 2));
 
     // A missing file rejects the whole reload.
-    let (reloaded, _) = gateway.reload(&tls_config.replace("ca.pem", "absent.pem")).await;
+    let (reloaded, _) = gateway.try_reload(&tls_config.replace("ca.pem", "absent.pem")).await;
     assert!(!reloaded);
     assert_eq!(gateway.send(&order("c")).await.status, 201);
 
     // Enabling TLS on the listener requires a restart.
-    let (reloaded, log) = gateway.reload(&format!("{tls_config}{}", certs.tls())).await;
+    let (reloaded, log) = gateway.try_reload(&format!("{tls_config}{}", certs.tls())).await;
     assert!(reloaded && log.iter().any(|line| line.contains("tls.cert, tls.key")), "{log:?}");
     assert_eq!(gateway.send(&order("d")).await.status, 201);
     gateway.stop().await;

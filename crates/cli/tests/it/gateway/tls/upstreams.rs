@@ -2,11 +2,10 @@
 //! response leaves the outcome unknown.
 
 use oncekey_testkit::tls::TlsProxy;
-use oncekey_testkit::{CountingUpstream, Process, TestResponse, free_address};
+use oncekey_testkit::{CountingUpstream, TestResponse};
 
-use super::super::harness::order;
 use super::*;
-use crate::command::oncekey;
+use crate::gateway::harness::{assert_problem, order};
 
 struct Fixture {
     certs: TlsFixture,
@@ -56,14 +55,9 @@ async fn custom_ca_verifies_hostname_and_ip() {
 async fn system_roots_are_default() {
     let fixture = Fixture::start().await;
     let proxy = fixture.start_proxy(&fixture.issue()).await;
-    let (address, admin) = (free_address().expect("allocate port"), free_address().expect("allocate port"));
-    let mut command = oncekey();
-    command.args(["serve", "--store", "memory:", "--upstream", &proxy.local_url()]);
-    command.args(["--listen", &address.to_string(), "--admin", &admin.to_string()]);
-    command.env("SSL_CERT_FILE", fixture.certs.path("ca.pem"));
-    let mut process = Process::start(&mut command).expect("start oncekey");
-    process.wait_until_ready(admin, "/readyz").await.expect("oncekey should become ready");
-    assert_eq!(Client::new(address).call(&order("k")).await.expect("response").status, 201);
+    let roots = fixture.certs.path("ca.pem").display().to_string();
+    let gateway = Gateway::start_with_env(&[("SSL_CERT_FILE", &roots)], &proxy.local_url(), "").await;
+    assert_eq!(gateway.send(&order("k")).await.status, 201);
 }
 
 #[tokio::test]
@@ -81,8 +75,8 @@ async fn invalid_certificate_is_recorded_as_failed() {
         assert!(is_unreachable(&response), "{reason}: {response:?}");
         assert!(response.header("retry-after").is_some());
         assert_eq!(states(&gateway).await, ["failed"], "{reason}");
-        let log = gateway.process.stderr().all().join("\n");
-        assert!(log.contains("upstream TLS handshake failed") && log.contains(reason), "{log}");
+        gateway.wait_for_log("upstream TLS handshake failed").await;
+        gateway.wait_for_log(reason).await;
         gateway.stop().await;
     }
     assert_eq!(fixture.upstream.total(), 0);
@@ -165,7 +159,7 @@ async fn missing_close_notify_means_truncation() {
     assert!(gateway.send(&delimited("whole")).await.is_replay());
     proxy.skip_close_notify();
     let cut = gateway.send(&delimited("cut")).await;
-    assert_eq!((cut.status.as_u16(), cut.problem()), (504, Some("outcome-unknown")));
+    assert_problem(&cut, 504, "outcome-unknown");
     let mut states = states(&gateway).await;
     states.sort_unstable();
     assert_eq!(states, ["completed", "unknown"]);

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use axum::routing::post;
-use oncekey_testkit::TEST_TIMEOUT;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{TraceService, TraceServiceServer};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{KeyValue, any_value};
+use parking_lot::Mutex;
 use prost::Message as _;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// A span received by the collector.
@@ -49,8 +49,8 @@ struct Exports {
 
 /// A collector that listens on a free port until dropped.
 pub(crate) struct Collector {
-    pub(crate) address: SocketAddr,
-    exports: watch::Sender<Exports>,
+    address: SocketAddr,
+    exports: Arc<Mutex<Exports>>,
     _server: JoinSet<()>,
 }
 
@@ -59,10 +59,10 @@ impl Collector {
     pub(crate) async fn http() -> Self {
         let (listener, exports, mut server) = bind().await;
         let address = listener.local_addr().expect("address");
-        let sender = exports.clone();
+        let shared = exports.clone();
         let handler = move |headers: HeaderMap, body: Bytes| async move {
             let request = ExportTraceServiceRequest::decode(body).expect("OTLP message");
-            record(&sender, request, headers);
+            record(&shared, request, headers);
             ExportTraceServiceResponse::default().encode_to_vec()
         };
         let router = axum::Router::new().route("/v1/traces", post(handler));
@@ -89,41 +89,28 @@ impl Collector {
 
     /// Returns all spans received so far.
     pub(crate) fn spans(&self) -> Vec<ExportedSpan> {
-        self.exports.borrow().spans.clone()
+        self.exports.lock().spans.clone()
     }
 
     /// Returns all raw requests as one string, to search for leaked values.
     pub(crate) fn text(&self) -> String {
-        let exports = self.exports.borrow();
+        let exports = self.exports.lock();
         exports.raw.iter().map(|message| String::from_utf8_lossy(message).into_owned()).collect()
     }
 
     /// Returns a header of the first export request.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
-        let exports = self.exports.borrow();
+        let exports = self.exports.lock();
         Some(exports.headers.first()?.get(name)?.to_str().ok()?.to_owned())
     }
-
-    /// Waits for `count` spans named `name` and returns them.
-    pub(crate) async fn wait_for_spans(&self, name: &str, count: usize) -> Vec<ExportedSpan> {
-        let mut exports = self.exports.subscribe();
-        let matching =
-            |exports: &Exports| exports.spans.iter().filter(|span| span.name == name).cloned().collect::<Vec<_>>();
-        let received =
-            tokio::time::timeout(TEST_TIMEOUT, exports.wait_for(|exports| matching(exports).len() >= count)).await;
-        let received = received
-            .unwrap_or_else(|_| panic!("timed out after {TEST_TIMEOUT:?} waiting for {count} {name} spans"))
-            .expect("collector should be running");
-        matching(&received)
-    }
 }
 
-async fn bind() -> (TcpListener, watch::Sender<Exports>, JoinSet<()>) {
+async fn bind() -> (TcpListener, Arc<Mutex<Exports>>, JoinSet<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
-    (listener, watch::Sender::default(), JoinSet::new())
+    (listener, Arc::default(), JoinSet::new())
 }
 
-struct GrpcService(watch::Sender<Exports>);
+struct GrpcService(Arc<Mutex<Exports>>);
 
 #[tonic::async_trait]
 impl TraceService for GrpcService {
@@ -137,7 +124,7 @@ impl TraceService for GrpcService {
     }
 }
 
-fn record(exports: &watch::Sender<Exports>, request: ExportTraceServiceRequest, headers: HeaderMap) {
+fn record(exports: &Mutex<Exports>, request: ExportTraceServiceRequest, headers: HeaderMap) {
     let raw = request.encode_to_vec();
     let mut spans = Vec::new();
     for resource in request.resource_spans {
@@ -157,11 +144,10 @@ fn record(exports: &watch::Sender<Exports>, request: ExportTraceServiceRequest, 
             });
         }
     }
-    exports.send_modify(|exports| {
-        exports.spans.extend(spans);
-        exports.raw.push(raw);
-        exports.headers.push(headers);
-    });
+    let mut exports = exports.lock();
+    exports.spans.extend(spans);
+    exports.raw.push(raw);
+    exports.headers.push(headers);
 }
 
 fn attributes(attributes: &[KeyValue]) -> BTreeMap<String, String> {

@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
-use futures_util::{FutureExt, Stream, StreamExt};
+use futures_util::{FutureExt, Stream, TryStreamExt};
 use http::HeaderValue;
 use http::uri::PathAndQuery;
 use http_body::Frame;
@@ -18,7 +18,7 @@ use http_body_util::BodyExt;
 use hyper_util::rt::TokioIo;
 use oncekey_testkit::tls::TestConnector;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::body::Body;
 use tonic::server::NamedService;
@@ -26,7 +26,7 @@ use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Channel, Endpoint, Server};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
-use tower::Service;
+use tower::{Service, service_fn};
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Order {
@@ -40,17 +40,6 @@ pub(super) struct Receipt {
     pub(super) number: u32,
     #[prost(string, tag = "2")]
     pub(super) sku: String,
-}
-
-/// A request stream fed by a channel.
-pub(super) struct OrderStream(pub(super) mpsc::UnboundedReceiver<Order>);
-
-impl Stream for OrderStream {
-    type Item = Order;
-
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Order>> {
-        self.0.poll_recv(cx)
-    }
 }
 
 /// The service. The SKU `none` is not found, and `wait` blocks until [`Self::open`] is called.
@@ -113,10 +102,12 @@ impl Service<http::Request<Body>> for Shop {
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let shop = self.clone();
         async move {
+            let place = service_fn(move |request: Request<Order>| shop.clone().place(request.into_inner()));
+            let place_all = service_fn(|request| std::future::ready(Ok(place_all(request))));
             let mut grpc = tonic::server::Grpc::new(ProstCodec::default());
             let response = match request.uri().path() {
-                "/shop.Orders/Place" => grpc.unary(PlaceService(shop), request).await,
-                _ => grpc.streaming(PlaceAllService, request).await,
+                "/shop.Orders/Place" => grpc.unary(place, request).await,
+                _ => grpc.streaming(place_all, request).await,
             };
             Ok(response.map(|body| Body::new(body.map_frame(with_sum))))
         }
@@ -135,38 +126,8 @@ fn with_sum(frame: Frame<bytes::Bytes>) -> Frame<bytes::Bytes> {
     )
 }
 
-struct PlaceService(Shop);
-
-impl Service<Request<Order>> for PlaceService {
-    type Response = Response<Receipt>;
-    type Error = Status;
-    type Future = BoxFuture<'static, Result<Response<Receipt>, Status>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: Request<Order>) -> Self::Future {
-        self.0.clone().place(request.into_inner()).boxed()
-    }
-}
-
-struct PlaceAllService;
-
-impl Service<Request<Streaming<Order>>> for PlaceAllService {
-    type Response = Response<BoxStream<'static, Result<Receipt, Status>>>;
-    type Error = Status;
-    type Future = BoxFuture<'static, Result<Self::Response, Status>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: Request<Streaming<Order>>) -> Self::Future {
-        let orders = request.into_inner();
-        let placed = orders.map(|order| order.map(|order| Receipt { number: 0, sku: order.sku }));
-        std::future::ready(Ok(Response::new(placed.boxed()))).boxed()
-    }
+fn place_all(request: Request<Streaming<Order>>) -> Response<impl Stream<Item = Result<Receipt, Status>>> {
+    Response::new(request.into_inner().map_ok(|order| Receipt { number: 0, sku: order.sku }))
 }
 
 #[derive(Clone)]
@@ -179,7 +140,7 @@ impl Client {
         let endpoint = Endpoint::new(format!("http://{address}")).expect("valid URL");
         let origin = format!("{scheme}://{address}").parse().expect("valid URL");
         let tls = tls.map(|tls| tls.with_alpn(&[b"h2"]));
-        let connector = tower::service_fn(move |_: http::Uri| {
+        let connector = service_fn(move |_: http::Uri| {
             let tls = tls.clone();
             async move {
                 let stream = TcpStream::connect(address).await?;
@@ -200,7 +161,10 @@ impl Client {
         client.unary(request, PathAndQuery::from_static("/shop.Orders/Place"), ProstCodec::default()).await
     }
 
-    pub(super) async fn place_all(&mut self, orders: OrderStream) -> Result<Response<Streaming<Receipt>>, Status> {
+    pub(super) async fn place_all(
+        &mut self,
+        orders: BoxStream<'static, Order>,
+    ) -> Result<Response<Streaming<Receipt>>, Status> {
         let mut client = tonic::client::Grpc::new(self.0.clone());
         client.ready().await.map_err(|error| Status::unknown(error.to_string()))?;
         let path = PathAndQuery::from_static("/shop.Orders/PlaceAll");
