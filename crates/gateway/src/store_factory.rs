@@ -176,13 +176,15 @@ async fn open_postgres(
     clock: Arc<dyn Clock>,
 ) -> Result<StoreHandle, StoreError> {
     let options = postgres_options(url, config)?;
+    // Reject invalid Redis options before changing or waiting for the database.
+    let redis = config.fast.as_ref().map(|fast| redis_options(&fast.url, config)).transpose()?;
     if migrate {
         oncekey_store_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
-    let Some(fast) = &config.fast else { return Ok(StoreHandle::from(store)) };
+    let (Some(fast), Some(redis)) = (&config.fast, redis) else { return Ok(StoreHandle::from(store)) };
     // Databases that share a Redis need separate key spaces, even if they have the same name.
-    let redis = redis_options(&fast.url, config)?.with_subprefix(&store.identity().await?);
+    let redis = redis.with_subprefix(&store.identity().await?);
     if fast.lock_mode {
         return Ok(StoreHandle::from(LockModeStore::new(Arc::new(store), open_redis(redis, migrate).await?)));
     }
@@ -200,5 +202,27 @@ async fn open_sqlite(path: &Path, migrate: bool, clock: Arc<dyn Clock>) -> Resul
     match opened.await {
         Ok(store) => Ok(StoreHandle::from(store?)),
         Err(panicked) => Err(StoreError::NotApplied(panicked.into())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use oncekey_config::{Environment, Sources};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn invalid_redis_options_fail_before_connecting_to_postgres() {
+        let unreachable = format!("postgres://user@{}/orders", oncekey_testkit::free_address().unwrap());
+        let environment = Environment::from([
+            ("ONCEKEY_STORE", &*unreachable),
+            ("ONCEKEY_FAST", "redis://cache"),
+            ("ONCEKEY_UPSTREAM", "http://api"),
+            ("ONCEKEY_SCOPE", "header:X-Account-Id"),
+        ]);
+        let mut config = oncekey_config::load(&Sources { environment, ..Sources::default() }).unwrap().config.store;
+        config.declared.insert("appendfsync", "sometimes");
+        let error = open(&config, true, Arc::new(SystemClock)).await.err().unwrap();
+        assert!(matches!(error, StoreError::Misconfigured(_)), "{error}");
     }
 }
