@@ -115,12 +115,7 @@ fn check_encryption(loaded: &mut LoadedConfig, sources: &Sources, report: &mut R
 fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
     let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
     if let Err(error) = admin_access(tokens, loopback) {
-        return report.fail(
-            "admin token",
-            error.kind(),
-            error,
-            "use different values for admin.token and admin.read_token",
-        );
+        return report.error("admin token", error, "use different values for admin.token and admin.read_token");
     }
     match (has_write, has_read) {
         (true, true) => report.ok("admin token", "both tokens are readable"),
@@ -172,7 +167,7 @@ async fn check_jwks(loaded: &LoadedConfig, report: &mut Report) {
     match jwt::check_jwks(config, JWKS_TIMEOUT).await {
         Ok(()) => report.ok("jwt.jwks", format_args!("{} contains usable keys", config.jwks)),
         Err(error) => {
-            report.fail("jwt.jwks", error.kind(), &error, "check jwt.jwks and the server that publishes the keys");
+            report.error("jwt.jwks", error, "check jwt.jwks and the server that publishes the keys");
         }
     }
 }

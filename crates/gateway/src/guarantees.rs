@@ -55,7 +55,7 @@ impl RouteLimits {
 
     /// Returns the route's level, given the level of the store.
     fn level(&self, store: GuaranteeLevel) -> GuaranteeLevel {
-        self.limits.iter().map(|limit| limit.level).chain([store]).min().unwrap_or(store)
+        self.limits.iter().map(|limit| limit.level).fold(store, Ord::min)
     }
 }
 
@@ -151,20 +151,13 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
 
 /// Fails on the first route whose `require` is not met.
 pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
-    let enforcing = || routes.iter().filter(|route_config| !route_config.is_shadow());
-    enforcing().try_for_each(|route_config| {
-        check_requirement(route_config.require, &RouteLimits::new(route_config), guarantee)
-    })
+    routes.iter().filter(|route| !route.is_shadow()).try_for_each(|route| check_requirement(route, guarantee))
 }
 
 /// Checks one route. The error names the store or route setting that lowers the level.
-fn check_requirement(
-    required: Option<GuaranteeLevel>,
-    route_limits: &RouteLimits,
-    guarantee: &Guarantee,
-) -> Result<(), GatewayError> {
-    let route = &route_limits.route;
-    let Some(required) = required else { return Ok(()) };
+fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), GatewayError> {
+    let Some(required) = config.require else { return Ok(()) };
+    let RouteLimits { route, limits } = RouteLimits::new(config);
     if guarantee.level < required {
         return Err(GatewayError::config(format_args!(
             "route {route}: require = \"{required}\", but the store only guarantees {}. {}",
@@ -172,7 +165,7 @@ fn check_requirement(
             guarantee.limits.join(" ")
         )));
     }
-    match route_limits.limits.iter().find(|limit| limit.level < required) {
+    match limits.iter().find(|limit| limit.level < required) {
         Some(GuaranteeLimit { level, setting }) => Err(GatewayError::config(format_args!(
             "route {route}: require = \"{required}\", but {setting} limits the guarantee to {level}"
         ))),

@@ -24,7 +24,7 @@ use crate::error::GatewayError;
 use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::VerifierCache;
-use crate::options::{body_budget, engine_settings, server_options};
+use crate::options::{engine_settings, server_options};
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
 use crate::service::{Service, ServiceFactory};
 use crate::store_factory;
@@ -64,12 +64,12 @@ async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Gateway
 pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
     let (loaded, credentials) = load(&sources)?;
     let listeners = Listeners::bind(&loaded.config).await?;
-    run(&sources, loaded, credentials, listeners, Signals::listen(true)?).await
+    run(&sources, loaded, credentials, listeners, Signals::listen()?.with_reload()?).await
 }
 
 /// Like [`serve`], but uses sockets that are already bound and never reloads. SIGHUP terminates the process.
 pub async fn serve_on(sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
-    let signals = Signals::listen(false)?;
+    let signals = Signals::listen()?;
     let (loaded, credentials) = load(&sources)?;
     run(&sources, loaded, credentials, listeners, signals).await
 }
@@ -158,7 +158,7 @@ impl Gateway {
         verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
 
         let drain = Drain::new();
-        let factory = ServiceFactory::new(engine.clone(), config, body_budget(config), clock, drain.clone(), observers);
+        let factory = ServiceFactory::new(engine.clone(), config, clock, drain.clone(), observers);
         let handler = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
         log_startup(config, &listeners.proxy, &*store);
         server::serve(listeners.proxy, tls.listener.clone(), handler.clone(), &server_options(config), &drain);

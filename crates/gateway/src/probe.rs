@@ -103,7 +103,8 @@ impl ProbeClient {
     /// that the operation ran, so it is recorded without its body.
     async fn read_outcome(&self, mut response: Response) -> ProbeResult {
         let recording = &self.policy.recording;
-        let (status, mut headers) = (response.status(), response.headers().clone());
+        let status = response.status();
+        let mut headers = response.headers().clone();
         strip_reserved(&mut headers, &self.key_header);
         let recorded =
             |body| ProbeResult::Completed(Arc::new(RecordedResponse::new(status, &headers, body, recording)));

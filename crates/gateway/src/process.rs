@@ -53,14 +53,19 @@ pub(crate) enum SignalAction {
 }
 
 impl Signals {
-    /// Installs the signal handlers. SIGHUP is handled only if `reloadable` is set.
-    pub(crate) fn listen(reloadable: bool) -> Result<Self, GatewayError> {
+    /// Installs the handlers for the shutdown signals.
+    pub(crate) fn listen() -> Result<Self, GatewayError> {
         let listen = |kind| signal(kind).map_err(GatewayError::other);
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
-            hangup: reloadable.then(|| listen(SignalKind::hangup())).transpose()?,
+            hangup: None,
         })
+    }
+
+    /// Also installs the SIGHUP handler.
+    pub(crate) fn with_reload(self) -> Result<Self, GatewayError> {
+        Ok(Self { hangup: Some(signal(SignalKind::hangup()).map_err(GatewayError::other)?), ..self })
     }
 
     /// Waits for the next signal. Shutdown takes priority over reload.

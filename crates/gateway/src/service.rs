@@ -16,6 +16,7 @@ use tower::Layer;
 
 use crate::error::GatewayError;
 use crate::jwt::JwtVerifier;
+use crate::options::body_budget;
 use crate::traces::{self, Traced};
 use crate::{probe, scopes};
 
@@ -31,17 +32,15 @@ pub(crate) struct ServiceFactory {
 }
 
 impl ServiceFactory {
-    /// Creates a factory. `budget` limits buffered bodies, in bytes.
     pub(crate) fn new(
         engine: Engine<Response<ResponseBody>>,
         config: &Config,
-        budget: u64,
         clock: Arc<dyn Clock>,
         drain: Drain,
         observers: Observers,
     ) -> Self {
         let namespace = config.store.namespace.clone();
-        let layer = IdempotencyLayer::new(engine, namespace, budget)
+        let layer = IdempotencyLayer::new(engine, namespace, body_budget(config))
             .with_observers(observers)
             .with_operations_path(&config.operations_path)
             .before_enqueue(upstream::persist_client_info);

@@ -59,6 +59,12 @@ impl Report {
         self.add(check, Status::Failed, found, Some(hint), Some(failure));
     }
 
+    /// Reports a failure whose kind and message come from `error`.
+    pub(super) fn error(&mut self, check: &'static str, error: impl Into<GatewayError>, hint: &'static str) {
+        let error = error.into();
+        self.fail(check, error.kind(), error, hint);
+    }
+
     fn add(
         &mut self,
         check: &'static str,

@@ -11,7 +11,7 @@ use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::report::Report;
-use crate::error::{ErrorKind, GatewayError, needs_migration};
+use crate::error::{ErrorKind, needs_migration};
 use crate::guarantees::{check_requirements, guarantee_levels};
 use crate::store_factory;
 
@@ -65,10 +65,10 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> bool 
 
 /// Checks connectivity, privileges and clock skew. Returns whether the server is usable.
 async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::postgres_options(url, config).map_err(GatewayError::from) {
+    let options = match store_factory::postgres_options(url, config) {
         Ok(options) => options,
         Err(error) => {
-            report.fail("store", error.kind(), error, "correct the URL of the store");
+            report.error("store", error, "correct the URL of the store");
             return false;
         }
     };
@@ -78,8 +78,7 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
     let info = match result {
         Ok(Ok(info)) => info,
         Ok(Err(error)) => {
-            let error = GatewayError::from(error);
-            report.fail("store", error.kind(), error, "start the server, or correct the URL and the role");
+            report.error("store", error, "start the server, or correct the URL and the role");
             return false;
         }
         Err(_) => {
@@ -104,10 +103,10 @@ async fn check_postgres(url: &PostgresUrl, config: &StoreConfig, report: &mut Re
 
 /// Checks connectivity, ACL permissions and clock skew. Returns whether the servers are usable.
 async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> bool {
-    let options = match store_factory::redis_options(url, config).map_err(GatewayError::from) {
+    let options = match store_factory::redis_options(url, config) {
         Ok(options) => options,
         Err(error) => {
-            report.fail("store", error.kind(), error, "correct the URL of the store");
+            report.error("store", error, "correct the URL of the store");
             return false;
         }
     };
@@ -115,8 +114,7 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
     let info = match oncekey_store_redis::preflight(options).await {
         Ok(info) => info,
         Err(error) => {
-            let error = GatewayError::from(error);
-            report.fail("store", error.kind(), error, "start the servers, or correct the URL and the user");
+            report.error("store", error, "start the servers, or correct the URL and the user");
             return false;
         }
     };
@@ -135,8 +133,8 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
 async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
     let Some(fast) = &config.fast else { return true };
     let url = format!("{:?}", fast.url);
-    let info = match store_factory::redis_options(&fast.url, config).map_err(GatewayError::from) {
-        Ok(options) => oncekey_store_redis::preflight(options).await.map_err(GatewayError::from),
+    let info = match store_factory::redis_options(&fast.url, config) {
+        Ok(options) => oncekey_store_redis::preflight(options).await,
         Err(error) => Err(error),
     };
     match info {
@@ -150,7 +148,7 @@ async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
             true
         }
         Err(error) if fast.lock_mode => {
-            report.fail("fast", error.kind(), error, "start the servers, or correct the URL and the user");
+            report.error("fast", error, "start the servers, or correct the URL and the user");
             false
         }
         Err(error) => {
@@ -165,19 +163,10 @@ async fn check_cache_tier(config: &StoreConfig, report: &mut Report) -> bool {
 /// records expire by the store's clock, while JWTs are validated by the local one.
 fn check_clock(sent_at: Timestamp, store: Timestamp, received_at: Timestamp, report: &mut Report) {
     let (ahead, behind) = (store.since(received_at), sent_at.since(store));
-    let hint = "synchronize both clocks with NTP";
-    if ahead > MAX_CLOCK_SKEW {
-        report.warn(
-            "clock",
-            format_args!("the store's clock is at least {} s ahead of the local clock", ahead.as_secs()),
-            Some(hint),
-        );
-    } else if behind > MAX_CLOCK_SKEW {
-        report.warn(
-            "clock",
-            format_args!("the store's clock is at least {} s behind the local clock", behind.as_secs()),
-            Some(hint),
-        );
+    let (skew, direction) = if ahead > behind { (ahead, "ahead of") } else { (behind, "behind") };
+    if skew > MAX_CLOCK_SKEW {
+        let message = format!("the store's clock is at least {} s {direction} the local clock", skew.as_secs());
+        report.warn("clock", message, Some("synchronize both clocks with NTP"));
     } else {
         report.ok("clock", "the store's clock matches the local clock");
     }
@@ -202,8 +191,7 @@ async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHa
     if needs_migration(&error) {
         report_migration_needed(config, error.to_string(), report);
     } else {
-        let error = GatewayError::from(error);
-        report.fail("store", error.kind(), error, "use another store, or the oncekey version that matches its schema");
+        report.error("store", error, "use another store, or the oncekey version that matches its schema");
     }
     None
 }
@@ -220,15 +208,11 @@ fn report_migration_needed(config: &StoreConfig, message: String, report: &mut R
 /// Reports the guarantee levels of the store and routes, and checks them against `require`.
 async fn check_guarantee(store: &dyn Store, config: &Config, report: &mut Report) {
     let result = timeout(config.store.timeout, store.guarantee()).await;
-    let guarantee =
-        match result.unwrap_or_else(|_| Err(StoreError::NotApplied("no response within store_timeout".into()))) {
-            Ok(guarantee) => guarantee,
-            Err(error) => {
-                let error = GatewayError::from(error);
-                report.fail("promise", error.kind(), error, "check the store");
-                return;
-            }
-        };
+    let result = result.unwrap_or_else(|_| Err(StoreError::NotApplied("no response within store_timeout".into())));
+    let guarantee = match result {
+        Ok(guarantee) => guarantee,
+        Err(error) => return report.error("promise", error, "check the store"),
+    };
     let level = guarantee_levels(&config.routes, &guarantee).lowest();
     report.ok("promise", format_args!("store: {}, weakest route: {level}", guarantee.level));
     for limit in &guarantee.limits {

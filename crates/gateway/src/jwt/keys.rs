@@ -1,10 +1,6 @@
 //! JSON Web Key Sets (RFC 7517) and key selection.
 
-use std::fmt;
-
-use jsonwebtoken::jwk::{
-    AlgorithmParameters, EllipticCurve, EllipticCurveKeyParameters, Jwk, KeyOperations, PublicKeyUse,
-};
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
 
@@ -64,12 +60,6 @@ impl KeySet {
     }
 }
 
-impl fmt::Debug for KeySet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "KeySet({})", self.0.len())
-    }
-}
-
 impl Key {
     fn from_jwk(jwk: &Jwk) -> Option<Self> {
         let algorithms = algorithms(jwk);
@@ -99,10 +89,10 @@ fn algorithms(jwk: &Jwk) -> Vec<Algorithm> {
     let supported = match &jwk.algorithm {
         AlgorithmParameters::OctetKey(_) => AlgorithmFamily::Hmac.algorithms().to_vec(),
         AlgorithmParameters::RSA(_) => AlgorithmFamily::Rsa.algorithms().to_vec(),
-        AlgorithmParameters::EllipticCurve(EllipticCurveKeyParameters { curve: EllipticCurve::P256, .. }) => {
+        AlgorithmParameters::EllipticCurve(key) if key.curve == EllipticCurve::P256 => {
             vec![Algorithm::ES256]
         }
-        AlgorithmParameters::EllipticCurve(EllipticCurveKeyParameters { curve: EllipticCurve::P384, .. }) => {
+        AlgorithmParameters::EllipticCurve(key) if key.curve == EllipticCurve::P384 => {
             vec![Algorithm::ES384]
         }
         AlgorithmParameters::OctetKeyPair(pair) if pair.curve == EllipticCurve::Ed25519 => vec![Algorithm::EdDSA],

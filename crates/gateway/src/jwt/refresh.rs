@@ -1,6 +1,5 @@
 //! Refreshes the key set periodically, and soon after a token needs an unknown key.
 
-use std::fmt;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -44,8 +43,8 @@ pub(super) enum RefreshResult {
 
 impl Refresher {
     pub(super) fn new(verifier: &Arc<JwtVerifier>, fetcher: Fetcher, text: Vec<u8>) -> Self {
-        let (verifier, refresh_requested) = (Arc::downgrade(verifier), Arc::clone(&verifier.refresh_requested));
-        Self { verifier, refresh_requested, fetcher, text, backoff: MIN_BACKOFF }
+        let refresh_requested = Arc::clone(&verifier.refresh_requested);
+        Self { verifier: Arc::downgrade(verifier), refresh_requested, fetcher, text, backoff: MIN_BACKOFF }
     }
 
     /// Runs until cancelled or until the verifier is dropped, for example after a reload.
@@ -87,12 +86,6 @@ impl Refresher {
             }
             Err(error) => log_failure(&error),
         }
-    }
-}
-
-impl fmt::Debug for Refresher {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Refresher({} bytes)", self.text.len())
     }
 }
 

@@ -1,6 +1,5 @@
 //! Verifies a token's signature, issuer, audience and validity period.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -138,12 +137,6 @@ impl JwtVerifier {
             Some(name) => is_allowed(name),
             None => false,
         }
-    }
-}
-
-impl fmt::Debug for JwtVerifier {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "JwtVerifier({:?})", self.keys.load())
     }
 }
 

@@ -83,9 +83,7 @@ impl Injector for HeaderInjector<'_> {
 
 /// Returns the span context for a link to a recorded execution.
 pub(super) fn link_context(execution: TraceContext) -> SpanContext {
-    let trace = execution.trace_id();
-    let span = execution.span_id();
-    let trace = TraceId::from_bytes(trace);
-    let span = SpanId::from_bytes(span);
+    let trace = TraceId::from_bytes(execution.trace_id());
+    let span = SpanId::from_bytes(execution.span_id());
     SpanContext::new(trace, span, TraceFlags::SAMPLED, true, TraceState::NONE)
 }

@@ -1,15 +1,10 @@
 //! Key rotation and refresh failures.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 
-use bytes::Bytes;
-use http::{Request, Response};
-use http_body_util::Full;
-use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
+use axum::Router;
+use axum::routing::get;
+use http::StatusCode;
 use oncekey_store_test::advance_time;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
@@ -17,7 +12,7 @@ use tokio::task::JoinSet;
 
 use super::super::fetch::Fetcher;
 use super::super::refresh::{RefreshResult, Refresher};
-use super::super::start;
+use super::super::{check_jwks, start};
 use super::*;
 
 /// Serves a key set until dropped.
@@ -30,31 +25,23 @@ struct JwksServer {
 impl JwksServer {
     async fn bind(address: SocketAddr, keys: &[Value]) -> Self {
         let listener = TcpListener::bind(address).await.unwrap();
-        let address = listener.local_addr().unwrap();
         let response = Arc::new(Mutex::new((200, key_set(keys))));
-        let (mut tasks, shared) = (JoinSet::new(), Arc::clone(&response));
-        tasks.spawn(async move {
-            let mut connections = JoinSet::new();
-            loop {
-                let (stream, _) = listener.accept().await.unwrap();
-                let shared = Arc::clone(&shared);
-                let response = service_fn(move |request: Request<Incoming>| {
-                    let (status, body) = shared.lock().clone();
-                    let status = if request.uri().path() == "/moved" { 302 } else { status };
-                    let response =
-                        Response::builder().status(status).header("Location", "/jwks").header("Connection", "close");
-                    async move { Ok::<_, Infallible>(response.body(Full::new(Bytes::from(body))).unwrap()) }
-                });
-                connections.spawn(async move {
-                    let _ = http1::Builder::new().serve_connection(TokioIo::new(stream), response).await;
-                });
-            }
-        });
+        let shared = Arc::clone(&response);
+        let jwks = async move || {
+            let (status, body) = shared.lock().clone();
+            // A pooled connection would outlive the server.
+            (StatusCode::from_u16(status).unwrap(), [("connection", "close")], body)
+        };
+        let moved = async || (StatusCode::FOUND, [("location", "/jwks")]);
+        let router = Router::new().route("/jwks", get(jwks)).route("/moved", get(moved));
+        let mut tasks = JoinSet::new();
+        tasks.spawn(async move { axum::serve(listener, router).await.unwrap() });
         Self { address, response, _tasks: tasks }
     }
 
     async fn start(keys: &[Value]) -> Self {
-        Self::bind("127.0.0.1:0".parse().unwrap(), keys).await
+        // Reserve the port, so that no other test takes it while this server is down.
+        Self::bind(oncekey_testkit::free_address().unwrap(), keys).await
     }
 
     fn publish(&self, status: u16, body: impl Into<Vec<u8>>) {
@@ -100,62 +87,41 @@ async fn redirects_are_not_followed() {
     let issuer = Issuer::new(Algorithm::ES256, None);
     let server = JwksServer::start(&[issuer.public()]).await;
     let moved = JwtConfig { jwks: format!("http://{}/moved", server.address).parse().unwrap(), ..config() };
-    let error = start(&moved, clock(), Duration::ZERO).await.expect_err("no keys");
+    let error = check_jwks(&moved, Duration::ZERO).await.expect_err("no keys");
     assert!(error.to_string().ends_with("unexpected status 302"), "{error}");
-    assert!(start(&server.config(), clock(), Duration::ZERO).await.is_ok());
+    assert!(check_jwks(&server.config(), Duration::ZERO).await.is_ok());
 }
 
 #[tokio::test]
 async fn startup_fails_without_keys() {
     let server = JwksServer::start(&[]).await;
-    let empty = start(&server.config(), clock(), Duration::ZERO).await.expect_err("no keys");
+    let empty = check_jwks(&server.config(), Duration::ZERO).await.expect_err("no keys");
     assert_eq!(empty.kind(), crate::ErrorKind::Unavailable);
     let config = server.config();
     drop(server);
-    let unreachable = start(&config, clock(), Duration::ZERO).await.expect_err("server is down");
+    let unreachable = check_jwks(&config, Duration::ZERO).await.expect_err("server is down");
     assert_eq!(unreachable.kind(), crate::ErrorKind::Unavailable);
     let file = JwtConfig { jwks: "file:/nowhere/jwks.json".parse().unwrap(), ..config };
-    let missing = start(&file, clock(), Duration::from_mins(1)).await.expect_err("no file");
+    let missing = check_jwks(&file, Duration::from_mins(1)).await.expect_err("no file");
     assert_eq!(missing.kind(), crate::ErrorKind::Config);
     assert!(missing.to_string().starts_with("jwt.jwks: file:/nowhere/jwks.json: cannot read file"), "{missing}");
-}
-
-/// A key set file with a running refresher.
-struct FileFixture {
-    directory: tempfile::TempDir,
-    verifier: Arc<JwtVerifier>,
-    tasks: JoinSet<()>,
-}
-
-impl FileFixture {
-    async fn new(keys: &[Value]) -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        let jwks = Jwks::File(directory.path().join("jwks.json"));
-        let Jwks::File(path) = &jwks else { unreachable!() };
-        std::fs::write(path, key_set(keys)).unwrap();
-        let (verifier, refresher) =
-            start(&JwtConfig { jwks, ..config() }, clock(), Duration::ZERO).await.expect("valid key set");
-        let mut tasks = JoinSet::new();
-        tasks.spawn(refresher.run());
-        Self { directory, verifier, tasks }
-    }
-
-    fn write(&self, keys: &[Value]) {
-        std::fs::write(self.directory.path().join("jwks.json"), key_set(keys)).unwrap();
-    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn changed_file_is_reloaded() {
     let (old, new) = (Issuer::new(Algorithm::ES256, None), Issuer::new(Algorithm::ES256, None));
-    let file = FileFixture::new(&[old.public()]).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, key_set(&[old.public()])).unwrap();
+    let config = JwtConfig { jwks: Jwks::File(file.path().to_owned()), ..config() };
+    let (verifier, refresher) = start(&config, clock(), Duration::ZERO).await.expect("valid key set");
+    let mut tasks = JoinSet::new();
+    tasks.spawn(refresher.run());
     let token = new.sign(&claims());
     advance_time(Duration::from_mins(1)).await;
-    assert!(file.verifier.verify(token.as_bytes()).is_err(), "control: the new key is not yet known");
-    file.write(&[new.public()]);
+    assert!(verifier.verify(token.as_bytes()).is_err(), "control: the new key is not yet known");
+    std::fs::write(&file, key_set(&[new.public()])).unwrap();
     advance_time(Duration::from_secs(5)).await;
-    assert!(file.verifier.verify(token.as_bytes()).is_ok());
-    let FileFixture { directory: _directory, verifier, mut tasks } = file;
+    assert!(verifier.verify(token.as_bytes()).is_ok());
     drop(verifier);
     tasks.join_next().await.expect("task was spawned").expect("task exits once the verifier is dropped");
 }
@@ -188,7 +154,7 @@ async fn unknown_key_triggers_rate_limited_refresh() {
     assert_eq!(fetches(), 1);
 
     // Send four tokens per second with an unknown key for an hour.
-    let forged = Issuer::new(Algorithm::ES256, Some("nobody's")).sign(&claims());
+    let forged = Issuer::new(Algorithm::ES256, Some("unknown")).sign(&claims());
     for _ in 0..3600 * 4 {
         assert!(verifier.verify(forged.as_bytes()).is_err());
         advance_time(Duration::from_millis(250)).await;

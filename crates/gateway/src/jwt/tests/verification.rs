@@ -21,6 +21,12 @@ const ALL: [Algorithm; 12] = [
     Algorithm::EdDSA,
 ];
 
+fn claims_with(name: &str, value: Value) -> Value {
+    let mut claims = claims();
+    claims[name] = value;
+    claims
+}
+
 fn verify_error(verifier: &JwtVerifier, token: &str) -> JwtError {
     verifier.verify(token.as_bytes()).expect_err("token should be rejected")
 }
@@ -133,11 +139,7 @@ fn unusable_keys_are_skipped() {
 fn exp_and_nbf_allow_leeway() {
     let issuer = Issuer::new(Algorithm::EdDSA, None);
     let (verifier, clock) = new_verifier(&[issuer.public()]);
-    let verify_with = |name: &str, value: Value| {
-        let mut claims = claims();
-        claims[name] = value;
-        verifier.verify(issuer.sign(&claims).as_bytes()).err()
-    };
+    let verify_with = |name, value| verifier.verify(issuer.sign(&claims_with(name, value)).as_bytes()).err();
     assert_eq!(verify_with("exp", json!(now() - 59)), None);
     assert_eq!(verify_with("exp", json!(now() - 60)), Some(JwtError::Expired));
     assert_eq!(verify_with("nbf", json!(now() + 60)), None);
@@ -163,11 +165,7 @@ fn exp_and_nbf_allow_leeway() {
 fn issuer_and_audience_must_match() {
     let issuer = Issuer::new(Algorithm::ES256, None);
     let (verifier, _) = new_verifier(&[issuer.public()]);
-    let verify_with = |name: &str, value: Value| {
-        let mut claims = claims();
-        claims[name] = value;
-        verifier.verify(issuer.sign(&claims).as_bytes()).err()
-    };
+    let verify_with = |name, value| verifier.verify(issuer.sign(&claims_with(name, value)).as_bytes()).err();
     for invalid in [json!("https://issuer.example/"), json!(["https://issuer.example"]), json!(null), json!("")] {
         assert_eq!(verify_with("iss", invalid), Some(JwtError::Issuer));
     }
@@ -198,9 +196,7 @@ fn scope_claim_must_be_string_or_integer() {
     let issuer = Issuer::new(Algorithm::ES256, None);
     let (verifier, _) = new_verifier(&[issuer.public()]);
     let claim = |name: &str, value: Value| {
-        let mut claims = claims();
-        claims[name] = value;
-        extract_scope(&verifier, name, &[&format!("Bearer {}", issuer.sign(&claims))])
+        extract_scope(&verifier, name, &[&format!("Bearer {}", issuer.sign(&claims_with(name, value)))])
     };
     assert_eq!(claim("tenant", json!("acc-2")), Ok(Some("acc-2".to_owned())));
     assert_eq!(claim("tenant", json!(42)), Ok(Some("42".to_owned())));
