@@ -3,7 +3,6 @@
 //! This module tracks the listener, connection and tunnel tasks. The engine drains running
 //! executions separately.
 
-use std::future::Future;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;

@@ -2,7 +2,6 @@
 
 pub(crate) mod frames;
 
-use std::future::Future;
 use std::net::SocketAddr;
 
 use oncekey_testkit::TEST_TIMEOUT;
@@ -15,22 +14,54 @@ pub(crate) async fn with_timeout<F: Future>(future: F) -> F::Output {
     tokio::time::timeout(TEST_TIMEOUT, future).await.expect("future should complete before the timeout")
 }
 
-/// Starts an upstream that calls `serve` with each connection and its zero-based index.
-pub(crate) async fn spawn_upstream<F, T>(serve: F) -> SocketAddr
+/// Starts an upstream that runs `serve` in a new task for each connection.
+///
+/// A panic in `serve` only closes that connection. Use a [`Listener`] to make assertions that the
+/// client would not notice.
+pub(crate) async fn spawn_upstream<T>(serve: impl Fn(Peer) -> T + Send + 'static) -> SocketAddr
 where
-    F: Fn(usize, Peer) -> T + Send + 'static,
     T: Future<Output = ()> + Send + 'static,
 {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let tasks = TaskTracker::new();
-    tasks.clone().spawn(async move {
-        for number in 0.. {
-            let (stream, _) = listener.accept().await.unwrap();
-            tasks.spawn(serve(number, Peer::new(stream)));
+    TaskTracker::new().spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            TaskTracker::new().spawn(serve(Peer::new(stream)));
         }
     });
     address
+}
+
+/// An upstream that the test itself plays, step by step.
+///
+/// Dropping it panics if the client opened a connection that the test did not accept.
+pub(crate) struct Listener(std::net::TcpListener);
+
+impl Listener {
+    pub(crate) fn bind() -> Self {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        listener.set_nonblocking(true).unwrap();
+        Self(listener)
+    }
+
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.0.local_addr().unwrap()
+    }
+
+    pub(crate) async fn accept(&self) -> Peer {
+        let listener = TcpListener::from_std(self.0.try_clone().unwrap()).unwrap();
+        Peer::new(with_timeout(listener.accept()).await.unwrap().0)
+    }
+
+    pub(crate) async fn accept_http2(&self) -> frames::Http2Peer {
+        frames::Http2Peer::accept(self.accept().await, &[]).await
+    }
+}
+
+impl Drop for Listener {
+    fn drop(&mut self) {
+        assert!(std::thread::panicking() || self.0.accept().is_err(), "the client opened an unexpected connection");
+    }
 }
 
 /// One end of a connection.
@@ -56,17 +87,13 @@ impl Message {
         self.head.lines().next().unwrap_or_default()
     }
 
-    /// Returns all values of a header. `name` must be lowercase.
-    pub(crate) fn header_values(&self, name: &str) -> Vec<&str> {
-        let headers = self.head.lines().skip(1).filter_map(|line| line.split_once(':'));
-        headers.filter(|(found, _)| *found == name).map(|(_, value)| value.trim()).collect()
-    }
-
-    /// Returns the value of a header. Panics if the header is repeated.
+    /// Returns the value of the lowercase header `name`. Panics if the header is repeated.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
-        let values = self.header_values(name);
-        assert!(values.len() < 2, "duplicate {name} header: {}", self.head);
-        values.first().copied()
+        let headers = self.head.lines().skip(1).filter_map(|line| line.split_once(':'));
+        let mut values = headers.filter(|(found, _)| *found == name).map(|(_, value)| value.trim());
+        let value = values.next();
+        assert!(values.next().is_none(), "duplicate {name} header: {}", self.head);
+        value
     }
 }
 
@@ -125,14 +152,8 @@ impl Peer {
     }
 
     pub(crate) async fn bytes(&mut self, count: usize) -> Vec<u8> {
-        while self.buffer.len() < count {
-            assert!(
-                self.fill_buffer().await.unwrap(),
-                "the connection ended after {:?}",
-                String::from_utf8_lossy(&self.buffer)
-            );
-        }
-        self.buffer.drain(..count).collect()
+        let bytes = self.try_bytes(count).await;
+        bytes.unwrap_or_else(|| panic!("the connection ended after {:?}", String::from_utf8_lossy(&self.buffer)))
     }
 
     /// Reads `count` bytes, or returns `None` if the connection closes first.
@@ -151,15 +172,15 @@ impl Peer {
         Ok(std::mem::take(&mut self.buffer))
     }
 
-    /// Reads and lowercases a head, or returns `None` if the connection closes first.
-    pub(crate) async fn head(&mut self) -> Option<String> {
-        let head = self.read_until(b"\r\n\r\n").await?;
-        Some(String::from_utf8(head).unwrap().to_ascii_lowercase())
+    /// Reads a message without its body, or returns `None` if the connection closes first.
+    pub(crate) async fn head(&mut self) -> Option<Message> {
+        let head = String::from_utf8(self.read_until(b"\r\n\r\n").await?).unwrap().to_ascii_lowercase();
+        Some(Message { head, body: Vec::new(), trailers: String::new() })
     }
 
     /// Reads a complete message. The body is empty if there is no framing header.
     pub(crate) async fn try_message(&mut self) -> Option<Message> {
-        let mut message = Message { head: self.head().await?, body: Vec::new(), trailers: String::new() };
+        let mut message = self.head().await?;
         if message.header("transfer-encoding") == Some("chunked") {
             loop {
                 let size = String::from_utf8(self.read_until(b"\r\n").await?).unwrap();
@@ -182,6 +203,13 @@ impl Peer {
             message.body = self.bytes(length).await;
         }
         Some(message)
+    }
+
+    /// Sends `response` for every request until the client closes.
+    pub(crate) async fn respond_to_all(mut self, response: &str) {
+        while self.try_message().await.is_some() {
+            self.send(response).await;
+        }
     }
 
     pub(crate) async fn message(&mut self) -> Message {

@@ -42,7 +42,6 @@ mod response;
 mod tests;
 mod transport;
 
-use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -60,7 +59,6 @@ pub use self::error::UpstreamError;
 pub use self::options::{HttpVersion, KeepAlive, TraceHooks, UpstreamOptions};
 use self::request::PreparedRequest;
 pub use self::request::persist_client_info;
-use self::response::ResponseContext;
 use self::transport::{RawResponse, ReadyConnection, Transport};
 use crate::drain::Drain;
 pub use crate::headers::ProtectedHeaders;
@@ -149,8 +147,7 @@ impl Shared {
             let result = tokio::time::timeout(self.head_timeout, sent).await;
             result.map_err(|_| UpstreamError::interrupted("timed out waiting for the upstream response"))??
         };
-        let context = ResponseContext { pool: &self.transport.pool, protected: &self.protected, drain: &self.drain };
-        response::receive(response, upgrade, &context)
+        response::receive(response, upgrade, self)
     }
 
     /// Sends the request, preferring the `idle` connection. If the request is returned unsent,

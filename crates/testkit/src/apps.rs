@@ -31,7 +31,7 @@ pub struct NodeHttp2Upstream;
 /// A running application that serves `POST /orders` and `GET /count?key=`. Killed on drop.
 #[derive(Debug)]
 pub struct AppUpstream {
-    process: Process,
+    _process: Process,
     address: SocketAddr,
 }
 
@@ -87,7 +87,7 @@ impl AppUpstream {
         let after = line.split_once("http://").map_or("", |(_, rest)| rest);
         let address = after.split_whitespace().next().and_then(|text| text.parse().ok());
         let address = address.ok_or_else(|| io::Error::other(format!("no address in {line:?}")))?;
-        Ok(Self { process, address })
+        Ok(Self { _process: process, address })
     }
 
     /// Returns the listening address.
@@ -98,11 +98,6 @@ impl AppUpstream {
     /// Returns `http://ADDRESS`, for use with `--upstream`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
-    }
-
-    /// Returns the application's process.
-    pub fn process(&mut self) -> &mut Process {
-        &mut self.process
     }
 
     /// Returns the number of `POST /orders` executions for `key`, which must be URL-safe.

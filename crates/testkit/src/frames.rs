@@ -30,7 +30,8 @@ pub mod flag {
     pub const END_HEADERS: u8 = 4;
 }
 
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+/// The bytes that a client sends first.
+pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// A received frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,6 +44,19 @@ pub struct Frame {
     pub stream: u32,
     /// The frame payload.
     pub payload: Vec<u8>,
+}
+
+impl Frame {
+    /// Returns whether the `END_STREAM` flag is set.
+    pub fn is_end_stream(&self) -> bool {
+        [kind::DATA, kind::HEADERS].contains(&self.kind) && self.flags & flag::END_STREAM != 0
+    }
+
+    /// Returns the error code of a reset or GOAWAY frame, or `u32::MAX` if the frame is too short.
+    pub fn error_code(&self) -> u32 {
+        let offset = if self.kind == kind::GOAWAY { 4 } else { 0 };
+        self.payload.get(offset..).and_then(<[u8]>::first_chunk).map_or(u32::MAX, |code| u32::from_be_bytes(*code))
+    }
 }
 
 /// How a stream ended.
@@ -154,7 +168,7 @@ impl FrameClient {
             let _ = self.send(kind, flag::ACK, 0, echo).await;
         }
         if kind == kind::GOAWAY {
-            self.goaway = Some(error_code(&frame.payload[4..]));
+            self.goaway = Some(frame.error_code());
         }
         Ok(Some(frame))
     }
@@ -183,12 +197,11 @@ impl FrameClient {
             }
             match frame.kind {
                 kind::HEADERS if status.is_none() => status = Some(decode_status(&frame.payload)?),
-                kind::RST_STREAM => return Ok(StreamOutcome::Reset(error_code(&frame.payload))),
+                kind::RST_STREAM => return Ok(StreamOutcome::Reset(frame.error_code())),
                 _ => {}
             }
             if let Some(status) = status
-                && [kind::HEADERS, kind::DATA].contains(&frame.kind)
-                && frame.flags & flag::END_STREAM != 0
+                && frame.is_end_stream()
             {
                 return Ok(StreamOutcome::Response(status));
             }
@@ -200,7 +213,7 @@ impl FrameClient {
     pub async fn reset_code(&mut self, stream: u32) -> io::Result<Option<u32>> {
         while let Some(frame) = self.read().await? {
             if frame.kind == kind::RST_STREAM && frame.stream == stream {
-                return Ok(Some(error_code(&frame.payload)));
+                return Ok(Some(frame.error_code()));
             }
         }
         Ok(None)
@@ -218,10 +231,6 @@ pub fn encode_frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8>
     frame.extend(stream.to_be_bytes());
     frame.extend(payload);
     frame
-}
-
-fn error_code(bytes: &[u8]) -> u32 {
-    bytes.get(..4).map_or(u32::MAX, |code| u32::from_be_bytes(code.try_into().expect("the slice has four bytes")))
 }
 
 /// Decodes `:status`, the first header of a response. It is a static table index or a literal,

@@ -10,10 +10,8 @@ use http::{HeaderMap, Request, Response, Version};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinSet;
 
-use crate::TEST_TIMEOUT;
-use crate::loopback;
-
 use crate::client::{TestRequest, TestResponse};
+use crate::{TEST_TIMEOUT, loopback};
 
 /// A single HTTP/2 connection that closes on drop. It never reconnects.
 #[derive(Debug)]
@@ -27,13 +25,7 @@ pub struct Http2Client {
 impl Http2Client {
     /// Connects with prior knowledge and a 16 MiB stream window.
     pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        Self::with_window(address, 16 * 1024 * 1024).await
-    }
-
-    /// Connects with a stream window of `window` bytes.
-    pub async fn with_window(address: SocketAddr, window: u32) -> io::Result<Self> {
-        let stream = loopback::connect(address).await?;
-        Self::handshake(stream, address, "http", window).await
+        Self::handshake(loopback::connect(address).await?, address, "http").await
     }
 
     /// Connects over TLS, offering only HTTP/2.
@@ -42,17 +34,16 @@ impl Http2Client {
         let stream = loopback::connect(address).await?;
         let tls = tls.clone().with_alpn(&[b"h2"]);
         let stream = Box::pin(tls.connect(stream)).await?;
-        Self::handshake(Box::new(stream), address, "https", 16 * 1024 * 1024).await
+        Self::handshake(Box::new(stream), address, "https").await
     }
 
     async fn handshake(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
         address: SocketAddr,
         scheme: &'static str,
-        window: u32,
     ) -> io::Result<Self> {
         let mut builder = Builder::new();
-        builder.initial_window_size(window).initial_connection_window_size(64 * 1024 * 1024).enable_push(false);
+        builder.initial_window_size(16 << 20).initial_connection_window_size(64 << 20).enable_push(false);
         let (sender, connection) = builder.handshake(stream).await.map_err(io::Error::other)?;
         let mut driver = JoinSet::new();
         driver.spawn(connection);

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -19,24 +19,26 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Runs `serve` in a new task for each connection. Panics if binding fails.
-    pub(crate) async fn start<F>(serve: impl Fn(TcpStream) -> F + Send + 'static) -> Self
+    /// Runs `serve` in a new task for each connection, with a handle to `state`.
+    pub(crate) async fn start<S, F>(state: &Arc<S>, serve: fn(TcpStream, Arc<S>) -> F) -> io::Result<Self>
     where
+        S: Send + Sync + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a loopback port should be free");
-        let address = listener.local_addr().expect("a bound socket has an address");
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+        let address = listener.local_addr()?;
+        let state = Arc::clone(state);
         let mut task = JoinSet::new();
         task.spawn(async move {
             let mut connections = JoinSet::new();
             loop {
                 tokio::select! {
-                    Ok((stream, _)) = listener.accept() => drop(connections.spawn(serve(stream))),
+                    Ok((stream, _)) = listener.accept() => drop(connections.spawn(serve(stream, Arc::clone(&state)))),
                     Some(_) = connections.join_next() => {}
                 }
             }
         });
-        Self { address, _task: task }
+        Ok(Self { address, _task: task })
     }
 }
 

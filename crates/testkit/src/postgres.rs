@@ -165,7 +165,7 @@ impl PostgresServer {
 
     /// Starts the cluster in `directory/data`.
     fn run(release: Release, directory: TempDir, settings: &str, environment: Environment) -> io::Result<Self> {
-        let watchdog = Watchdog::postgres(directory)?;
+        let watchdog = Watchdog::new(directory, "data/postmaster.pid")?;
         let client = Postgres::new(free_address()?, release);
         let server = Self { client, bin_dir: release.bin_dir()?, watchdog, environment };
         server.configure(settings)?;

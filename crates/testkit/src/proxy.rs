@@ -73,16 +73,13 @@ impl FaultProxy {
             down: Counters::default(),
             connections: watch::Sender::new(0),
         });
-        let server = Server::start({
-            let shared = Arc::clone(&shared);
-            move |client| {
-                // Subscribe first so that every counted connection can be cut.
-                let cuts = shared.cuts.subscribe();
-                shared.connections.send_modify(|connections| *connections += 1);
-                connect(client, Arc::clone(&shared), cuts)
-            }
+        let server = Server::start(&shared, |client, shared| {
+            // Subscribe first so that every counted connection can be cut.
+            let cuts = shared.cuts.subscribe();
+            shared.connections.send_modify(|connections| *connections += 1);
+            connect(client, shared, cuts)
         });
-        Self { shared, server: server.await }
+        Self { server: server.await.expect("a loopback port should be free"), shared }
     }
 
     /// Returns the listening address.

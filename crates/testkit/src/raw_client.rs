@@ -121,10 +121,7 @@ impl RawClient {
         let body = match framing {
             Framing::Length(length) => self.take(length).await?,
             Framing::Chunked => self.take_chunks(&mut trailers).await?,
-            Framing::Close => {
-                while self.fill().await? {}
-                std::mem::take(&mut self.unread)
-            }
+            Framing::Close => self.read_to_end().await?,
         };
         Ok(RawResponse { status, headers, body, trailers })
     }

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::postgres::libfaketime;
@@ -141,8 +141,8 @@ impl RedisServer {
         }
         let child = command.current_dir(directory).spawn()?;
         fs::write(directory.join("pid"), format!("{}\n", child.id()))?;
-        *self.child() = Some(child);
-        let has_exited = || self.child().as_mut().is_none_or(|child| !matches!(child.try_wait(), Ok(None)));
+        *self.child.lock() = Some(child);
+        let has_exited = || self.child.lock().as_mut().is_none_or(|child| !matches!(child.try_wait(), Ok(None)));
         block_until("the server to start", || self.is_up() || has_exited())?;
         if has_exited() { Err(io::Error::other("the server exited during startup")) } else { Ok(()) }
     }
@@ -159,10 +159,6 @@ impl RedisServer {
         }
     }
 
-    fn child(&self) -> MutexGuard<'_, Option<Child>> {
-        self.child.lock()
-    }
-
     /// Blocks until an INFO section contains `text`.
     pub fn wait_for(&self, section: &str, text: &str) -> io::Result<()> {
         block_until(text, || self.command(&["INFO", section]).is_ok_and(|info| info.contains(text)))
@@ -170,7 +166,7 @@ impl RedisServer {
 
     /// Sends SIGKILL and blocks until the server exits.
     pub fn kill(&self) -> io::Result<()> {
-        if let Some(mut child) = self.child().take() {
+        if let Some(mut child) = self.child.lock().take() {
             child.kill()?;
             child.wait()?;
             // Another process may reuse the PID, so the watchdog must not signal it.
@@ -182,13 +178,13 @@ impl RedisServer {
     /// Pauses or resumes the server to simulate a hung host.
     pub fn pause(&self, paused: bool) -> io::Result<()> {
         let signal = if paused { Signal::STOP } else { Signal::CONT };
-        let id = self.child().as_ref().and_then(|child| i32::try_from(child.id()).ok()).and_then(Pid::from_raw);
+        let id = self.child.lock().as_ref().and_then(|child| i32::try_from(child.id()).ok()).and_then(Pid::from_raw);
         Ok(kill_process(id.ok_or_else(|| io::Error::other("the server is not running"))?, signal)?)
     }
 
     /// Returns the CPU time that the server has used.
     pub fn cpu_time(&self) -> io::Result<Duration> {
-        let id = self.child().as_ref().and_then(|child| i32::try_from(child.id()).ok());
+        let id = self.child.lock().as_ref().and_then(|child| i32::try_from(child.id()).ok());
         usage::cpu_time_with_children(id.ok_or_else(|| io::Error::other("the server is not running"))?)
     }
 }

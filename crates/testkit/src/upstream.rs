@@ -10,7 +10,6 @@ mod state;
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use hyper::server::conn::http1;
@@ -25,32 +24,15 @@ pub use self::state::RecordedRequest;
 use self::socket::SharedSocket;
 use self::state::State;
 use crate::loopback::Server;
+use crate::wait::wait_for_count;
 
 /// Options for a [`CountingUpstream`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The request header that holds the scope.
-    pub scope_header: String,
-    /// The request header that holds the key.
-    pub key_header: String,
-    /// A file that gets one JSON line per execution, appended before the response starts.
-    pub ledger: Option<PathBuf>,
     /// Use HTTP/2 with prior knowledge instead of HTTP/1.1.
     pub http2: bool,
     /// Apply only one effect per scope and key, and return the same response for every execution.
     pub idempotent: bool,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            scope_header: "x-account-id".to_owned(),
-            key_header: "idempotency-key".to_owned(),
-            ledger: None,
-            http2: false,
-            idempotent: false,
-        }
-    }
 }
 
 /// An HTTP/1.1 or HTTP/2 server on loopback that counts executions. Dropping it closes the listener
@@ -80,7 +62,6 @@ impl Default for Options {
 /// | `X-Test-Trailer: NAME: VALUE` | Adds a trailer. Requires `chunked` and `TE: trailers`. |
 /// | `X-Test-Informational: N` | Sends a 1xx response first. |
 /// | `X-Test-Delay-Ms: N` | Waits N milliseconds after reading the request. |
-/// | `X-Test-Read-Gate: NAME` | Waits for the gate before reading the request body. |
 /// | `X-Test-Effect-Gate: NAME` | Waits for the gate before taking effect. |
 /// | `X-Test-Gate: NAME` | Waits for the gate before responding. |
 /// | `X-Test-Body-Gate: NAME` | Waits for the gate after the first body chunk. |
@@ -114,17 +95,14 @@ impl CountingUpstream {
     /// # Panics
     /// If binding a loopback port fails.
     pub async fn start() -> Self {
-        Self::start_with(Options::default()).await.expect("there is no ledger to open")
+        Self::start_with(Options::default()).await.expect("a loopback port should be free")
     }
 
-    /// Starts a server with custom options. Fails if the ledger cannot be opened.
+    /// Starts a server with custom options. Fails if no loopback port is free.
     pub async fn start_with(options: Options) -> io::Result<Self> {
-        let state = Arc::new(State::open(options)?);
-        let server = Server::start({
-            let state = Arc::clone(&state);
-            move |stream| serve(SharedSocket::new(stream), Arc::clone(&state))
-        });
-        Ok(Self { state, server: server.await })
+        let state = Arc::new(State::new(options));
+        let server = Server::start(&state, |stream, state| serve(SharedSocket::new(stream), state)).await?;
+        Ok(Self { state, server })
     }
 
     /// Starts an HTTP/2 server on a free port.
@@ -133,7 +111,7 @@ impl CountingUpstream {
     /// If binding a loopback port fails.
     pub async fn start_http2() -> Self {
         let options = Options { http2: true, ..Options::default() };
-        Self::start_with(options).await.expect("there is no ledger to open")
+        Self::start_with(options).await.expect("a loopback port should be free")
     }
 
     /// Returns the listening address.
@@ -146,8 +124,8 @@ impl CountingUpstream {
         format!("http://{}", self.server.address)
     }
 
-    /// Returns the number of executions for the raw header values `scope` and `key`. A missing
-    /// header matches the empty string.
+    /// Returns the number of executions for the raw values of `X-Account-Id` and `Idempotency-Key`.
+    /// A missing header matches the empty string.
     pub fn executions(&self, scope: &str, key: &str) -> u32 {
         self.state.executions(scope, key)
     }
@@ -167,7 +145,7 @@ impl CountingUpstream {
     /// # Panics
     /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_effects(&self, effects: u32) {
-        self.state.wait_for_effects(effects).await;
+        wait_for_count(&self.state.effect_count, effects, "effects").await;
     }
 
     /// Returns the total number of executions, with or without a key.
@@ -190,7 +168,7 @@ impl CountingUpstream {
     /// # Panics
     /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_requests(&self, count: u32) {
-        self.state.wait_for_requests(count).await;
+        wait_for_count(&self.state.request_count, count, "requests").await;
     }
 
     /// Waits until `X-Test-Refuse` has rejected a total of `count` requests.
@@ -198,7 +176,7 @@ impl CountingUpstream {
     /// # Panics
     /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_refusals(&self, count: u32) {
-        self.state.wait_for_refusals(count).await;
+        wait_for_count(&self.state.refusal_count, count, "refusals").await;
     }
 
     /// Waits until a total of `count` request bodies have been fully read.
@@ -206,12 +184,12 @@ impl CountingUpstream {
     /// # Panics
     /// After [`TEST_TIMEOUT`](crate::TEST_TIMEOUT).
     pub async fn wait_for_bodies(&self, count: u32) {
-        self.state.wait_for_bodies(count).await;
+        wait_for_count(&self.state.body_count, count, "request bodies").await;
     }
 
     /// Returns the number of fully read request bodies, including empty ones.
     pub fn bodies(&self) -> u32 {
-        self.state.bodies()
+        *self.state.body_count.borrow()
     }
 
     /// Opens a gate for waiting and future requests.
@@ -230,7 +208,7 @@ struct Connection {
 
 /// Serves one connection. Errors are ignored because tests cause disconnects on purpose.
 async fn serve(socket: SharedSocket, state: Arc<State>) {
-    if state.is_http2() {
+    if state.options.http2 {
         return http2::serve(socket, state).await;
     }
     let stream = TokioIo::new(socket.clone());

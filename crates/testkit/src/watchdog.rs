@@ -27,11 +27,6 @@ rm -rf "$1"
 "#;
 
 impl Watchdog {
-    /// Watches the PostgreSQL server whose cluster is in `directory/data`.
-    pub(crate) fn postgres(directory: TempDir) -> io::Result<Self> {
-        Self::new(directory, "data/postmaster.pid")
-    }
-
     /// Watches the process named by `pid_file` in `directory`. The process may start later.
     pub(crate) fn new(directory: TempDir, pid_file: &str) -> io::Result<Self> {
         let path = directory.keep();

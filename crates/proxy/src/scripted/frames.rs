@@ -2,8 +2,8 @@
 
 use oncekey_testkit::frames::flag::{ACK, END_HEADERS, END_STREAM};
 use oncekey_testkit::frames::kind::{CONTINUATION, PING, SETTINGS};
-pub(crate) use oncekey_testkit::frames::kind::{DATA, GOAWAY, HEADERS, RST_STREAM};
-use oncekey_testkit::frames::{encode_frame, encode_headers};
+pub(crate) use oncekey_testkit::frames::kind::{DATA, GOAWAY, HEADERS, RST_STREAM, WINDOW_UPDATE};
+use oncekey_testkit::frames::{Frame, PREFACE, encode_frame, encode_headers};
 
 use super::Peer;
 
@@ -12,42 +12,18 @@ pub(crate) const MAX_STREAMS: u16 = 3;
 /// `SETTINGS_INITIAL_WINDOW_SIZE`.
 pub(crate) const WINDOW: u16 = 4;
 
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-
 /// The client or server end of an HTTP/2 connection.
 pub(crate) struct Http2Peer {
     peer: Peer,
-    /// Whether to acknowledge PING frames.
-    pub(crate) ack_pings: bool,
     /// Number of PING frames received.
     pub(crate) pings: usize,
-}
-
-#[derive(Debug)]
-pub(crate) struct Frame {
-    pub(crate) kind: u8,
-    flags: u8,
-    pub(crate) stream: u32,
-    pub(crate) payload: Vec<u8>,
-}
-
-impl Frame {
-    /// Returns whether the END_STREAM flag is set.
-    pub(crate) fn is_end_stream(&self) -> bool {
-        [DATA, HEADERS].contains(&self.kind) && self.flags & END_STREAM != 0
-    }
-
-    /// Returns the error code of a RST_STREAM frame.
-    pub(crate) fn code(&self) -> u32 {
-        u32::from_be_bytes(self.payload[..4].try_into().unwrap())
-    }
 }
 
 impl Http2Peer {
     /// Reads the client preface and sends `settings`.
     pub(crate) async fn accept(mut peer: Peer, settings: &[(u16, u32)]) -> Self {
         assert_eq!(peer.bytes(PREFACE.len()).await, PREFACE);
-        let mut frames = Self { peer, ack_pings: true, pings: 0 };
+        let mut frames = Self { peer, pings: 0 };
         let payload =
             settings.iter().flat_map(|(name, value)| [&name.to_be_bytes()[..], &value.to_be_bytes()].concat());
         frames.send(SETTINGS, 0, 0, &payload.collect::<Vec<_>>()).await;
@@ -57,7 +33,7 @@ impl Http2Peer {
     /// Sends the client preface.
     pub(crate) async fn connect(mut peer: Peer) -> Self {
         peer.send(PREFACE).await;
-        let mut frames = Self { peer, ack_pings: true, pings: 0 };
+        let mut frames = Self { peer, pings: 0 };
         frames.send(SETTINGS, 0, 0, &[]).await;
         frames
     }
@@ -88,9 +64,7 @@ impl Http2Peer {
             SETTINGS if frame.flags & ACK == 0 => self.send(SETTINGS, ACK, 0, &[]).await,
             PING if frame.flags & ACK == 0 => {
                 self.pings += 1;
-                if self.ack_pings {
-                    self.send(PING, ACK, 0, &frame.payload).await;
-                }
+                self.send(PING, ACK, 0, &frame.payload).await;
             }
             _ => {}
         }
@@ -156,15 +130,5 @@ impl Http2Peer {
     pub(crate) async fn go_away(&mut self, last: u32, code: h2::Reason) {
         let payload = [last.to_be_bytes(), u32::from(code).to_be_bytes()].concat();
         self.send(GOAWAY, 0, 0, &payload).await;
-    }
-
-    /// Reads until the client closes.
-    pub(crate) async fn read_to_end(mut self) {
-        while self.next().await.is_some() {}
-    }
-
-    /// Closes the connection with a TCP reset.
-    pub(crate) fn reset_connection(self) {
-        self.peer.reset();
     }
 }

@@ -6,6 +6,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::Version;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
 use tokio::time::{Instant, Sleep};
@@ -44,18 +45,13 @@ pub enum ClientBodyError {
 
 impl ClientBody {
     /// `timeout` limits the wait for each frame until the response starts.
-    pub(super) fn new(incoming: Incoming, state: &Arc<ConnectionState>, timeout: Duration) -> Self {
+    pub(super) fn new(incoming: Incoming, version: Version, state: &Arc<ConnectionState>, timeout: Duration) -> Self {
         let state = (!incoming.is_end_stream()).then(|| {
             state.begin_body();
             Arc::clone(state)
         });
-        Self { incoming: Some(incoming), state, is_http2: false, started: false, timer: None, timeout }
-    }
-
-    /// Marks the body as belonging to an HTTP/2 stream.
-    pub(super) fn with_http2(mut self) -> Self {
-        self.is_http2 = true;
-        self
+        let is_http2 = version == Version::HTTP_2;
+        Self { incoming: Some(incoming), state, is_http2, started: false, timer: None, timeout }
     }
 
     /// Resolves when the read times out. The timeout does not apply after the response starts, so

@@ -90,18 +90,12 @@ pub(super) struct Client<T> {
 }
 
 /// Serves the connections of one listener.
+#[derive(Clone)]
 pub(super) struct Server<S> {
     pub(super) handler: SharedHandler<S>,
     pub(super) options: ServerOptions,
     pub(super) drain: Drain,
     pub(super) limiter: ConnectionLimiter,
-}
-
-impl<S> Clone for Server<S> {
-    fn clone(&self) -> Self {
-        let Self { handler, options, drain, limiter } = self;
-        Self { handler: handler.clone(), options: options.clone(), drain: drain.clone(), limiter: limiter.clone() }
-    }
 }
 
 impl<S: HttpService> Server<S> {

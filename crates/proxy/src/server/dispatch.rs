@@ -118,9 +118,8 @@ impl<S: HttpService> Dispatcher<S> {
         state: &Arc<ConnectionState>,
     ) -> ServiceOutput {
         let safe = [Method::GET, Method::HEAD, Method::OPTIONS, Method::TRACE].contains(request.method());
-        let is_http2 = request.version() == Version::HTTP_2;
-        let body = |incoming| ClientBody::new(incoming, state, self.body_timeout);
-        let mut request = request.map(|incoming| if is_http2 { body(incoming).with_http2() } else { body(incoming) });
+        let version = request.version();
+        let mut request = request.map(|incoming| ClientBody::new(incoming, version, state, self.body_timeout));
         let has_body = !request.body().is_end_stream();
         let upgrade = request.extensions().get::<OnUpgrade>().cloned();
         request.extensions_mut().extend(self.extensions.clone());
@@ -178,12 +177,8 @@ fn error_response(
         return errors.body_incomplete();
     }
     let not_executed = NotExecuted::find(error).is_some();
-    let causes: Vec<String> = causes(error).map(ToString::to_string).collect();
+    let causes: Vec<String> =
+        std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect();
     tracing::debug!(error = causes.join(": "), proven = not_executed, "upstream request failed");
     if not_executed || safe { errors.upstream_unreachable() } else { errors.outcome_unknown() }
-}
-
-/// Iterates over an error and its sources.
-fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
-    std::iter::successors(Some(error), |&error| error.source())
 }

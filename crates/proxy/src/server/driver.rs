@@ -1,6 +1,5 @@
 //! Polls a connection and closes it on timeout, eviction or shutdown.
 
-use std::future::Future;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;

@@ -40,13 +40,8 @@ pub struct Handler<S> {
 }
 
 /// A replaceable handler. Clones share the same state.
+#[derive(Clone)]
 pub struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);
-
-impl<S> Clone for SharedHandler<S> {
-    fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
-    }
-}
 
 impl<S> SharedHandler<S> {
     /// Wraps the initial handler.
@@ -72,12 +67,6 @@ pub struct ErrorResponses {
     pub response_options: ResponseOptions,
     /// The value of `Retry-After`.
     pub retry_after: Duration,
-}
-
-impl Default for ErrorResponses {
-    fn default() -> Self {
-        Self { response_options: ResponseOptions::default(), retry_after: Duration::from_secs(2) }
-    }
 }
 
 impl ErrorResponses {

@@ -3,7 +3,6 @@
 //! hyper and h2 limit the number of streams and their buffers. This module also detects responses
 //! stalled by flow control and clients that repeatedly reset new streams.
 
-use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -157,7 +156,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn stalled_stream_times_out() {
-        let (streams, progress) = (StreamExecutor::new(TIMEOUT, 10), progress());
+        let streams = StreamExecutor::new(TIMEOUT, 10);
+        let progress = progress();
         let mut dropped = spawn_pending(&streams, &progress);
         // The timeout does not apply while there is nothing to write.
         tokio::time::sleep(TIMEOUT * 10).await;
@@ -173,7 +173,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn stalled_buffered_response_closes_connection() {
-        let (streams, progress) = (StreamExecutor::new(TIMEOUT, 10), progress());
+        let streams = StreamExecutor::new(TIMEOUT, 10);
+        let progress = progress();
         let pending = chunk(&progress).await;
         streams.set_next(&progress);
         streams.execute(async {});
@@ -183,7 +184,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn task_exits_after_response_is_written() {
-        let (streams, progress) = (StreamExecutor::new(TIMEOUT, 10), progress());
+        let streams = StreamExecutor::new(TIMEOUT, 10);
+        let progress = progress();
         let pending = chunk(&progress).await;
         streams.set_next(&progress);
         streams.execute(async {});

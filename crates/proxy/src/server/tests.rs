@@ -17,14 +17,14 @@ use http::{Request, Response};
 use http_body_util::BodyExt;
 use oncekey_core::Timestamp;
 use oncekey_store::ManualClock;
-use oncekey_tower::{BodyError, RequestBody, ResponseBody};
+use oncekey_tower::{BodyError, RequestBody, ResponseBody, ResponseOptions};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tower::ServiceExt;
 
 use super::{ClientBody, ErrorResponses, Handler, HttpService, ServerOptions, SharedHandler, serve};
 use crate::drain::Drain;
-use crate::scripted::{Message, Peer, spawn_upstream, with_timeout};
+use crate::scripted::{Listener, Message, Peer, spawn_upstream, with_timeout};
 use crate::upstream::{Upstream, UpstreamOptions};
 
 /// The server under test.
@@ -41,7 +41,9 @@ impl Gateway {
     async fn with_options<S: HttpService>(service: S, options: ServerOptions, drain: Drain) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let handler = SharedHandler::new(Handler { service, errors: ErrorResponses::default() });
+        let errors =
+            ErrorResponses { response_options: ResponseOptions::default(), retry_after: Duration::from_secs(2) };
+        let handler = SharedHandler::new(Handler { service, errors });
         serve(listener, None, handler, &options, &drain);
         Self { address, drain }
     }
@@ -51,17 +53,14 @@ impl Gateway {
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
         let upstream_options = UpstreamOptions::new(upstream.to_string().parse().unwrap());
         let upstream = Upstream::new(upstream_options, clock, drain.clone());
-        let proxy = tower::service_fn(move |request: Request<ClientBody>| {
-            let upstream = upstream.clone();
-            async move {
-                upstream.oneshot(request.map(RequestBody::streaming)).await.map(|r| r.map(ResponseBody::streaming))
-            }
-        });
+        let proxy = upstream
+            .map_request(|request: Request<ClientBody>| request.map(RequestBody::streaming))
+            .map_response(|response| response.map(ResponseBody::streaming));
         Self::with_options(proxy, options(), drain).await
     }
 
     /// Proxies to an upstream that runs `serve` for each connection.
-    async fn proxy_to_script<T>(serve: impl Fn(usize, Peer) -> T + Send + 'static) -> Self
+    async fn proxy_to_script<T>(serve: impl Fn(Peer) -> T + Send + 'static) -> Self
     where
         T: Future<Output = ()> + Send + 'static,
     {
@@ -101,12 +100,24 @@ impl Gateway {
         Peer::connect(self.address).await
     }
 
+    /// Sends bytes on a new connection and returns the connection.
+    async fn send(&self, bytes: impl AsRef<[u8]>) -> Peer {
+        let mut client = self.client().await;
+        client.send(bytes).await;
+        client
+    }
+
     /// Sends bytes on a new connection and reads one response.
     async fn request(&self, request: impl AsRef<[u8]>) -> Message {
-        let mut client = self.client().await;
-        client.send(request).await;
-        client.message().await
+        self.send(request).await.message().await
     }
+}
+
+/// Sends `request` through a new proxy. Returns the client's connection and the upstream's.
+async fn proxy_request(request: &str) -> (Peer, Peer) {
+    let listener = Listener::bind();
+    let client = Gateway::proxy_to(listener.address()).await.send(request).await;
+    (client, listener.accept().await)
 }
 
 /// Returns limits high enough that tests do not reach them by accident.

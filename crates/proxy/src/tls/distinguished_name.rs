@@ -24,13 +24,10 @@ const NAMES: [(&str, &str); 11] = [
 
 /// Formats a name with the most specific component first. An empty name gives an empty string.
 pub(super) fn to_rfc4514(name: &X509Name<'_>) -> String {
-    let mut parts: Vec<String> = name.iter_rdn().map(|part| join(part.iter().map(attribute), "+")).collect();
+    let mut parts: Vec<String> =
+        name.iter_rdn().map(|part| part.iter().map(attribute).collect::<Vec<_>>().join("+")).collect();
     parts.reverse();
     parts.join(",")
-}
-
-fn join(items: impl Iterator<Item = String>, separator: &str) -> String {
-    items.collect::<Vec<_>>().join(separator)
 }
 
 fn attribute(attribute: &AttributeTypeAndValue<'_>) -> String {

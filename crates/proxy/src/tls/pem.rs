@@ -66,9 +66,7 @@ impl Source {
             Err(error) => {
                 Err(TlsDiagnostic { unreadable: true, ..self.diagnostic(format_args!("cannot read file: {error}")) })
             }
-            Ok(_) if bytes.len() as u64 > MAX_FILE_SIZE => {
-                Err(self.diagnostic(format_args!("file is larger than 1 MiB")))
-            }
+            Ok(_) if bytes.len() as u64 > MAX_FILE_SIZE => Err(self.diagnostic("file is larger than 1 MiB")),
             Ok(_) => Ok(Pem { source: self.clone(), bytes }),
         }
     }
@@ -190,10 +188,10 @@ pub(super) fn certified_key(cert: &Pem, key: &Pem) -> Result<Arc<CertifiedKey>, 
     })
 }
 
-fn describe_pem_error(error: &PemError) -> String {
+fn describe_pem_error(error: &PemError) -> &'static str {
     match error {
-        PemError::MissingSectionEnd { .. } => "a PEM section has no -----END line".to_owned(),
-        PemError::IllegalSectionStart { .. } => "a PEM section has a malformed -----BEGIN line".to_owned(),
-        _ => "a PEM section is not valid base64".to_owned(),
+        PemError::MissingSectionEnd { .. } => "a PEM section has no -----END line",
+        PemError::IllegalSectionStart { .. } => "a PEM section has a malformed -----BEGIN line",
+        _ => "a PEM section is not valid base64",
     }
 }

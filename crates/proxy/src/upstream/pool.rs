@@ -70,12 +70,10 @@ impl Pool {
         }
     }
 
-    /// Waits until hyper has noticed that every pooled connection is closed.
+    /// Returns whether hyper has noticed that every pooled connection is closed.
     #[cfg(test)]
-    pub(super) async fn wait_for_all_closed(&self) {
-        while self.state.lock().connections.iter().any(|(sender, _)| !sender.is_closed()) {
-            tokio::task::yield_now().await;
-        }
+    pub(super) fn all_closed(&self) -> bool {
+        self.state.lock().connections.iter().all(|(sender, _)| sender.is_closed())
     }
 
     fn drop_expired(&self, state: &mut State, now: Duration) {

@@ -10,30 +10,21 @@ use hyper_util::rt::TokioIo;
 
 use super::body::{PooledConnection, UpstreamBody};
 use super::error::UpstreamError;
-use super::http2;
-use super::pool::{Pool, Sender};
+use super::pool::Sender;
 use super::transport::RawResponse;
+use super::{Shared, http2};
 use crate::drain::Drain;
-use crate::headers::{self, ProtectedHeaders};
-
-/// The parts of the client that a response needs.
-pub(super) struct ResponseContext<'a> {
-    /// Receives the connection once the body has been read.
-    pub(super) pool: &'a Arc<Pool>,
-    pub(super) protected: &'a ProtectedHeaders,
-    /// Runs the tunnel after an upgrade.
-    pub(super) drain: &'a Drain,
-}
+use crate::headers;
 
 /// Prepares a response for forwarding. `upgrade` is the client side of a requested tunnel.
 pub(super) fn receive(
     raw: RawResponse,
     upgrade: Option<OnUpgrade>,
-    context: &ResponseContext<'_>,
+    shared: &Shared,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     match raw {
-        RawResponse::Http1(response, sender) => receive_http1(response, sender, upgrade, context),
-        RawResponse::Http2(response) => receive_http2(response, context),
+        RawResponse::Http1(response, sender) => receive_http1(response, sender, upgrade, shared),
+        RawResponse::Http2(response) => receive_http2(response, shared),
     }
 }
 
@@ -41,7 +32,7 @@ fn receive_http1(
     mut response: Response<Incoming>,
     sender: Sender,
     upgrade: Option<OnUpgrade>,
-    context: &ResponseContext<'_>,
+    shared: &Shared,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     let switched = response.status() == StatusCode::SWITCHING_PROTOCOLS;
     let protocol = response.headers_mut().remove(UPGRADE).filter(|_| switched);
@@ -49,34 +40,34 @@ fn receive_http1(
     // A 204 that declares a body may really send one, which would be parsed as the next response.
     must_close |= response.status() == StatusCode::NO_CONTENT && declares_body(response.headers());
     let version = response.version();
-    rewrite_headers(&mut response, context);
+    rewrite_headers(&mut response, shared);
     if switched {
         let client =
             upgrade.ok_or_else(|| UpstreamError::interrupted("the upstream sent an unsolicited protocol upgrade"))?;
-        return Ok(start_tunnel(response, protocol, client, sender, context));
+        return Ok(start_tunnel(response, protocol, client, sender, shared));
     }
     // Never reuse an HTTP/1.0 connection: hyper would stay on 1.0 and drop request bodies of unknown length.
     let reusable = version == Version::HTTP_11 && !must_close;
-    let pooled = reusable.then(|| PooledConnection { sender, pool: Arc::clone(context.pool) });
+    let pooled = reusable.then(|| PooledConnection { sender, pool: Arc::clone(&shared.transport.pool) });
     Ok(response.map(|incoming| UpstreamBody::http1(incoming, pooled)))
 }
 
 /// Frames delimit an HTTP/2 body. A mismatched `Content-Length` causes a body error later.
 fn receive_http2(
     mut response: Response<http2::RecvBody>,
-    context: &ResponseContext<'_>,
+    shared: &Shared,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         return Err(UpstreamError::interrupted("the upstream sent an unsolicited protocol upgrade"));
     }
     normalize_framing(response.headers_mut()).map_err(UpstreamError::interrupted)?;
-    rewrite_headers(&mut response, context);
+    rewrite_headers(&mut response, shared);
     Ok(response.map(UpstreamBody::http2))
 }
 
-fn rewrite_headers<B>(response: &mut Response<B>, context: &ResponseContext<'_>) {
+fn rewrite_headers<B>(response: &mut Response<B>, shared: &Shared) {
     let version = response.version();
-    headers::strip_hop_by_hop(response.headers_mut(), context.protected);
+    headers::strip_hop_by_hop(response.headers_mut(), &shared.protected);
     headers::add_via(response.headers_mut(), version);
     *response.version_mut() = Version::HTTP_11;
 }
@@ -118,14 +109,14 @@ fn start_tunnel(
     protocol: Option<HeaderValue>,
     client: OnUpgrade,
     sender: Sender,
-    context: &ResponseContext<'_>,
+    shared: &Shared,
 ) -> Response<UpstreamBody> {
     if let Some(protocol) = protocol {
         response.headers_mut().insert(UPGRADE, protocol);
     }
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("upgrade"));
     let upstream = hyper::upgrade::on(&mut response);
-    spawn_tunnel(client, upstream, sender, context.drain);
+    spawn_tunnel(client, upstream, sender, &shared.drain);
     response.map(|incoming| UpstreamBody::http1(incoming, None))
 }
 

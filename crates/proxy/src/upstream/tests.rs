@@ -12,10 +12,12 @@ mod tls;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use http_body::Frame;
 use http_body_util::BodyExt;
@@ -23,18 +25,23 @@ use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
 use oncekey_engine::{Attempt, Call, Engine, ExecutionMode, Settings};
-use oncekey_store::{ManualClock, MemoryStore};
+use oncekey_store::{ManualClock, MemoryStore, StoreAdmin};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_tower::RequestBody;
-use tokio_util::task::TaskTracker;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
 
-use super::{KeepAlive, Upstream, UpstreamBody, UpstreamError, UpstreamOptions};
+use super::transport::{RawResponse, ReadyConnection};
+use super::{HttpVersion, KeepAlive, Upstream, UpstreamBody, UpstreamError, UpstreamOptions};
 use crate::drain::Drain;
 use crate::headers::ProtectedHeaders;
 use crate::scripted::frames::Http2Peer;
-use crate::scripted::{Peer, spawn_upstream, with_timeout};
-use crate::upstream::HttpVersion;
+use crate::scripted::{Listener, Peer, spawn_upstream, with_timeout};
+
+type SendResult = Result<Response<UpstreamBody>, UpstreamError>;
+
+/// The result of a request that runs in the background.
+type PendingResponse = BoxFuture<'static, SendResult>;
 
 /// The client under test and its manual clock.
 struct Fixture {
@@ -51,6 +58,20 @@ impl Fixture {
         Self::with_options(authority, |_| {})
     }
 
+    /// Creates a client for an upstream that the test plays itself.
+    fn scripted(http: HttpVersion) -> (Self, Listener) {
+        Self::scripted_with(http, |_| {})
+    }
+
+    fn scripted_with(http: HttpVersion, configure: impl FnOnce(&mut UpstreamOptions)) -> (Self, Listener) {
+        let listener = Listener::bind();
+        let fixture = Self::with_options(&listener.address().to_string(), |options| {
+            options.http = http;
+            configure(options);
+        });
+        (fixture, listener)
+    }
+
     fn http2(address: SocketAddr) -> Self {
         Self::with_options(&address.to_string(), |options| options.http = HttpVersion::Http2)
     }
@@ -64,19 +85,91 @@ impl Fixture {
         Self { upstream: Upstream::new(options, clock.clone(), Drain::new()), clock }
     }
 
-    async fn send(&self, request: Request<RequestBody>) -> Result<Response<UpstreamBody>, UpstreamError> {
+    async fn send(&self, request: Request<RequestBody>) -> SendResult {
         with_timeout(self.upstream.clone().oneshot(request)).await
     }
 
+    /// Sends a request in the background. Dropping the result cancels it.
+    fn start(&self, request: Request<RequestBody>) -> PendingResponse {
+        let task = TaskTracker::new().spawn(self.upstream.clone().oneshot(request));
+        with_timeout(AbortOnDropHandle::new(task)).map(Result::unwrap).boxed()
+    }
+
+    /// Sends a keyed request in the background.
+    async fn start_post(&self) -> PendingResponse {
+        self.start(keyed(start_execution().await.attempt))
+    }
+
+    /// Sends a keyed request on a connection that was checked out earlier.
+    async fn post_on(&self, connection: ReadyConnection) -> Result<RawResponse, UpstreamError> {
+        let shared = &self.upstream.0;
+        let attempt = start_execution().await.attempt;
+        with_timeout(shared.send(Some(connection), keyed(attempt.clone()), Some(&attempt), shared.transport.offer))
+            .await
+    }
+
     /// Sends a keyed request.
-    async fn post(&self) -> Result<Response<UpstreamBody>, UpstreamError> {
+    async fn post(&self) -> SendResult {
         self.send(keyed(start_execution().await.attempt)).await
     }
 
     /// Sends a keyed request that is expected to time out waiting for a connection or stream.
-    async fn post_with_short_timeout(&self) -> Result<Response<UpstreamBody>, UpstreamError> {
+    async fn post_with_short_timeout(&self) -> SendResult {
         self.send(keyed(start_execution_with(Duration::from_millis(300)).await.attempt)).await
     }
+}
+
+/// Starts an upstream that counts its connections.
+async fn count_connections<T>(serve: impl Fn(Peer) -> T + Send + 'static) -> (SocketAddr, Arc<AtomicUsize>)
+where
+    T: Future<Output = ()> + Send + 'static,
+{
+    let connections = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&connections);
+    let address = spawn_upstream(move |peer| {
+        count.fetch_add(1, Ordering::Relaxed);
+        serve(peer)
+    });
+    (address.await, connections)
+}
+
+/// Sends `request` from a new client and returns the upstream's end of the connection. The test
+/// fails if the client connects again.
+async fn start_exchange(http: HttpVersion, request: Request<RequestBody>) -> (Peer, PendingResponse) {
+    let (fixture, listener) = Fixture::scripted(http);
+    let pending = fixture.start(request);
+    (listener.accept().await, pending.inspect(move |_| drop((fixture, listener))).boxed())
+}
+
+/// Sends a keyed request and returns the upstream after it has read the request.
+async fn post_over_http1() -> (Peer, PendingResponse) {
+    let (mut peer, pending) = start_exchange(HttpVersion::Auto, keyed(start_execution().await.attempt)).await;
+    peer.message().await;
+    (peer, pending)
+}
+
+/// Like [`post_over_http1`], but also returns the stream ID. A resent request would time out.
+async fn post_over_http2() -> (Http2Peer, u32, PendingResponse) {
+    let (peer, pending) = start_exchange(HttpVersion::Http2, keyed(start_execution().await.attempt)).await;
+    let mut frames = Http2Peer::accept(peer, &[]).await;
+    let (stream, body) = frames.request().await;
+    assert_eq!(body, b"an order");
+    (frames, stream, pending)
+}
+
+/// Lets the client's tasks run until `condition` holds.
+async fn wait_for(condition: impl Fn() -> bool) {
+    oncekey_testkit::wait_until("the client's state to change", || async { condition().then_some(()) }).await;
+}
+
+fn sorted_names(headers: &http::HeaderMap) -> Vec<&str> {
+    let mut names: Vec<_> = headers.keys().map(http::HeaderName::as_str).collect();
+    names.sort_unstable();
+    names
+}
+
+fn bodyless(method: Method) -> Request<RequestBody> {
+    unprotected(method, RequestBody::whole(Bytes::new()))
 }
 
 fn unprotected(method: Method, body: RequestBody) -> Request<RequestBody> {
@@ -94,6 +187,13 @@ struct PendingExecution {
     attempt: Attempt,
     clock: Arc<ManualClock>,
     store: Arc<MemoryStore>,
+}
+
+impl PendingExecution {
+    async fn lose_claim(&self) {
+        self.clock.advance(Duration::from_mins(1));
+        self.store.purge(self.attempt.id).await.unwrap();
+    }
 }
 
 async fn start_execution() -> PendingExecution {
@@ -135,6 +235,11 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
 
 async fn read_body(response: Response<UpstreamBody>) -> Result<Bytes, UpstreamError> {
     with_timeout(response.into_body().collect()).await.map(http_body_util::Collected::to_bytes)
+}
+
+/// Returns the response body, or the error from either the head or the body.
+async fn body_of(response: impl Future<Output = SendResult>) -> Result<Bytes, UpstreamError> {
+    read_body(response.await?).await
 }
 
 fn is_not_sent<T>(result: Result<T, UpstreamError>) -> bool {

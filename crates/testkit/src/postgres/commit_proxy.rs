@@ -63,11 +63,8 @@ impl CommitFaultProxy {
             parsed: Mutex::default(),
             cuts: watch::Sender::new(0),
         });
-        let server = Server::start({
-            let shared = Arc::clone(&shared);
-            move |client| connect(client, Arc::clone(&shared))
-        });
-        Self { shared, server: server.await }
+        let server = Server::start(&shared, connect);
+        Self { server: server.await.expect("a loopback port should be free"), shared }
     }
 
     /// Returns the URL of a database through this proxy.

@@ -30,7 +30,8 @@ impl Pooler {
     pub fn start_with(server: &Postgres, connections: u32) -> io::Result<Self> {
         let directory = crate::scratch_dir()?;
         chown_to_server(directory.path())?;
-        let (address, target) = (free_address()?, server.address());
+        let address = free_address()?;
+        let target = server.address();
         let path = directory.path().to_owned();
         let path = path.display();
         let mut configuration = format!(

@@ -47,15 +47,9 @@ impl TlsProxy {
             last_alpn: Mutex::default(),
             skip_close_notify: AtomicBool::new(false),
         });
-        let server = Server::start({
-            let shared = Arc::clone(&shared);
-            move |stream| {
-                let shared = Arc::clone(&shared);
-                // Tests observe errors on the client side.
-                async move { drop(serve(stream, &shared).await) }
-            }
-        });
-        Self { shared, server: server.await }
+        // Tests observe errors on the client side.
+        let server = Server::start(&shared, |stream, shared| async move { drop(serve(stream, &shared).await) });
+        Self { server: server.await.expect("a loopback port should be free"), shared }
     }
 
     /// Returns the listening address.

@@ -32,7 +32,7 @@ pub(super) async fn handle(connection: Arc<Connection>, mut request: Request<Inc
     if let Some((scope, key)) = parse_probe(&head) {
         return Ok(probe_response(state.probe(scope, key)));
     }
-    let recorded = state.record(&head)?;
+    let recorded = state.record(&head);
     if upgrade.lock().is_some() {
         return Ok(switch_protocols());
     }
@@ -60,9 +60,6 @@ pub(super) async fn handle(connection: Arc<Connection>, mut request: Request<Inc
 
 /// Reads the full request body. Returns it only if the script echoes it.
 async fn receive(mut body: Incoming, script: &Script, state: &State) -> io::Result<Bytes> {
-    if let Some(gate) = &script.gates.read {
-        state.wait_for_gate(gate).await;
-    }
     let mut echoed = Vec::new();
     while let Some(frame) = body.frame().await {
         if let (BodyKind::Echo, Ok(data)) = (script.kind, frame.map_err(io::Error::other)?.into_data()) {

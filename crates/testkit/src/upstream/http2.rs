@@ -64,7 +64,7 @@ async fn handle(
     let script = match Script::parse(&head.method, &head.headers) {
         Ok(script) => script,
         Err(message) => {
-            state.record(&head)?;
+            state.record(&head);
             return script_error(&mut respond, message);
         }
     };
@@ -76,7 +76,7 @@ async fn handle(
         }
         return refuse(&socket, refusal, &mut respond).await;
     }
-    let recorded = state.record(&head)?;
+    let recorded = state.record(&head);
     let received = receive(&mut body, &script, &state).await?;
     let recorded = state.take_effect(recorded, script.gates.effect.clone()).await;
     let content = Content::new(script.kind, &recorded, received);
@@ -160,12 +160,8 @@ fn go_away(last: u32) -> Vec<u8> {
     encode_frame(kind::GOAWAY, 0, 0, &[last.to_be_bytes(), [0; 4]].concat())
 }
 
-/// Reads the full request body and returns it if the script echoes it. No window updates are sent
-/// until the read gate opens.
+/// Reads the full request body and returns it if the script echoes it.
 async fn receive(body: &mut RecvStream, script: &Script, state: &State) -> io::Result<Bytes> {
-    if let Some(gate) = &script.gates.read {
-        state.wait_for_gate(gate).await;
-    }
     let mut echoed = Vec::new();
     while let Some(data) = body.data().await {
         let data = data.map_err(io::Error::other)?;

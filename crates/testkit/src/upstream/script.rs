@@ -60,7 +60,6 @@ pub(super) struct Http2Script {
 /// The names of the gates to wait for at each stage.
 #[derive(Debug)]
 pub(super) struct Gates {
-    pub(super) read: Option<String>,
     pub(super) effect: Option<String>,
     pub(super) response: Option<String>,
     pub(super) body: Option<String>,
@@ -97,7 +96,6 @@ impl Script {
             framing: framing(headers)?,
             delay: Duration::from_millis(value(headers, "x-test-delay-ms")?.unwrap_or(0)),
             gates: Gates {
-                read: gate("x-test-read-gate")?,
                 effect: gate("x-test-effect-gate")?,
                 response: gate("x-test-gate")?,
                 body: gate("x-test-body-gate")?,

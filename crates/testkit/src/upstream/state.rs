@@ -1,8 +1,6 @@
 //! The counting upstream's request history, counters and gates.
 
 use std::collections::{HashMap, HashSet};
-use std::fs::File;
-use std::io::{self, Write};
 use std::sync::Arc;
 
 use http::request::Parts;
@@ -12,7 +10,6 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
 use super::Options;
-use crate::wait::wait_for_count;
 
 /// A request received by the upstream.
 #[derive(Clone, Debug)]
@@ -33,14 +30,14 @@ pub struct RecordedRequest {
     pub headers: HeaderMap,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct State {
-    options: Options,
+    pub(super) options: Options,
     history: Mutex<History>,
-    arrived: watch::Sender<u32>,
-    received: watch::Sender<u32>,
-    refused: watch::Sender<u32>,
-    effect_count: watch::Sender<u32>,
+    pub(super) request_count: watch::Sender<u32>,
+    pub(super) body_count: watch::Sender<u32>,
+    pub(super) refusal_count: watch::Sender<u32>,
+    pub(super) effect_count: watch::Sender<u32>,
     /// Gated effects run as tasks so that they outlive their connections.
     pending: Mutex<JoinSet<()>>,
     gates: Mutex<HashMap<String, watch::Sender<bool>>>,
@@ -53,28 +50,16 @@ struct History {
     effects: HashMap<(String, String), Vec<RecordedRequest>>,
     probes: u32,
     requests: Vec<RecordedRequest>,
-    ledger: Option<File>,
 }
 
 impl State {
-    pub(super) fn open(options: Options) -> io::Result<Self> {
-        let append = |path| File::options().create(true).append(true).open(path);
-        let ledger = options.ledger.as_ref().map(append).transpose()?;
-        Ok(Self {
-            options,
-            history: Mutex::new(History { ledger, ..History::default() }),
-            arrived: watch::Sender::new(0),
-            received: watch::Sender::new(0),
-            refused: watch::Sender::new(0),
-            effect_count: watch::Sender::new(0),
-            pending: Mutex::default(),
-            gates: Mutex::default(),
-        })
+    pub(super) fn new(options: Options) -> Self {
+        Self { options, ..Self::default() }
     }
 
-    /// Records an execution. If writing the ledger fails, the caller must not respond.
-    pub(super) fn record(&self, head: &Parts) -> io::Result<RecordedRequest> {
-        let (scope, key) = self.scope_and_key(head);
+    /// Records an execution.
+    pub(super) fn record(&self, head: &Parts) -> RecordedRequest {
+        let (scope, key) = scope_and_key(head);
         let mut history = self.history.lock();
         let execution = history.executions.entry((scope.clone(), key.clone())).or_default();
         *execution += 1;
@@ -88,30 +73,16 @@ impl State {
             headers: head.headers.clone(),
         };
         history.requests.push(recorded.clone());
-        let written =
-            history.ledger.as_mut().map_or(Ok(()), |ledger| ledger.write_all(recorded.ledger_line().as_bytes()));
         drop(history);
-        self.arrived.send_modify(|arrived| *arrived += 1);
-        written.map(|()| recorded)
-    }
-
-    fn scope_and_key(&self, head: &Parts) -> (String, String) {
-        let text = |name: &str| {
-            let value = head.headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
-            value.unwrap_or_default()
-        };
-        (text(&self.options.scope_header), text(&self.options.key_header))
-    }
-
-    pub(super) fn is_http2(&self) -> bool {
-        self.options.http2
+        self.request_count.send_modify(|count| *count += 1);
+        recorded
     }
 
     /// Returns `true` only for the first request with this scope and key.
     pub(super) fn refuse_once(&self, head: &Parts) -> bool {
-        let first = self.history.lock().refused.insert(self.scope_and_key(head));
+        let first = self.history.lock().refused.insert(scope_and_key(head));
         if first {
-            self.refused.send_modify(|refused| *refused += 1);
+            self.refusal_count.send_modify(|count| *count += 1);
         }
         first
     }
@@ -132,7 +103,8 @@ impl State {
     ) -> RecordedRequest {
         let Some(gate) = gate else { return self.apply_effect(recorded) };
         let (sender, receiver) = oneshot::channel();
-        let (state, request) = (Arc::clone(self), recorded.clone());
+        let state = Arc::clone(self);
+        let request = recorded.clone();
         self.pending.lock().spawn(async move {
             state.wait_for_gate(&gate).await;
             let _ = sender.send(state.apply_effect(request)); // The receiver may have been dropped.
@@ -148,12 +120,12 @@ impl State {
         }
         effects.push(recorded.clone());
         drop(history);
-        self.effect_count.send_modify(|effect_count| *effect_count += 1);
+        self.effect_count.send_modify(|count| *count += 1);
         recorded
     }
 
     pub(super) fn body_received(&self) {
-        self.received.send_modify(|received| *received += 1);
+        self.body_count.send_modify(|count| *count += 1);
     }
 
     pub(super) fn executions(&self, scope: &str, key: &str) -> u32 {
@@ -168,32 +140,12 @@ impl State {
         self.history.lock().probes
     }
 
-    pub(super) async fn wait_for_effects(&self, effects: u32) {
-        wait_for_count(&self.effect_count, effects, "effects").await;
-    }
-
     pub(super) fn total(&self) -> u32 {
         count(self.history.lock().requests.len())
     }
 
     pub(super) fn requests_after(&self, count: u32) -> Vec<RecordedRequest> {
         self.history.lock().requests.iter().skip(count as usize).cloned().collect()
-    }
-
-    pub(super) async fn wait_for_requests(&self, requests: u32) {
-        wait_for_count(&self.arrived, requests, "requests").await;
-    }
-
-    pub(super) async fn wait_for_refusals(&self, requests: u32) {
-        wait_for_count(&self.refused, requests, "refusals").await;
-    }
-
-    pub(super) fn bodies(&self) -> u32 {
-        *self.received.borrow()
-    }
-
-    pub(super) async fn wait_for_bodies(&self, requests: u32) {
-        wait_for_count(&self.received, requests, "request bodies").await;
     }
 
     pub(super) fn open_gate(&self, name: &str) {
@@ -218,12 +170,9 @@ pub(super) fn parse_probe(head: &Parts) -> Option<(&str, &str)> {
     path.split_once('/')
 }
 
-impl RecordedRequest {
-    fn ledger_line(&self) -> String {
-        let Self { serial, execution, scope, key, .. } = self;
-        let line = serde_json::json!({ "serial": serial, "execution": execution, "scope": scope, "key": key });
-        format!("{line}\n")
-    }
+fn scope_and_key(head: &Parts) -> (String, String) {
+    let text = |name| head.headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
+    (text("x-account-id").unwrap_or_default(), text("idempotency-key").unwrap_or_default())
 }
 
 fn count(requests: usize) -> u32 {

@@ -3,9 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use oncekey_testkit::{CountingUpstream, Process, free_address, raise_open_files};
-
-const TIMEOUT: Duration = Duration::from_secs(30);
+use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, free_address, raise_open_files, wait_until};
 
 fn shell(script: &str) -> Process {
     Process::start(Command::new("sh").args(["-c", script])).unwrap()
@@ -22,7 +20,7 @@ async fn captures_output_before_and_after_exit() {
     let mut process = shell("echo one; echo two >&2; read never; echo three");
     assert_eq!(process.stdout().wait_for("on").await.unwrap(), "one");
     assert_eq!(process.stderr().wait_for("two").await.unwrap(), "two");
-    process.wait_for_exit(TIMEOUT).await.unwrap();
+    process.wait_for_exit(TEST_TIMEOUT).await.unwrap();
     process.stdout().wait_for("three").await.unwrap();
     assert_eq!(process.stdout().all(), ["one", "three"]);
     assert_eq!(process.stderr().all(), ["two"]);
@@ -40,7 +38,7 @@ async fn passes_arguments_environment_and_exit_code() {
     let mut command = Command::new("sh");
     command.args(["-c", "echo $GREETING; exit 64"]).env("GREETING", "hello");
     let mut process = Process::start(&mut command).unwrap();
-    assert_eq!(process.wait_for_exit(TIMEOUT).await.unwrap().code(), Some(64));
+    assert_eq!(process.wait_for_exit(TEST_TIMEOUT).await.unwrap().code(), Some(64));
     process.stdout().wait_for("hello").await.unwrap();
 }
 
@@ -59,7 +57,7 @@ async fn process_can_handle_sigterm() {
     let mut process = shell("trap 'echo bye; exit 3' TERM; echo ready; while :; do sleep 0.01; done");
     process.stdout().wait_for("ready").await.unwrap();
     process.terminate().unwrap();
-    assert_eq!(process.wait_for_exit(TIMEOUT).await.unwrap().code(), Some(3));
+    assert_eq!(process.wait_for_exit(TEST_TIMEOUT).await.unwrap().code(), Some(3));
     process.stdout().wait_for("bye").await.unwrap();
 }
 
@@ -82,12 +80,7 @@ async fn drop_kills_paused_process() {
     let pid = process.id();
     process.pause().unwrap();
     drop(process);
-    let exited = async {
-        while !matches!(state(pid), None | Some('Z')) {
-            tokio::task::yield_now().await;
-        }
-    };
-    tokio::time::timeout(TIMEOUT, exited).await.unwrap();
+    wait_until("the process to exit", || async { matches!(state(pid), None | Some('Z')).then_some(()) }).await;
 }
 
 #[tokio::test]

@@ -7,7 +7,8 @@ const REQUEST: &str = "GET / HTTP/1.1\r\nHost: a\r\nX-Test-Framing: close\r\n\r\
 
 #[tokio::test]
 async fn sends_close_notify_unless_disabled() {
-    let (authority, upstream) = (TestCa::new("root"), CountingUpstream::start().await);
+    let authority = TestCa::new("root");
+    let upstream = CountingUpstream::start().await;
     let config = TestCa::server_config(&authority.issue(&["localhost"]), None);
     let proxy = TlsProxy::start(upstream.address(), config).await;
     let connector = authority.connector("localhost");
@@ -25,7 +26,8 @@ async fn sends_close_notify_unless_disabled() {
 
 #[tokio::test]
 async fn verifies_client_and_server_certificates() {
-    let (authority, upstream) = (TestCa::new("root"), CountingUpstream::start().await);
+    let authority = TestCa::new("root");
+    let upstream = CountingUpstream::start().await;
     let clients = TestCa::new("clients");
     let config = TestCa::server_config(&authority.issue(&["localhost"]), Some(&clients));
     let proxy = TlsProxy::start(upstream.address(), config).await;

@@ -1,6 +1,6 @@
-//! Counting, gates and the ledger of the counting upstream.
+//! Counting, gates and effects of the counting upstream.
 
-use oncekey_testkit::{Client, CountingUpstream, Options, RawClient, TestRequest, scratch_dir};
+use oncekey_testkit::{Client, CountingUpstream, Options, RawClient, TestRequest};
 
 #[tokio::test]
 async fn counts_executions_per_scope_and_key() {
@@ -80,50 +80,6 @@ async fn gate_holds_response_until_opened() {
     assert_eq!(response.await.unwrap().status, 201);
     // An open gate stays open.
     assert_eq!(client.call(&call).await.unwrap().status, 201);
-}
-
-#[tokio::test]
-async fn read_gate_leaves_body_unread() {
-    let upstream = CountingUpstream::start().await;
-    let client = Client::new(upstream.address());
-    // Exceed the socket buffers so that the upload blocks.
-    let call = TestRequest::post("/").header("x-test-read-gate", "g").body(vec![b'x'; 32 << 20]);
-    let mut response = std::pin::pin!(client.call(&call));
-    tokio::select! {
-        _ = &mut response => panic!("the gate is closed"),
-        () = upstream.wait_for_requests(1) => {}
-    }
-    assert!(futures_util::poll!(std::pin::pin!(upstream.wait_for_bodies(1))).is_pending());
-
-    upstream.open_gate("g");
-    assert_eq!(response.await.unwrap().status, 201);
-    upstream.wait_for_bodies(1).await;
-}
-
-#[tokio::test]
-async fn ledger_appends_one_line_per_execution() {
-    let directory = scratch_dir().unwrap();
-    let path = directory.path().join("ledger");
-    for _ in 0..2 {
-        let options = Options { ledger: Some(path.clone()), ..Options::default() };
-        let upstream = CountingUpstream::start_with(options).await.unwrap();
-        Client::new(upstream.address()).post("/", "a", "1", "{}").await.unwrap();
-    }
-    let line = r#"{"execution":1,"key":"1","scope":"a","serial":1}"#;
-    assert_eq!(std::fs::read_to_string(&path).unwrap(), format!("{line}\n{line}\n"));
-}
-
-#[tokio::test]
-async fn supports_custom_scope_and_key_headers() {
-    let options = Options {
-        scope_header: "x-tenant".to_owned(),
-        key_header: "x-idempotency-key".to_owned(),
-        ..Options::default()
-    };
-    let upstream = CountingUpstream::start_with(options).await.unwrap();
-    let call = TestRequest::post("/").header("x-tenant", "t").header("x-idempotency-key", "k");
-    Client::new(upstream.address()).call(&call).await.unwrap();
-    assert_eq!(upstream.executions("t", "k"), 1);
 }
 
 fn keyed(gate: Option<&str>) -> TestRequest {

@@ -48,8 +48,7 @@ async fn small_unread_body_is_drained_not_parsed() {
 #[tokio::test]
 async fn small_unread_chunked_body_is_drained() {
     let gateway = Gateway::reject_uploads().await;
-    let mut client = gateway.client().await;
-    client.send("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n").await;
+    let mut client = gateway.send("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n").await;
     client.send("3\r\ndef\r\n0\r\n\r\n").await;
     client.send(GET).await;
     let response = client.message().await;
@@ -60,8 +59,7 @@ async fn small_unread_chunked_body_is_drained() {
 #[tokio::test]
 async fn large_unread_body_closes_connection() {
     let gateway = Gateway::reject_uploads().await;
-    let mut client = gateway.client().await;
-    client.send(post(100_000)).await;
+    let mut client = gateway.send(post(100_000)).await;
     client.send(vec![b'x'; 100_000]).await;
     client.send(GET).await;
     let response = last_message(&mut client).await;
@@ -71,8 +69,7 @@ async fn large_unread_body_closes_connection() {
 #[tokio::test]
 async fn draining_missing_body_times_out() {
     let gateway = Gateway::reject_uploads().await;
-    let mut client = gateway.client().await;
-    client.send(post(10)).await;
+    let mut client = gateway.send(post(10)).await;
     let response = last_message(&mut client).await;
     assert_eq!(response.start_line(), "http/1.1 413 payload too large");
 }
@@ -80,8 +77,8 @@ async fn draining_missing_body_times_out() {
 #[tokio::test]
 async fn early_response_skips_100_continue() {
     let gateway = Gateway::reject_uploads().await;
-    let mut client = gateway.client().await;
-    client.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n").await;
+    let mut client =
+        gateway.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n").await;
     let response = last_message(&mut client).await;
     assert_eq!(
         (response.start_line(), response.header("connection")),
@@ -92,9 +89,9 @@ async fn early_response_skips_100_continue() {
 #[tokio::test]
 async fn reading_body_sends_100_continue() {
     let (gateway, _received) = Gateway::echo().await;
-    let mut client = gateway.client().await;
-    client.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n").await;
-    assert_eq!(client.head().await.unwrap(), "http/1.1 100 continue");
+    let mut client =
+        gateway.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n").await;
+    assert_eq!(client.head().await.unwrap().head, "http/1.1 100 continue");
     client.send("abc").await;
     assert_eq!(client.message().await.body, b"POST a / abc");
 }
@@ -102,8 +99,7 @@ async fn reading_body_sends_100_continue() {
 #[tokio::test]
 async fn half_closed_client_gets_response() {
     let (gateway, _received) = Gateway::echo().await;
-    let mut client = gateway.client().await;
-    client.send(format!("{}abc", post(3))).await;
+    let mut client = gateway.send(format!("{}abc", post(3))).await;
     client.shutdown().await;
     assert_eq!(last_message(&mut client).await.body, b"POST a /orders abc");
 }
@@ -111,8 +107,7 @@ async fn half_closed_client_gets_response() {
 #[tokio::test]
 async fn half_close_during_body_is_rejected() {
     let (gateway, mut received) = Gateway::echo().await;
-    let mut client = gateway.client().await;
-    client.send(format!("{}ab", post(3))).await;
+    let mut client = gateway.send(format!("{}ab", post(3))).await;
     client.shutdown().await;
     assert_eq!(last_message(&mut client).await.start_line(), "http/1.1 400 bad request");
     assert!(received.try_recv().is_err());
@@ -126,8 +121,7 @@ async fn panic_closes_only_its_connection() {
     });
     let gateway = Gateway::start(service).await;
     let mut other = gateway.client().await;
-    let mut client = gateway.client().await;
-    client.send("GET /panic HTTP/1.1\r\nHost: a\r\n\r\n").await;
+    let mut client = gateway.send("GET /panic HTTP/1.1\r\nHost: a\r\n\r\n").await;
     assert!(client.try_message().await.is_none());
     other.send(GET).await;
     assert_eq!(other.message().await.start_line(), "http/1.1 200 ok");

@@ -1,15 +1,12 @@
 //! Ambiguous request framing and request targets.
 
-use std::time::Duration;
-
 use super::*;
 
 /// Asserts that each request gets a 400 and closes the connection without reaching the service.
 async fn assert_rejected(requests: &[&str]) {
     let (gateway, mut received) = Gateway::echo().await;
     for request in requests {
-        let mut client = gateway.client().await;
-        client.send(request).await;
+        let mut client = gateway.send(request).await;
         // A lenient server would go on to serve this request.
         client.try_send(GET).await;
         let response = last_message(&mut client).await;
@@ -101,8 +98,9 @@ async fn rejects_malformed_chunks() {
         "fffffffffffffffff\r\n",
         "\r\n",
     ] {
-        let mut client = gateway.client().await;
-        client.send(format!("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}{GET}")).await;
+        let mut client = gateway
+            .send(format!("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}{GET}"))
+            .await;
         let response = last_message(&mut client).await;
         assert_eq!(response.start_line(), "http/1.1 400 bad request", "{chunks:?}");
         assert_eq!(response.header("oncekey-problem"), Some("request-invalid"));
@@ -128,8 +126,9 @@ async fn chunked_overrides_content_length_and_closes_connection() {
     for framings in
         ["Content-Length: 2\r\nTransfer-Encoding: chunked", "Transfer-Encoding: chunked\r\nContent-Length: 2"]
     {
-        let mut client = gateway.client().await;
-        client.send(format!("POST /first HTTP/1.1\r\nHost: a\r\n{framings}\r\n\r\n5\r\nhello\r\n0\r\n\r\n{GET}")).await;
+        let mut client = gateway
+            .send(format!("POST /first HTTP/1.1\r\nHost: a\r\n{framings}\r\n\r\n5\r\nhello\r\n0\r\n\r\n{GET}"))
+            .await;
         let response = last_message(&mut client).await;
         assert_eq!(response.start_line(), "http/1.1 200 ok");
         assert_eq!(response.header("connection"), Some("close"));
@@ -148,8 +147,7 @@ async fn accepts_duplicate_equal_content_lengths() {
 #[tokio::test]
 async fn pipelined_responses_keep_order() {
     let (gateway, _received) = Gateway::echo().await;
-    let mut client = gateway.client().await;
-    client.send(format!("POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n1{GET}{GET}")).await;
+    let mut client = gateway.send(format!("POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n1{GET}{GET}")).await;
     assert_eq!(client.message().await.body, b"POST h /a 1");
     assert_eq!(client.message().await.body, b"GET shop.example /next ");
     assert_eq!(client.message().await.body, b"GET shop.example /next ");
@@ -185,11 +183,9 @@ async fn head_and_idle_timeouts_close_connection() {
         ServerOptions { head_timeout: Duration::from_secs(2), idle_timeout: Duration::from_secs(2), ..options() };
     let service = tower::service_fn(|_| async { Ok::<_, BodyError>(Response::new(ResponseBody::whole(Bytes::new()))) });
     let gateway = Gateway::with_options(service, options, Drain::new()).await;
-    let mut slow = gateway.client().await;
-    slow.send("GET / HTTP/1.1\r\nHo").await;
+    let mut slow = gateway.send("GET / HTTP/1.1\r\nHo").await;
     assert_eq!(slow.read_to_end().await.unwrap(), b"");
-    let mut idle = gateway.client().await;
-    idle.send(GET).await;
+    let mut idle = gateway.send(GET).await;
     idle.message().await;
     assert_eq!(idle.read_to_end().await.unwrap(), b"");
 }

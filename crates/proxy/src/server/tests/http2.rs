@@ -1,14 +1,12 @@
 //! HTTP/2 clients, trailers and protocol detection.
 
-use std::time::Duration;
-
 use oncekey_testkit::{Http2Client, TestRequest, collect_response};
 
 use super::*;
 
 #[tokio::test]
 async fn forwards_trailers_both_ways() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
         let request = peer.message().await;
         assert_eq!((request.header("te"), &request.trailers[..]), (Some("trailers"), "x-in: 1"));
         peer.send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-Out: 2\r\n\r\n").await;
@@ -25,13 +23,8 @@ async fn forwards_trailers_both_ways() {
 
 #[tokio::test]
 async fn http1_trailers_require_te_header() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
-        while peer.try_message().await.is_some() {
-            peer.send("HTTP/1.1 200 OK\r\nTrailer: X-Out\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-Out: 2\r\n\r\n")
-                .await;
-        }
-    })
-    .await;
+    let raw = "HTTP/1.1 200 OK\r\nTrailer: X-Out\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-Out: 2\r\n\r\n";
+    let gateway = Gateway::proxy_to_script(|peer| peer.respond_to_all(raw)).await;
     let request = "GET / HTTP/1.1\r\nHost: a\r\nTE: trailers\r\nConnection: TE\r\n\r\n";
     assert_eq!(gateway.request(request).await.trailers, "x-out: 2");
     let response = gateway.request(GET).await;
@@ -40,13 +33,11 @@ async fn http1_trailers_require_te_header() {
 
 #[tokio::test]
 async fn body_timeout_stops_after_response_starts() {
-    let gateway = {
-        let echo = tower::service_fn(|request: Request<ClientBody>| async move {
-            Ok::<_, BodyError>(Response::new(ResponseBody::streaming(request.into_body())))
-        });
-        let options = ServerOptions { body_timeout: Duration::from_millis(20), ..options() };
-        Gateway::with_options(echo, options, Drain::new()).await
-    };
+    let echo = tower::service_fn(|request: Request<ClientBody>| async move {
+        Ok::<_, BodyError>(Response::new(ResponseBody::streaming(request.into_body())))
+    });
+    let options = ServerOptions { body_timeout: Duration::from_millis(20), ..options() };
+    let gateway = Gateway::with_options(echo, options, Drain::new()).await;
     let client = Http2Client::connect(gateway.address).await.unwrap();
     let (response, mut body) = client.open(&TestRequest::post("/"), false).await.unwrap();
     let mut response = with_timeout(response).await.unwrap();

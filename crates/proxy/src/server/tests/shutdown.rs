@@ -1,7 +1,5 @@
 //! Graceful shutdown of client connections.
 
-use std::time::Duration;
-
 use tokio::net::TcpStream;
 use tokio_util::task::TaskTracker;
 
@@ -52,7 +50,7 @@ async fn drain_finishes_requests_and_closes_idle_connections() {
 
 #[tokio::test]
 async fn drain_timeout_aborts_streams_and_tunnels() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
         let request = peer.message().await;
         if request.header("upgrade").is_some() {
             peer.send("HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n").await;

@@ -1,7 +1,5 @@
 //! Unprotected traffic streams in both directions without buffering.
 
-use std::time::Duration;
-
 use super::*;
 
 const TEN_MEGABYTES: usize = 10 * 1024 * 1024;
@@ -14,7 +12,7 @@ fn pattern(size: usize) -> Vec<u8> {
 #[tokio::test]
 async fn streams_ten_megabytes_both_ways() {
     for has_length in [true, false] {
-        let gateway = Gateway::proxy_to_script(move |_, mut peer| async move {
+        let gateway = Gateway::proxy_to_script(move |mut peer| async move {
             let request = peer.message().await;
             let chunked = request.header("transfer-encoding") == Some("chunked");
             assert_eq!(chunked, !has_length, "framing should match the client's");
@@ -48,20 +46,17 @@ fn chunks(body: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn forwards_each_chunk_immediately() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
-        peer.head().await;
-        assert_eq!(peer.bytes(8).await, b"3\r\none\r\n");
-        peer.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n").await;
-        peer.send("b\r\ndata: one\n\n\r\n").await;
-        assert_eq!(peer.bytes(8).await, b"3\r\ntwo\r\n");
-        peer.send("b\r\ndata: two\n\n\r\n0\r\n\r\n").await;
-    })
-    .await;
-    let mut client = gateway.client().await;
-    client.send("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3\r\none\r\n").await;
-    assert!(client.head().await.unwrap().contains("text/event-stream"));
+    let (mut client, mut upstream) =
+        proxy_request("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3\r\none\r\n").await;
+    upstream.head().await;
+    assert_eq!(upstream.bytes(8).await, b"3\r\none\r\n");
+    upstream.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n").await;
+    upstream.send("b\r\ndata: one\n\n\r\n").await;
+    assert_eq!(client.head().await.unwrap().header("content-type"), Some("text/event-stream"));
     assert_eq!(client.bytes(16).await, b"B\r\ndata: one\n\n\r\n");
     client.send("3\r\ntwo\r\n0\r\n\r\n").await;
+    assert_eq!(upstream.bytes(8).await, b"3\r\ntwo\r\n");
+    upstream.send("b\r\ndata: two\n\n\r\n0\r\n\r\n").await;
     assert_eq!(client.bytes(21).await, b"B\r\ndata: two\n\n\r\n0\r\n\r\n");
 }
 
@@ -83,43 +78,23 @@ const MAX_OS_BUFFERED: usize = 48 * 1024 * 1024;
 
 #[tokio::test]
 async fn slow_client_applies_backpressure() {
-    let (stalled, mut stalls) = mpsc::unbounded_channel();
-    let gateway = Gateway::proxy_to_script(move |_, mut peer| {
-        let stalled = stalled.clone();
-        async move {
-            peer.message().await;
-            peer.send("HTTP/1.1 200 OK\r\n\r\n").await;
-            stalled.send(send_until_stalled(&mut peer, 2 * MAX_OS_BUFFERED).await).unwrap();
-        }
-    })
-    .await;
-    let mut client = gateway.client().await;
-    client.send(GET).await;
-    assert!(with_timeout(stalls.recv()).await.unwrap() < MAX_OS_BUFFERED);
+    let (_client, mut upstream) = proxy_request(GET).await;
+    upstream.message().await;
+    upstream.send("HTTP/1.1 200 OK\r\n\r\n").await;
+    assert!(send_until_stalled(&mut upstream, 2 * MAX_OS_BUFFERED).await < MAX_OS_BUFFERED);
 }
 
 #[tokio::test]
 async fn slow_upstream_applies_backpressure() {
-    let (release, released) = tokio::sync::oneshot::channel::<()>();
-    let released = Arc::new(tokio::sync::Mutex::new(Some(released)));
-    let gateway = Gateway::proxy_to_script(move |_, mut peer| {
-        let released = Arc::clone(&released);
-        async move {
-            peer.head().await;
-            let released = released.lock().await.take().unwrap();
-            let _ = released.await;
-        }
-    })
-    .await;
-    let mut client = gateway.client().await;
-    client.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000000\r\n\r\n").await;
+    let (mut client, mut upstream) =
+        proxy_request("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000000\r\n\r\n").await;
+    upstream.head().await;
     assert!(send_until_stalled(&mut client, 2 * MAX_OS_BUFFERED).await < MAX_OS_BUFFERED);
-    drop(release);
 }
 
 #[tokio::test]
 async fn forwards_trailers_both_ways() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
         let request = peer.message().await;
         assert_eq!((request.header("te"), &request.trailers[..]), (Some("trailers"), "x-in: 1"));
         peer.send(
@@ -135,7 +110,7 @@ async fn forwards_trailers_both_ways() {
 
 #[tokio::test]
 async fn bodyless_responses_keep_connection_usable() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
         while let Some(request) = peer.try_message().await {
             peer.send(match request.start_line().split(' ').nth(1).unwrap() {
                 "/head" => "HTTP/1.1 200 OK\r\nContent-Length: 1234\r\nETag: \"a\"\r\n\r\n",
@@ -152,7 +127,7 @@ async fn bodyless_responses_keep_connection_usable() {
         [("HEAD", "/head", "200 ok"), ("GET", "/204", "204 no content"), ("GET", "/304", "304 not modified")]
     {
         client.send(format!("{method} {path} HTTP/1.1\r\nHost: a\r\n\r\n")).await;
-        let response = Message { head: client.head().await.unwrap(), body: Vec::new(), trailers: String::new() };
+        let response = client.head().await.unwrap();
         assert_eq!(response.start_line(), format!("http/1.1 {status}"));
         assert_eq!(response.header("content-length"), (method == "HEAD").then_some("1234"));
         client.send(GET).await;
@@ -162,15 +137,11 @@ async fn bodyless_responses_keep_connection_usable() {
 
 #[tokio::test]
 async fn forwards_client_address() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
-        let forwarded = peer.message().await.header("x-forwarded-for").unwrap().to_owned();
-        peer.send(format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{forwarded}", forwarded.len())).await;
-    })
-    .await;
-    assert_eq!(gateway.request(GET).await.body, b"127.0.0.1");
-    let forwarded_request =
-        "GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 192.0.2.1\r\nX-Forwarded-For: 192.0.2.2\r\n\r\n";
-    assert_eq!(gateway.request(forwarded_request).await.body, b"192.0.2.1, 192.0.2.2, 127.0.0.1");
+    let forwarded = "GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 192.0.2.1\r\nX-Forwarded-For: 192.0.2.2\r\n\r\n";
+    for (request, expected) in [(GET, "127.0.0.1"), (forwarded, "192.0.2.1, 192.0.2.2, 127.0.0.1")] {
+        let (_client, mut upstream) = proxy_request(request).await;
+        assert_eq!(upstream.message().await.header("x-forwarded-for"), Some(expected));
+    }
 }
 
 #[tokio::test]
@@ -181,7 +152,7 @@ async fn distinguishes_unreachable_upstream_from_unknown_outcome() {
     assert_eq!((response.start_line(), response.header("retry-after")), ("http/1.1 502 bad gateway", Some("2")));
     assert_eq!(response.header("oncekey-problem"), Some("upstream-unreachable"));
 
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move { drop(peer.message().await) }).await;
+    let gateway = Gateway::proxy_to_script(|mut peer| async move { drop(peer.message().await) }).await;
     let response = gateway.request("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n1").await;
     assert_eq!(response.start_line(), "http/1.1 504 gateway timeout");
     assert_eq!(response.header("oncekey-problem"), Some("outcome-unknown"));
@@ -191,14 +162,11 @@ async fn distinguishes_unreachable_upstream_from_unknown_outcome() {
 #[tokio::test]
 async fn response_truncation_reaches_client() {
     for truncated in ["Content-Length: 9\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"] {
-        let gateway = Gateway::proxy_to_script(move |_, mut peer| async move {
-            peer.message().await;
-            peer.send(format!("HTTP/1.1 200 OK\r\n{truncated}")).await;
-        })
-        .await;
-        let mut client = gateway.client().await;
-        client.send(GET).await;
+        let (mut client, mut upstream) = proxy_request(GET).await;
+        upstream.message().await;
+        upstream.send(format!("HTTP/1.1 200 OK\r\n{truncated}")).await;
         client.head().await.unwrap();
+        drop(upstream);
         let rest = client.read_to_end().await.unwrap_or_default();
         assert!(
             rest.len() < 10 && !rest.ends_with(b"0\r\n\r\n"),
@@ -210,23 +178,15 @@ async fn response_truncation_reaches_client() {
 
 #[tokio::test]
 async fn malformed_chunks_never_complete_upstream_request() {
-    let (sender, mut received) = mpsc::unbounded_channel();
-    let gateway = Gateway::proxy_to_script(move |_, mut peer| {
-        let sender = sender.clone();
-        async move { sender.send(peer.try_message().await.is_some()).unwrap() }
-    })
-    .await;
-    let mut client = gateway.client().await;
-    client
-        .send(format!("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\nzz\r\n{GET}"))
-        .await;
+    let request = format!("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\nzz\r\n{GET}");
+    let (mut client, mut upstream) = proxy_request(&request).await;
     assert_eq!(last_message(&mut client).await.start_line(), "http/1.1 400 bad request");
-    assert_eq!(with_timeout(received.recv()).await, Some(false));
+    assert!(upstream.try_message().await.is_none());
 }
 
 #[tokio::test]
 async fn early_upstream_response_reaches_uploading_client() {
-    let gateway = Gateway::proxy_to_script(|_, mut peer| async move {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
         peer.head().await;
         peer.send("HTTP/1.1 413 Payload Too Large\r\nConnection: close\r\nContent-Length: 3\r\n\r\nbig").await;
         peer.shutdown().await;

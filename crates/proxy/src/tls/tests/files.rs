@@ -46,17 +46,17 @@ fn describes_invalid_key_files() {
     let other = files.authority.issue(&["localhost"]);
     let encrypted = "the private key is encrypted; remove the passphrase with `openssl pkey -in OLD -out NEW`";
     for (content, expected) in [
-        (other.key.as_str(), format!("the private key does not match the certificate in {}", "server.pem")),
-        (&other.cert, "expected a private key, found a certificate".to_owned()),
-        ("", "no private key found; the file must be in PEM format (-----BEGIN …)".to_owned()),
-        ("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n", encrypted.to_owned()),
+        (other.key.as_str(), "the private key does not match the certificate in server.pem"),
+        (&other.cert, "expected a private key, found a certificate"),
+        ("", "no private key found; the file must be in PEM format (-----BEGIN …)"),
+        ("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n", encrypted),
         (
             "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n-----END RSA PRIVATE KEY-----\n",
-            encrypted.to_owned(),
+            encrypted,
         ),
         (
             "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n",
-            "unsupported private key; use RSA (2048 bits or more), ECDSA or Ed25519".to_owned(),
+            "unsupported private key; use RSA (2048 bits or more), ECDSA or Ed25519",
         ),
     ] {
         files.write("server.key", content);

@@ -23,10 +23,10 @@ fn dns(text: &str) -> SanType {
 #[test]
 fn prefers_uri_then_dns_name_then_subject() {
     let authority = TestCa::new("root");
-    let identity_of = |names: Vec<SanType>, fixture: bool| {
+    let identity_of = |names: Vec<SanType>, has_subject: bool| {
         issue_identity(&authority, |params| {
             params.subject_alt_names = names;
-            if fixture {
+            if has_subject {
                 params.distinguished_name.push(DnType::CommonName, "alice");
             }
         })

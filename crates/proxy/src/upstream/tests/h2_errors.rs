@@ -2,94 +2,55 @@
 
 use h2::Reason;
 use oncekey_engine::NotExecuted;
+use oncekey_testkit::CloseMode;
 
 use super::*;
-use crate::scripted::frames::{GOAWAY, HEADERS};
+use crate::scripted::frames::GOAWAY;
 
-/// Starts an upstream that reads one request, runs `action`, and panics on any further request.
-async fn after_request<F, T>(action: F) -> Fixture
-where
-    F: Fn(Http2Peer, u32) -> T + Send + Sync + 'static,
-    T: Future<Output = Http2Peer> + Send + 'static,
-{
-    let action = Arc::new(action);
-    let address = spawn_upstream(move |number, peer| {
-        let action = Arc::clone(&action);
-        async move {
-            assert_eq!(number, 0, "request must not be resent");
-            let mut frames = Http2Peer::accept(peer, &[]).await;
-            let (stream, body) = frames.request().await;
-            assert_eq!(body, b"an order");
-            let mut frames = action(frames, stream).await;
-            assert!(frames.try_request().await.is_none(), "request must not be resent");
-        }
-    })
-    .await;
-    Fixture::http2(address)
+fn close(frames: Http2Peer, mode: CloseMode) {
+    if mode == CloseMode::Rst {
+        frames.into_peer().reset();
+    }
 }
 
 #[tokio::test]
 async fn refused_stream_is_not_executed() {
-    let fixture = after_request(|mut frames, stream| async move {
-        frames.reset(stream, Reason::REFUSED_STREAM).await;
-        frames
-    })
-    .await;
-    let error = fixture.post().await.err().unwrap();
+    let (mut frames, stream, pending) = post_over_http2().await;
+    frames.reset(stream, Reason::REFUSED_STREAM).await;
+    let error = pending.await.err().unwrap();
     assert!(NotExecuted::find(&error).is_some(), "{error:?}");
 }
 
 #[tokio::test]
 async fn other_reset_codes_are_unknown() {
-    for code in 0..=13 {
-        let code = Reason::from(code);
-        if code == Reason::REFUSED_STREAM {
-            continue;
-        }
-        let fixture = after_request(move |mut frames, stream| async move {
-            frames.reset(stream, code).await;
-            frames
-        })
-        .await;
-        assert!(is_interrupted(fixture.post().await), "{code:?}");
+    for code in (0..=13).map(Reason::from).filter(|code| *code != Reason::REFUSED_STREAM) {
+        let (mut frames, stream, pending) = post_over_http2().await;
+        frames.reset(stream, code).await;
+        assert!(is_interrupted(pending.await), "{code:?}");
     }
 }
 
 #[tokio::test]
 async fn refused_stream_after_informational_response_is_unknown() {
     for status in ["100", "103"] {
-        let fixture = after_request(move |mut frames, stream| async move {
-            frames.head(stream, &[(":status", status)], false).await;
-            frames.reset(stream, Reason::REFUSED_STREAM).await;
-            frames
-        })
-        .await;
-        assert!(is_interrupted(fixture.post().await), "{status}");
+        let (mut frames, stream, pending) = post_over_http2().await;
+        frames.head(stream, &[(":status", status)], false).await;
+        frames.reset(stream, Reason::REFUSED_STREAM).await;
+        assert!(is_interrupted(pending.await), "{status}");
     }
 }
 
 #[tokio::test]
 async fn refused_stream_after_response_head_is_unknown() {
-    let (read_tx, read_rx) = tokio::sync::mpsc::unbounded_channel::<()>();
-    let read_rx = Arc::new(tokio::sync::Mutex::new(read_rx));
     for go_away in [false, true] {
-        let read_rx = Arc::clone(&read_rx);
-        let fixture = after_request(move |mut frames, stream| {
-            let read_rx = Arc::clone(&read_rx);
-            async move {
-                frames.head(stream, &[(":status", "201")], false).await;
-                with_timeout(read_rx.lock().await.recv()).await;
-                if go_away {
-                    frames.go_away(0, Reason::NO_ERROR).await;
-                } else {
-                    frames.reset(stream, Reason::REFUSED_STREAM).await;
-                }
-                frames
-            }
-        })
-        .await;
-        let response = fixture.post().await.unwrap();
-        read_tx.send(()).unwrap();
+        let (mut frames, stream, pending) = post_over_http2().await;
+        frames.head(stream, &[(":status", "201")], false).await;
+        let response = pending.await.unwrap();
+        if go_away {
+            frames.go_away(0, Reason::NO_ERROR).await;
+        } else {
+            frames.reset(stream, Reason::REFUSED_STREAM).await;
+        }
         assert!(is_interrupted(read_body(response).await), "go away: {go_away}");
     }
 }
@@ -97,90 +58,62 @@ async fn refused_stream_after_response_head_is_unknown() {
 #[tokio::test]
 async fn stream_excluded_by_goaway_is_not_executed() {
     for code in [Reason::NO_ERROR, Reason::ENHANCE_YOUR_CALM, Reason::INTERNAL_ERROR] {
-        let fixture = after_request(move |mut frames, _| async move {
-            frames.go_away(0, code).await;
-            frames
-        })
-        .await;
-        assert!(is_not_sent(fixture.post().await), "{code:?}");
+        let (mut frames, _, pending) = post_over_http2().await;
+        frames.go_away(0, code).await;
+        assert!(is_not_sent(pending.await), "{code:?}");
     }
 }
 
 /// A graceful shutdown sends two GOAWAY frames. Only the second has the real last stream ID.
 #[tokio::test]
 async fn last_goaway_takes_precedence() {
-    let fixture = after_request(|mut frames, _| async move {
-        frames.go_away(u32::MAX >> 1, Reason::NO_ERROR).await;
-        frames.go_away(0, Reason::NO_ERROR).await;
-        frames
-    })
-    .await;
-    assert!(is_not_sent(fixture.post().await));
+    let (mut frames, _, pending) = post_over_http2().await;
+    frames.go_away(u32::MAX >> 1, Reason::NO_ERROR).await;
+    frames.go_away(0, Reason::NO_ERROR).await;
+    assert!(is_not_sent(pending.await));
 }
 
 #[tokio::test]
 async fn close_after_goaway_including_stream_is_unknown() {
     for (last, code) in [(1, Reason::NO_ERROR), (1, Reason::INTERNAL_ERROR), (u32::MAX >> 1, Reason::NO_ERROR)] {
-        for reset in [false, true] {
-            let address = spawn_upstream(move |number, peer| async move {
-                assert_eq!(number, 0, "request must not be resent");
-                let mut frames = Http2Peer::accept(peer, &[]).await;
-                frames.request().await;
-                frames.go_away(last, code).await;
-                if reset {
-                    frames.reset_connection();
-                }
-            })
-            .await;
-            assert!(is_interrupted(Fixture::http2(address).post().await), "{last} {code:?} {reset}");
+        for mode in [CloseMode::Fin, CloseMode::Rst] {
+            let (mut frames, _, pending) = post_over_http2().await;
+            frames.go_away(last, code).await;
+            close(frames, mode);
+            assert!(is_interrupted(pending.await), "{last} {code:?} {mode:?}");
         }
     }
 }
 
 #[tokio::test]
 async fn stream_included_in_goaway_gets_response() {
-    let fixture = after_request(|mut frames, stream| async move {
-        frames.go_away(stream, Reason::NO_ERROR).await;
-        frames.ok(stream).await;
-        frames
-    })
-    .await;
-    assert_eq!(read_body(fixture.post().await.unwrap()).await.unwrap(), "ok");
+    let (mut frames, stream, pending) = post_over_http2().await;
+    frames.go_away(stream, Reason::NO_ERROR).await;
+    frames.ok(stream).await;
+    assert_eq!(body_of(pending).await.unwrap(), "ok");
 }
 
 /// The upstream accepts only the first of two streams on one connection.
 #[tokio::test]
 async fn goaway_classifies_each_stream() {
-    let address = spawn_upstream(|number, peer| async move {
-        assert_eq!(number, 0, "request must not be resent");
-        let mut frames = Http2Peer::accept(peer, &[]).await;
-        let mut heads = 0;
-        while heads < 2 {
-            let frame = frames.next().await.unwrap();
-            heads += usize::from(frame.kind == HEADERS);
-        }
-        frames.go_away(1, Reason::NO_ERROR).await;
-    })
-    .await;
-    let fixture = Fixture::http2(address);
-    let (first, second) = tokio::join!(fixture.post(), fixture.post());
-    let not_sent = [is_not_sent(first), is_not_sent(second)];
-    assert_eq!(not_sent.iter().filter(|not_sent| **not_sent).count(), 1, "{not_sent:?}");
+    let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
+    let first = fixture.start_post().await;
+    let mut frames = listener.accept_http2().await;
+    let (stream, _) = frames.request().await;
+    let second = fixture.start_post().await;
+    frames.request().await;
+    frames.go_away(stream, Reason::NO_ERROR).await;
+    drop(frames);
+    assert!(is_interrupted(first.await));
+    assert!(is_not_sent(second.await));
 }
 
 #[tokio::test]
 async fn close_without_goaway_is_unknown() {
-    for reset in [false, true] {
-        let address = spawn_upstream(move |number, peer| async move {
-            assert_eq!(number, 0, "request must not be resent");
-            let mut frames = Http2Peer::accept(peer, &[]).await;
-            frames.request().await;
-            if reset {
-                frames.reset_connection();
-            }
-        })
-        .await;
-        assert!(is_interrupted(Fixture::http2(address).post().await), "reset: {reset}");
+    for mode in [CloseMode::Fin, CloseMode::Rst] {
+        let (frames, _, pending) = post_over_http2().await;
+        close(frames, mode);
+        assert!(is_interrupted(pending.await), "{mode:?}");
     }
 }
 
@@ -193,25 +126,16 @@ async fn protocol_violation_is_unknown() {
         &[(":status", "101")],
         &[(":status", "200"), ("content-length", "2"), ("content-length", "3")],
     ] {
-        let fixture = after_request(move |mut frames, stream| async move {
-            frames.head(stream, headers, true).await;
-            frames
-        })
-        .await;
-        assert!(is_interrupted(fixture.post().await), "{headers:?}");
+        let (mut frames, stream, pending) = post_over_http2().await;
+        frames.head(stream, headers, true).await;
+        assert!(is_interrupted(pending.await), "{headers:?}");
     }
-    let fixture = after_request(|mut frames, stream| async move {
-        frames.data(stream, b"no head yet", true).await;
-        frames
-    })
-    .await;
-    assert!(is_interrupted(fixture.post().await));
-    let fixture = after_request(|mut frames, stream| async move {
-        frames.send(HEADERS, 4, stream + 20, &[0x88]).await;
-        frames
-    })
-    .await;
-    assert!(is_interrupted(fixture.post().await), "HEADERS on an unopened stream");
+    let (mut frames, stream, pending) = post_over_http2().await;
+    frames.data(stream, b"no head yet", true).await;
+    assert!(is_interrupted(pending.await));
+    let (mut frames, stream, pending) = post_over_http2().await;
+    frames.head(stream + 20, &[(":status", "200")], false).await;
+    assert!(is_interrupted(pending.await), "HEADERS on an unopened stream");
 }
 
 /// The initial PING detects these upstreams before the request is sent.
@@ -223,33 +147,28 @@ async fn non_http2_upstream_receives_no_request() {
         "220 mail.example ESMTP\r\n",
         "",
     ] {
-        let (sender, mut read) = tokio::sync::mpsc::unbounded_channel();
-        let address = spawn_upstream(move |_, mut peer| {
-            let sender = sender.clone();
-            async move {
-                peer.send(reply).await;
-                if reply.is_empty() {
-                    peer.shutdown().await;
-                }
-                let _ = sender.send(peer.read_to_end().await.unwrap_or_default());
-            }
-        })
-        .await;
-        assert!(is_not_sent(Fixture::http2(address).post().await), "{reply:?}");
-        let read = with_timeout(read.recv()).await.unwrap();
+        let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
+        let pending = fixture.start_post().await;
+        let mut peer = listener.accept().await;
+        peer.send(reply).await;
+        if reply.is_empty() {
+            peer.shutdown().await;
+        }
+        assert!(is_not_sent(pending.await), "{reply:?}");
+        let read = peer.read_to_end().await.unwrap_or_default();
         assert!(!read.windows(8).any(|window| window == b"an order"), "{reply:?}");
     }
 }
 
 #[tokio::test]
 async fn silent_upstream_receives_no_request() {
-    let address = spawn_upstream(|_, mut peer| async move { drop(peer.read_to_end().await) }).await;
+    let address = spawn_upstream(|mut peer| async move { drop(peer.read_to_end().await) }).await;
     assert!(is_not_sent(Fixture::http2(address).post_with_short_timeout().await));
 }
 
 #[tokio::test]
 async fn immediate_goaway_prevents_request() {
-    let address = spawn_upstream(|_, peer| async move {
+    let address = spawn_upstream(|peer| async move {
         let mut frames = Http2Peer::accept(peer, &[]).await;
         frames.go_away(0, Reason::NO_ERROR).await;
         while let Some(frame) = frames.next().await {

@@ -1,10 +1,9 @@
 //! Requests as an HTTP/2 upstream receives them.
 
-use http::{HeaderMap, HeaderName, HeaderValue};
-use tokio::sync::mpsc;
+use http::{HeaderMap, HeaderValue};
 
 use super::*;
-use crate::scripted::frames::WINDOW;
+use crate::scripted::frames::{RST_STREAM, WINDOW, WINDOW_UPDATE};
 
 struct ReceivedRequest {
     head: http::request::Parts,
@@ -14,31 +13,20 @@ struct ReceivedRequest {
 
 /// Sends a request and returns it as an `h2` server received it.
 async fn forward(request: Request<RequestBody>) -> ReceivedRequest {
-    let (sender, mut messages) = mpsc::unbounded_channel();
-    let address = spawn_upstream(move |_, peer| {
-        let sender = sender.clone();
-        async move {
-            let mut connection = h2::server::handshake(peer.into_stream()).await.unwrap();
-            while let Some(Ok((request, mut respond))) = connection.accept().await {
-                let sender = sender.clone();
-                TaskTracker::new().spawn(async move {
-                    let (head, mut stream) = request.into_parts();
-                    let mut body = Vec::new();
-                    while let Some(data) = stream.data().await {
-                        let data = data.unwrap();
-                        stream.flow_control().release_capacity(data.len()).unwrap();
-                        body.extend_from_slice(&data);
-                    }
-                    let trailers = stream.trailers().await.unwrap();
-                    sender.send(ReceivedRequest { head, body, trailers }).unwrap();
-                    respond.send_response(Response::new(()), true).unwrap();
-                });
-            }
-        }
-    })
-    .await;
-    Fixture::http2(address).send(request).await.unwrap();
-    with_timeout(messages.recv()).await.unwrap()
+    let (peer, pending) = start_exchange(HttpVersion::Http2, request).await;
+    let mut connection = h2::server::handshake(peer.into_stream()).await.unwrap();
+    let (request, mut respond) = with_timeout(connection.accept()).await.unwrap().unwrap();
+    // The connection performs I/O only while it is polled.
+    TaskTracker::new().spawn(async move { connection.accept().await });
+    let (head, mut stream) = request.into_parts();
+    let mut body = Vec::new();
+    while let Some(data) = with_timeout(stream.data()).await {
+        body.extend_from_slice(&data.unwrap());
+    }
+    let trailers = stream.trailers().await.unwrap();
+    respond.send_response(Response::new(()), true).unwrap();
+    pending.await.unwrap();
+    ReceivedRequest { head, body, trailers }
 }
 
 #[tokio::test]
@@ -58,15 +46,11 @@ async fn converts_keyed_request_to_http2() {
     );
     let ReceivedRequest { head, body, .. } = forward(request).await;
     assert_eq!(head.uri, "http://shop.example/orders?a=1");
-    let mut names: Vec<&str> = head.headers.keys().map(HeaderName::as_str).collect();
-    names.sort_unstable();
     let expected =
         ["content-length", "cookie", "idempotency-key", "te", "via", "x-forwarded-host", "x-forwarded-proto"];
-    assert_eq!(names, expected);
-    assert_eq!(
-        (&head.headers["te"], &head.headers["content-length"]),
-        (&"trailers".parse().unwrap(), &"8".parse().unwrap())
-    );
+    assert_eq!(sorted_names(&head.headers), expected);
+    assert_eq!(head.headers["te"], "trailers");
+    assert_eq!(head.headers["content-length"], "8");
     assert_eq!(head.headers["via"], "1.1 oncekey");
     assert_eq!(body, b"an order");
 }
@@ -90,7 +74,7 @@ async fn forwards_streaming_body_with_trailers() {
 #[tokio::test]
 async fn empty_body_has_content_length_only_for_post() {
     for method in [Method::GET, Method::DELETE, Method::POST] {
-        let received = forward(unprotected(method.clone(), RequestBody::whole(Bytes::new()))).await;
+        let received = forward(bodyless(method.clone())).await;
         assert_eq!(received.head.method, method);
         assert_eq!(received.head.headers.contains_key("content-length"), method == Method::POST);
         assert!(received.body.is_empty());
@@ -99,14 +83,14 @@ async fn empty_body_has_content_length_only_for_post() {
 
 #[tokio::test]
 async fn forwards_options_asterisk() {
-    let mut request = unprotected(Method::OPTIONS, RequestBody::whole(Bytes::new()));
+    let mut request = bodyless(Method::OPTIONS);
     *request.uri_mut() = "*".parse().unwrap();
     assert_eq!(forward(request).await.head.uri.path(), "*");
 }
 
 #[tokio::test]
 async fn missing_host_defaults_to_upstream() {
-    let mut request = unprotected(Method::GET, RequestBody::whole(Bytes::new()));
+    let mut request = bodyless(Method::GET);
     request.headers_mut().remove("host");
     *request.version_mut() = http::Version::HTTP_10;
     let received = forward(request).await;
@@ -117,64 +101,48 @@ async fn missing_host_defaults_to_upstream() {
 #[tokio::test]
 async fn unrepresentable_request_is_not_sent() {
     let is_rejected = |request| async move {
-        let address = spawn_upstream(|_, peer| async move {
+        let address = spawn_upstream(|peer| async move {
             assert!(Http2Peer::accept(peer, &[]).await.try_request().await.is_none(), "request must not be sent");
         })
         .await;
         is_not_sent(Fixture::http2(address).send(request).await)
     };
-    let connect = unprotected(Method::CONNECT, RequestBody::whole(Bytes::new()));
+    let connect = bodyless(Method::CONNECT);
     assert!(is_rejected(connect).await);
-    let mut host = unprotected(Method::GET, RequestBody::whole(Bytes::new()));
+    let mut host = bodyless(Method::GET);
     host.headers_mut().insert("host", HeaderValue::from_static("a b"));
     assert!(is_rejected(host).await);
 }
 
 #[tokio::test]
 async fn upload_respects_flow_control() {
-    let (sender, mut bodies) = mpsc::unbounded_channel();
-    let address = spawn_upstream(move |_, peer| {
-        let sender = sender.clone();
-        async move {
-            let mut frames = Http2Peer::accept(peer, &[(WINDOW, 3)]).await;
-            let mut frame = frames.next().await.unwrap();
-            let stream = frame.stream;
-            let mut chunks = Vec::new();
-            while !frame.is_end_stream() {
-                frame = frames.next().await.unwrap();
-                chunks.push(String::from_utf8(frame.payload.clone()).unwrap());
-                frames.send(8, 0, stream, &3_u32.to_be_bytes()).await;
-            }
-            sender.send(chunks).unwrap();
-            frames.ok(stream).await;
-            frames.read_to_end().await;
-        }
-    })
-    .await;
-    assert_eq!(read_body(Fixture::http2(address).post().await.unwrap()).await.unwrap(), "ok");
-    assert_eq!(with_timeout(bodies.recv()).await.unwrap(), ["an ", "ord", "er"]);
+    let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
+    let pending = fixture.start_post().await;
+    let mut frames = Http2Peer::accept(listener.accept().await, &[(WINDOW, 3)]).await;
+    let stream = frames.next().await.unwrap().stream;
+    for chunk in ["an ", "ord", "er"] {
+        let frame = frames.next().await.unwrap();
+        assert_eq!(frame.payload, chunk.as_bytes());
+        assert_eq!(frame.is_end_stream(), chunk == "er");
+        frames.send(WINDOW_UPDATE, 0, stream, &3_u32.to_be_bytes()).await;
+    }
+    frames.ok(stream).await;
+    assert_eq!(body_of(pending).await.unwrap(), "ok");
 }
 
 #[tokio::test]
 async fn body_error_resets_stream() {
-    let (sender, mut ends) = mpsc::unbounded_channel();
-    let address = spawn_upstream(move |_, peer| {
-        let sender = sender.clone();
-        async move {
-            let mut frames = Http2Peer::accept(peer, &[]).await;
-            let mut frame = frames.next().await.unwrap();
-            while frame.kind != crate::scripted::frames::RST_STREAM {
-                assert!(!frame.is_end_stream(), "truncated body must not have END_STREAM");
-                frame = frames.next().await.unwrap();
-            }
-            sender.send(frame.code()).unwrap();
-            frames.read_to_end().await;
-        }
-    })
-    .await;
+    let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
     let (chunks, body) = channel_body();
+    let pending = fixture.start(unprotected(Method::POST, body));
     chunks.send(Ok(Frame::data(Bytes::from_static(b"half")))).await.unwrap();
     chunks.send(Err(std::io::Error::other("the client hung up"))).await.unwrap();
-    assert!(is_interrupted(Fixture::http2(address).send(unprotected(Method::POST, body)).await));
-    assert_eq!(with_timeout(ends.recv()).await.unwrap(), u32::from(h2::Reason::CANCEL));
+    let mut frames = listener.accept_http2().await;
+    let mut frame = frames.next().await.unwrap();
+    while frame.kind != RST_STREAM {
+        assert!(!frame.is_end_stream(), "truncated body must not have END_STREAM");
+        frame = frames.next().await.unwrap();
+    }
+    assert_eq!(frame.error_code(), u32::from(h2::Reason::CANCEL));
+    assert!(is_interrupted(pending.await));
 }

@@ -1,23 +1,15 @@
 //! Requests as an HTTP/1 upstream receives them.
 
-use tokio::sync::mpsc;
-
 use super::*;
 use crate::scripted::Message;
 
 /// Sends a request and returns it as the upstream received it.
 async fn forward(request: Request<RequestBody>) -> Message {
-    let (sender, mut messages) = mpsc::unbounded_channel();
-    let address = spawn_upstream(move |_, mut peer| {
-        let sender = sender.clone();
-        async move {
-            sender.send(peer.message().await).unwrap();
-            peer.send("HTTP/1.1 204 No Content\r\n\r\n").await;
-        }
-    })
-    .await;
-    Fixture::new(address).send(request).await.unwrap();
-    with_timeout(messages.recv()).await.unwrap()
+    let (mut peer, pending) = start_exchange(HttpVersion::Auto, request).await;
+    let message = peer.message().await;
+    peer.send("HTTP/1.1 204 No Content\r\n\r\n").await;
+    pending.await.unwrap();
+    message
 }
 
 #[tokio::test]
@@ -35,11 +27,10 @@ async fn keyed_body_always_uses_content_length() {
 #[tokio::test]
 async fn empty_body_has_content_length_when_expected() {
     for (method, length) in [(Method::POST, Some("0")), (Method::PUT, Some("0")), (Method::GET, None)] {
-        let message = forward(unprotected(method, RequestBody::whole(Bytes::new()))).await;
+        let message = forward(bodyless(method)).await;
         assert_eq!(message.header("content-length"), length, "{}", message.start_line());
     }
-    let explicit =
-        with_headers(unprotected(Method::DELETE, RequestBody::whole(Bytes::new())), &[("content-length", "0")]);
+    let explicit = with_headers(bodyless(Method::DELETE), &[("content-length", "0")]);
     assert_eq!(forward(explicit).await.header("content-length"), Some("0"));
 }
 
@@ -75,7 +66,7 @@ async fn forwards_trailers() {
 async fn only_keyed_requests_always_accept_trailers() {
     let message = forward(keyed(start_execution().await.attempt)).await;
     assert_eq!((message.header("te"), message.header("connection")), (Some("trailers"), Some("te")));
-    let message = forward(unprotected(Method::POST, RequestBody::whole(Bytes::new()))).await;
+    let message = forward(bodyless(Method::POST)).await;
     assert_eq!((message.header("te"), message.header("connection")), (None, None));
 }
 
@@ -112,13 +103,13 @@ async fn connection_header_cannot_strip_protected_headers() {
 
 #[tokio::test]
 async fn adds_forwarding_headers() {
-    let message = forward(unprotected(Method::GET, RequestBody::whole(Bytes::new()))).await;
+    let message = forward(bodyless(Method::GET)).await;
     assert_eq!(message.header("host"), Some("shop.example"));
     assert_eq!(message.header("x-forwarded-host"), Some("shop.example"));
     assert_eq!(message.header("x-forwarded-proto"), Some("http"));
     assert_eq!(message.header("via"), Some("1.1 oncekey"));
     let existing = [("x-forwarded-proto", "https"), ("x-forwarded-host", "outer"), ("via", "1.0 a"), ("via", "1.1 b")];
-    let message = forward(with_headers(unprotected(Method::GET, RequestBody::whole(Bytes::new())), &existing)).await;
+    let message = forward(with_headers(bodyless(Method::GET), &existing)).await;
     assert_eq!(message.header("x-forwarded-proto"), Some("https"));
     assert_eq!(message.header("x-forwarded-host"), Some("outer"));
     assert_eq!(message.header("via"), Some("1.0 a, 1.1 b, 1.1 oncekey"));
@@ -126,7 +117,7 @@ async fn adds_forwarding_headers() {
 
 #[tokio::test]
 async fn missing_host_defaults_to_upstream() {
-    let mut request = unprotected(Method::GET, RequestBody::whole(Bytes::new()));
+    let mut request = bodyless(Method::GET);
     request.headers_mut().remove("host");
     *request.version_mut() = http::Version::HTTP_10;
     let message = forward(request).await;

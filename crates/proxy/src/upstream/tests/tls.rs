@@ -1,16 +1,13 @@
 //! Upstream TLS: error classification, connection reuse and ALPN.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-
 use oncekey_testkit::tls::rustls::{ServerConfig, ServerConnection};
 use oncekey_testkit::tls::{TestCa, TlsProxy};
 use oncekey_testkit::{CountingUpstream, TempDir};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use crate::tls::{UpstreamTls, UpstreamTlsOptions};
-use crate::upstream::transport::ReadyConnection;
 
 struct TlsFixture {
     authority: TestCa,
@@ -55,24 +52,16 @@ async fn start_handshake(stream: &mut TcpStream, config: ServerConfig) -> Server
     tls
 }
 
-async fn read(stream: &TcpStream, tls: &mut ServerConnection) -> Result<(), oncekey_testkit::tls::rustls::Error> {
-    loop {
-        stream.readable().await.unwrap();
-        let mut bytes = [0; 4096];
-        match stream.try_read(&mut bytes) {
-            Ok(read) => {
-                assert!(read > 0, "client closed during the handshake");
-                let mut read = &bytes[..read];
-                while !read.is_empty() {
-                    tls.read_tls(&mut read).unwrap();
-                    tls.process_new_packets()?;
-                }
-                return Ok(());
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
-            Err(error) => panic!("{error}"),
-        }
+async fn read(stream: &mut TcpStream, tls: &mut ServerConnection) -> Result<(), oncekey_testkit::tls::rustls::Error> {
+    let mut buffer = vec![0; 4096];
+    let length = stream.read(&mut buffer).await.unwrap();
+    assert!(length > 0, "client closed during the handshake");
+    let mut received = &buffer[..length];
+    while !received.is_empty() {
+        tls.read_tls(&mut received).unwrap();
+        tls.process_new_packets()?;
     }
+    Ok(())
 }
 
 async fn write(stream: &mut TcpStream, tls: &mut ServerConnection) {
@@ -85,7 +74,7 @@ async fn write(stream: &mut TcpStream, tls: &mut ServerConnection) {
 
 /// Continues the handshake until it fails for lack of a client certificate, then sends the alert.
 async fn reject_client(mut stream: TcpStream, mut tls: ServerConnection) {
-    while read(&stream, &mut tls).await.is_ok() {}
+    while read(&mut stream, &mut tls).await.is_ok() {}
     write(&mut stream, &mut tls).await;
     stream.shutdown().await.unwrap();
 }
@@ -136,36 +125,23 @@ async fn client_auth_failure_before_sending_is_not_executed() {
         with_timeout(async { tokio::join!(shared.transport.acquire(HttpVersion::Http1, None), server) }).await;
     let connection = connection.expect("client handshake should complete");
     let ReadyConnection::Http1(sender) = &connection else { panic!("expected an HTTP/1.1 connection") };
-    with_timeout(async {
-        while !sender.is_closed() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
-    let attempt = start_execution().await.attempt;
-    let sent =
-        with_timeout(shared.send(Some(connection), keyed(attempt.clone()), Some(&attempt), HttpVersion::Http1)).await;
-    assert!(is_not_sent(sent));
+    wait_for(|| sender.is_closed()).await;
+    assert!(is_not_sent(fixture.post_on(connection).await));
 }
 
 #[tokio::test]
 async fn connection_is_not_reused_after_close_notify() {
     let tls_fixture = TlsFixture::new();
-    let opened = Arc::new(AtomicUsize::new(0));
-    let count = Arc::clone(&opened);
-    let plain = spawn_upstream(move |_, mut peer| {
-        count.fetch_add(1, Ordering::Relaxed);
-        async move {
-            peer.message().await;
-            peer.send("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await;
-        }
+    let (plain, opened) = count_connections(|mut peer| async move {
+        peer.message().await;
+        peer.send("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await;
     })
     .await;
     let proxy = TlsProxy::start(plain, tls_fixture.server(&[])).await;
     let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for number in 1..=20 {
         read_body(fixture.post().await.expect("request should succeed")).await.unwrap();
-        with_timeout(fixture.upstream.0.transport.pool.wait_for_all_closed()).await;
+        wait_for(|| fixture.upstream.0.transport.pool.all_closed()).await;
         assert_eq!(opened.load(Ordering::Relaxed), number);
     }
 }
@@ -178,7 +154,7 @@ async fn reuses_connections_and_resumes_sessions() {
     let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for (idle, established) in [(0, 1), (999, 1), (1000, 2)] {
         fixture.clock.advance(Duration::from_millis(idle));
-        read_body(fixture.post().await.unwrap()).await.unwrap();
+        body_of(fixture.post()).await.unwrap();
         assert_eq!(proxy.handshakes(), established);
     }
     assert_eq!((proxy.resumed(), http1_upstream.total()), (1, 3));
