@@ -13,14 +13,11 @@ use oncekey_testkit::{PostgresServer, Release};
 
 #[tokio::main]
 async fn main() {
-    let server = match std::env::args().nth(1) {
-        Some(_) => None,
-        None => Some(PostgresServer::start_with(Release::V15, "fsync = on", &[]).expect("PostgreSQL 15 starts")),
-    };
-    let url = std::env::args()
-        .nth(1)
-        .or(server.as_ref().map(|server| server.url("postgres")))
-        .expect("a URL or a local server");
+    let mut server = None;
+    let url = std::env::args().nth(1).unwrap_or_else(|| {
+        let started = PostgresServer::start_with(Release::V15, "fsync = on", &[]).expect("PostgreSQL 15 starts");
+        server.insert(started).url("postgres")
+    });
     let options = PostgresOptions::from_url(&url).expect("valid URL");
     migrate(&options).await.expect("migrated");
     let store: Arc<dyn Store> = Arc::new(PostgresStore::open(options).await.expect("the store opens"));

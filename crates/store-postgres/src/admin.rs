@@ -192,19 +192,16 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
     let expected = || targets.iter().map(|target| target.expected.as_ref());
     let tokens: Vec<Option<&[u8]>> =
         expected().map(|expected| expected.map(|record| &record.token.as_bytes()[..])).collect();
-    let names: Vec<Option<&str>> = expected().map(|expected| expected.map(|record| record.state.name())).collect();
-    let OperatorColumns { who, via, origin, reason, call } = OperatorColumns::new(command.operator.as_ref());
+    let expected_states: Vec<Option<&str>> =
+        expected().map(|expected| expected.map(|record| record.state.name())).collect();
+    let operator = OperatorColumns::new(command.operator.as_ref());
     let mut params: Vec<Param<'_>> = vec![
         (&now, Type::TIMESTAMPTZ),
         (&ids, Type::BYTEA_ARRAY),
         (&tokens, Type::BYTEA_ARRAY),
-        (&names, Type::TEXT_ARRAY),
-        (&who, Type::TEXT),
-        (&via, Type::TEXT),
-        (&origin, Type::TEXT),
-        (&reason, Type::TEXT),
-        (&call, Type::TEXT),
+        (&expected_states, Type::TEXT_ARRAY),
     ];
+    params.extend(operator.params());
     let rows = match &command.action {
         AdminAction::Purge => session.query(PURGE, &params).await?,
         AdminAction::Resolve(resolution) => {
@@ -236,25 +233,17 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
     rows.iter().map(|row| row::id(row.try_get(0)?)).collect()
 }
 
-/// The operator columns of an audit entry. All are `None` without an operator.
-#[derive(Default)]
-pub(crate) struct OperatorColumns<'a> {
-    pub(crate) who: Option<&'a str>,
-    pub(crate) via: Option<&'a str>,
-    pub(crate) origin: Option<&'a str>,
-    pub(crate) reason: Option<&'a str>,
-    pub(crate) call: Option<&'a str>,
-}
+/// The `who`, `via`, `origin`, `reason` and `call` columns of an audit entry. All are NULL without an operator.
+struct OperatorColumns<'a>([Option<&'a str>; 5]);
 
 impl<'a> OperatorColumns<'a> {
-    pub(crate) fn new(operator: Option<&'a Operator>) -> Self {
-        operator.map_or_else(Self::default, |operator| Self {
-            who: Some(&operator.name),
-            via: Some(&operator.via),
-            origin: operator.address.as_deref(),
-            reason: operator.reason.as_deref(),
-            call: Some(&operator.call_id),
-        })
+    fn new(operator: Option<&'a Operator>) -> Self {
+        let Some(Operator { name, via, address, reason, call_id }) = operator else { return Self([None; 5]) };
+        Self([Some(name), Some(via), address.as_deref(), reason.as_deref(), Some(call_id)])
+    }
+
+    fn params(&self) -> [Param<'_>; 5] {
+        self.0.each_ref().map(|column| (column as _, Type::TEXT))
     }
 }
 
@@ -274,19 +263,14 @@ pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryp
     let recipe = update.fingerprint.recipe().to_string();
     let head = update.response.as_ref().map(|response| response.encode_head());
     let body = update.response.as_ref().and_then(|response| columns(response).1);
-    let rows = session
-        .query(
-            UPDATE,
-            &[
-                (&id, Type::BYTEA),
-                (&token, Type::BYTEA),
-                (&state, Type::TEXT),
-                (&digest, Type::BYTEA),
-                (&recipe, Type::TEXT),
-                (&head, Type::BYTEA),
-                (&body, Type::BYTEA),
-            ],
-        )
-        .await?;
-    Ok(!rows.is_empty())
+    let params: [Param<'_>; 7] = [
+        (&id, Type::BYTEA),
+        (&token, Type::BYTEA),
+        (&state, Type::TEXT),
+        (&digest, Type::BYTEA),
+        (&recipe, Type::TEXT),
+        (&head, Type::BYTEA),
+        (&body, Type::BYTEA),
+    ];
+    Ok(!session.query(UPDATE, &params).await?.is_empty())
 }

@@ -14,7 +14,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use oncekey_store::Clock;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -74,7 +73,7 @@ impl Server {
 
     /// Returns the test clock's time, which statements use instead of the server's.
     pub(crate) fn clock_override(&self) -> Option<PgTimestamp> {
-        self.options.clock.as_ref().map(|clock: &Arc<dyn Clock>| PgTimestamp(clock.now()))
+        self.options.clock.as_ref().map(|clock| PgTimestamp(clock.now()))
     }
 
     async fn connect(&self, short_queries: bool) -> Result<OpenConnection, PgError> {

@@ -132,10 +132,7 @@ impl PgError {
 
     /// Whether an immediate retry may succeed, as after a deadlock or serialization failure.
     pub(crate) fn is_transient(&self) -> bool {
-        let code = self.rejection_code();
-        code.is_some_and(|code| {
-            *code == SqlState::T_R_DEADLOCK_DETECTED || *code == SqlState::T_R_SERIALIZATION_FAILURE
-        })
+        matches!(self.rejection_code(), Some(&SqlState::T_R_DEADLOCK_DETECTED | &SqlState::T_R_SERIALIZATION_FAILURE))
     }
 
     #[cfg(feature = "tower")]
@@ -146,7 +143,7 @@ impl PgError {
     /// Whether the statement that writes a transaction's record signalled a conflict.
     #[cfg(feature = "tower")]
     pub(crate) fn is_record_conflict(&self) -> bool {
-        matches!(self.rejection_code(), Some(code) if *code == SqlState::UNIQUE_VIOLATION || *code == SqlState::DIVISION_BY_ZERO)
+        matches!(self.rejection_code(), Some(&SqlState::UNIQUE_VIOLATION | &SqlState::DIVISION_BY_ZERO))
     }
 
     /// Converts the error of a read, or of a write that was rejected or never sent.

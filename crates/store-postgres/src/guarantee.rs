@@ -195,10 +195,10 @@ mod tests {
         ("transaction_read_only", "off"),
     ];
 
-    fn guarantee(overrides: &[(&str, &str)], standbys: Option<i64>) -> Guarantee {
+    fn settings(overrides: &[(&str, &str)], standbys: Option<i64>) -> Settings {
         let values =
             SAFE.iter().chain(overrides).map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Settings::new(values, standbys).guarantee(&DeclaredSettings::default())
+        Settings::new(values, standbys)
     }
 
     #[test]
@@ -221,7 +221,7 @@ mod tests {
             (&[("full_page_writes", "off")], Some(0), BestEffort, "full_page_writes"),
         ];
         for (overrides, standbys, level, expected_text) in cases {
-            let guarantee = guarantee(overrides, standbys);
+            let guarantee = settings(overrides, standbys).guarantee(&declared(&[]));
             assert_eq!(guarantee.level, level, "{overrides:?} {standbys:?}");
             assert_eq!(guarantee.limits.is_empty(), level == AtMostOnce, "{guarantee:?}");
             assert!(guarantee.limits.iter().all(|reason| reason.contains(expected_text)), "{guarantee:?}");
@@ -273,8 +273,7 @@ mod tests {
             (&[], Some(0), ("fsync", "off"), BestEffort, true),
         ];
         for (overrides, standbys, declaration, level, uses_declaration) in cases {
-            let values = SAFE.iter().chain(overrides).map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-            let guarantee = Settings::new(values.collect(), standbys).guarantee(&declared(&[declaration]));
+            let guarantee = settings(overrides, standbys).guarantee(&declared(&[declaration]));
             assert_eq!(guarantee.level, level, "{overrides:?} {standbys:?} {declaration:?}");
             assert_eq!(!guarantee.declared.is_empty(), uses_declaration, "{guarantee:?}");
         }

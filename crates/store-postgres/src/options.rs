@@ -222,9 +222,7 @@ fn verification(mode: Option<&str>, roots: Option<&str>) -> Result<TlsVerificati
         path => Roots::File(path.into()),
     });
     match (mode, roots) {
-        (None | Some("disable" | "prefer" | "require"), None) | (Some("disable" | "prefer") | None, Some(_)) => {
-            Ok(TlsVerification::Disabled)
-        }
+        (None | Some("disable" | "prefer"), _) | (Some("require"), None) => Ok(TlsVerification::Disabled),
         // As in libpq, `require` with explicit roots behaves like `verify-ca`.
         (Some("require" | "verify-ca"), Some(roots)) => Ok(TlsVerification::Authority(roots)),
         (Some("verify-ca"), None) => Ok(TlsVerification::Authority(Roots::System)),

@@ -163,14 +163,14 @@ impl Queue {
         let from = self.cursor.lock().start_scan();
         let now = self.session.server().clock_override();
         let reserve_for = micros(reserve_for).max(1);
-        let (due_at, (turn, since)) = (PgTimestamp(from.due_at), (from.turn.0, PgTimestamp(from.turn.1)));
+        let (turn, since) = from.turn;
         let params: [Param<'_>; 6] = [
             (&now, Type::TIMESTAMPTZ),
             (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
             (&reserve_for, Type::INT8),
-            (&due_at, Type::TIMESTAMPTZ),
+            (&PgTimestamp(from.due_at), Type::TIMESTAMPTZ),
             (&turn, Type::INT8),
-            (&since, Type::TIMESTAMPTZ),
+            (&PgTimestamp(since), Type::TIMESTAMPTZ),
         ];
         let rows = self.session.query_cached(RESERVE, &params).await?;
         let (position, now) = next_position(&rows, limit, from)?;
@@ -180,10 +180,8 @@ impl Queue {
 
     async fn delete_orphans(&self, orphans: &[RequestId<'_>]) -> Result<(), PgError> {
         let (ids, tokens): (Vec<&[u8]>, Vec<&[u8]>) = orphans.iter().map(|request| (request.id, request.token)).unzip();
-        self.session
-            .query_cached(DELETE_ORPHANS, &[(&ids, Type::BYTEA_ARRAY), (&tokens, Type::BYTEA_ARRAY)])
-            .await
-            .map(drop)
+        self.session.query_cached(DELETE_ORPHANS, &[(&ids, Type::BYTEA_ARRAY), (&tokens, Type::BYTEA_ARRAY)]).await?;
+        Ok(())
     }
 
     /// See [`oncekey_store::OperationQueue::reschedule`].
@@ -235,20 +233,18 @@ fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
     if row.try_get::<_, Option<i64>>(0)?.is_none() {
         return Ok(ReservedRow::Orphan(RequestId { id, token }));
     }
-    let found = row::decode(row)?.into_snapshot(None);
-    let queue_token = token.try_into().map_err(|_| PgError::Other("token has the wrong length"))?;
+    let snapshot = row::decode(row)?.into_snapshot(None);
+    let queue_token =
+        token.try_into().map(Token::from_bytes).map_err(|_| PgError::Other("token has the wrong length"))?;
     let request = QueuedRequest(row.try_get::<_, Vec<u8>>(COLUMNS + 3)?.into());
-    Ok(ReservedRow::Operation(Box::new(ReservedOperation {
-        snapshot: found,
-        request,
-        queue_token: Token::from_bytes(queue_token),
-    })))
+    Ok(ReservedRow::Operation(Box::new(ReservedOperation { snapshot, request, queue_token })))
 }
 
 /// Returns how far a scan starting at `from` drained the queue, and the time of the scan.
 fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
     let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
-    let (now, next) = (first.try_get::<_, PgTimestamp>(COLUMNS - 1)?.0, first.try_get(COLUMNS)?);
+    let now = first.try_get::<_, PgTimestamp>(COLUMNS - 1)?.0;
+    let next = first.try_get(COLUMNS)?;
     let mut reserved = 0;
     let mut due_times = Vec::new();
     let mut turns = Vec::new();

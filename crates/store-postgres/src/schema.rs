@@ -87,10 +87,8 @@ fn step_sql(version: u32, step: &str) -> String {
 /// Returns `Misconfigured` with a [`SchemaError`], and changes nothing, if another program uses one
 /// of the table names or the schema is newer than this version.
 pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, StoreError> {
-    let session = Server::new(options.clone())
-        .map(|server| Session::without_timeout(&server))
-        .map_err(PgError::into_open_error)?;
-    run_migrations(&session).await.map_err(PgError::into_open_error)
+    let server = Server::new(options.clone()).map_err(PgError::into_open_error)?;
+    run_migrations(&Session::without_timeout(&server)).await.map_err(PgError::into_open_error)
 }
 
 async fn run_migrations(session: &Session) -> Result<MigrationReport, PgError> {

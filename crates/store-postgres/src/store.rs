@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Event, Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
@@ -112,9 +112,7 @@ impl PostgresStore {
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {
             let existing = match write().await? {
-                Some(ClaimAttempt::Granted(granted)) => {
-                    return Ok(ClaimResult::Granted { attempt: granted.attempt, now: granted.now });
-                }
+                Some(ClaimAttempt::Granted { attempt, now }) => return Ok(ClaimResult::Granted { attempt, now }),
                 Some(ClaimAttempt::Exists(found)) => Some(*found),
                 None => self.fetch(id).await?,
             };
@@ -148,7 +146,6 @@ impl Store for PostgresStore {
     }
 
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        let event: Event = outcome.event;
         let status = outcome.response.as_ref().map(|response| response.status.as_u16());
         for _ in 0..MAX_ATTEMPTS {
             let pending = PendingOutcome::new(id, token, outcome.clone());
@@ -158,7 +155,7 @@ impl Store for PostgresStore {
                 return Ok(WriteResult::Written { expires: times.expires, now: times.now });
             }
             let Some(found) = self.fetch(id).await? else { return Ok(WriteResult::Fenced(None)) };
-            match change::on_outcome(&found.record, token, event, status, found.now) {
+            match change::on_outcome(&found.record, token, outcome.event, status, found.now) {
                 OutcomeChange::AlreadyWritten(expires) => return Ok(WriteResult::Written { expires, now: found.now }),
                 OutcomeChange::Fenced => return Ok(WriteResult::Fenced(Some(Box::new(found)))),
                 OutcomeChange::Put(_) => {}

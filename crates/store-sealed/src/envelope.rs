@@ -7,6 +7,7 @@
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::rand;
 use oncekey_core::RecordId;
+use oncekey_store::StoreError;
 
 use crate::keys::{Key, KeyId, Keys};
 
@@ -17,23 +18,30 @@ const LABEL: &[u8] = b"oncekey/seal/v1";
 
 /// The context that a ciphertext is bound to. Decryption requires exactly the same values.
 #[derive(Clone, Copy, Debug)]
-pub struct AssociatedData<'a> {
+pub(crate) struct AssociatedData<'a> {
     /// The kind of value, so that one kind cannot be substituted for another.
-    pub purpose: &'static str,
+    pub(crate) purpose: &'static str,
     /// The record ID, which covers namespace, scope and key.
-    pub id: RecordId,
+    pub(crate) id: RecordId,
     /// Additional values to authenticate.
-    pub context: &'a [&'a [u8]],
+    pub(crate) context: &'a [&'a [u8]],
 }
 
 /// Encryption failed because no random bytes were available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("cannot encrypt: the system random number generator failed")]
-pub struct EncryptError;
+pub(crate) struct EncryptError;
+
+impl From<EncryptError> for StoreError {
+    /// Encryption happens before the inner store is called.
+    fn from(error: EncryptError) -> Self {
+        Self::NotApplied(Box::new(error))
+    }
+}
 
 /// An error decrypting a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DecryptError {
+pub(crate) enum DecryptError {
     /// The value is truncated or was written by a newer version.
     #[error("the encrypted data is malformed or has an unsupported version")]
     Malformed,
@@ -63,14 +71,14 @@ impl AssociatedData<'_> {
 
 impl Keys {
     /// Encrypts with the primary key and a new random salt.
-    pub fn encrypt(&self, aad: &AssociatedData<'_>, plaintext: &[u8]) -> Result<Vec<u8>, EncryptError> {
+    pub(crate) fn encrypt(&self, aad: &AssociatedData<'_>, plaintext: &[u8]) -> Result<Vec<u8>, EncryptError> {
         let mut salt = [0; SALT_LEN];
         rand::fill(&mut salt).map_err(|_| EncryptError)?;
         Ok(encrypt_with(self.primary(), &salt, aad, plaintext))
     }
 
     /// Decrypts a value that was encrypted with the same associated data.
-    pub fn decrypt(&self, aad: &AssociatedData<'_>, encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
+    pub(crate) fn decrypt(&self, aad: &AssociatedData<'_>, encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
         let id = key_id(encrypted).ok_or(DecryptError::Malformed)?;
         let (header, rest) = encrypted.split_at_checked(HEADER_LEN).ok_or(DecryptError::Malformed)?;
         let key = self.find(id).ok_or(DecryptError::UnknownKey(id))?;

@@ -41,7 +41,6 @@ mod rekey;
 mod store;
 mod transactions;
 
-pub use envelope::{AssociatedData, DecryptError, EncryptError};
 pub use keys::{KeyId, Keys, KeysError};
 pub use rekey::RekeyStats;
 pub use store::{EncryptedStore, PlaintextPolicy};

@@ -140,6 +140,13 @@ impl RecordCipher {
         }
     }
 
+    fn decrypt_claim_result(&self, result: ClaimResult) -> ClaimResult {
+        match result {
+            ClaimResult::Granted { .. } => result,
+            ClaimResult::Exists(found) => ClaimResult::Exists(self.decrypt_or_log(found)),
+        }
+    }
+
     pub(crate) fn decrypt_or_log(&self, mut found: Box<RecordSnapshot>) -> Box<RecordSnapshot> {
         if let Err(error) = self.decrypt(&mut found) {
             let id = found.record.identity.id();
@@ -149,22 +156,15 @@ impl RecordCipher {
     }
 }
 
-/// Encryption failed before the inner store was called.
-pub(crate) fn not_applied(error: EncryptError) -> StoreError {
-    StoreError::NotApplied(Box::new(error))
-}
-
 #[async_trait]
 impl Store for EncryptedStore {
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        Ok(match self.inner.claim(self.cipher.encrypt_claim(claim).map_err(not_applied)?).await? {
-            granted @ ClaimResult::Granted { .. } => granted,
-            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
-        })
+        let result = self.inner.claim(self.cipher.encrypt_claim(claim)?).await?;
+        Ok(self.cipher.decrypt_claim_result(result))
     }
 
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        let outcome = self.cipher.encrypt_outcome(id, token, &outcome).map_err(not_applied)?;
+        let outcome = self.cipher.encrypt_outcome(id, token, &outcome)?;
         Ok(match self.inner.record_outcome(id, token, outcome).await? {
             written @ WriteResult::Written { .. } => written,
             WriteResult::Fenced(found) => WriteResult::Fenced(found.map(|found| self.cipher.decrypt_or_log(found))),
@@ -210,7 +210,7 @@ impl Store for EncryptedStore {
     }
 
     async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        self.inner.resolve(id, self.cipher.encrypt_resolution(id, &resolution).map_err(not_applied)?).await
+        self.inner.resolve(id, self.cipher.encrypt_resolution(id, &resolution)?).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -252,7 +252,7 @@ impl StoreAdmin for EncryptedStore {
         }
         let mut results = Vec::with_capacity(ids.len());
         for &id in ids {
-            let action = AdminAction::Resolve(self.cipher.encrypt_resolution(id, resolution).map_err(not_applied)?);
+            let action = AdminAction::Resolve(self.cipher.encrypt_resolution(id, resolution)?);
             results.extend(self.inner.admin()?.apply(&[id], &AdminCommand { action, ..command.clone() }).await?);
         }
         Ok(results)
@@ -272,12 +272,9 @@ impl StoreAdmin for EncryptedStore {
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        let (token, state) = (update.token, update.state);
-        let response = self
-            .cipher
-            .encrypt_response(EncryptionContext { id, token, state }, update.response.as_deref())
-            .map_err(not_applied)?;
-        let fingerprint = encrypt_fingerprint(&self.cipher.keys, id, &update.fingerprint).map_err(not_applied)?;
+        let context = EncryptionContext { id, token: update.token, state: update.state };
+        let response = self.cipher.encrypt_response(context, update.response.as_deref())?;
+        let fingerprint = encrypt_fingerprint(&self.cipher.keys, id, &update.fingerprint)?;
         self.inner.admin()?.reencrypt(id, Reencryption { fingerprint, response, ..update }).await
     }
 
@@ -293,12 +290,9 @@ impl StoreAdmin for EncryptedStore {
 #[async_trait]
 impl OperationQueue for EncryptedStore {
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let request =
-            encrypt_request(&self.cipher.keys, claim.identity.id(), claim.token, &request).map_err(not_applied)?;
-        Ok(match self.inner.queue()?.enqueue(self.cipher.encrypt_claim(claim).map_err(not_applied)?, request).await? {
-            granted @ ClaimResult::Granted { .. } => granted,
-            ClaimResult::Exists(found) => ClaimResult::Exists(self.cipher.decrypt_or_log(found)),
-        })
+        let request = encrypt_request(&self.cipher.keys, claim.identity.id(), claim.token, &request)?;
+        let result = self.inner.queue()?.enqueue(self.cipher.encrypt_claim(claim)?, request).await?;
+        Ok(self.cipher.decrypt_claim_result(result))
     }
 
     /// Operations that cannot be decrypted are logged and stay queued until their key is configured.

@@ -10,7 +10,7 @@ use oncekey_store::{
 };
 
 use crate::keys::Keys;
-use crate::store::{PlaintextPolicy, RecordCipher, not_applied};
+use crate::store::{PlaintextPolicy, RecordCipher};
 
 /// Encrypts records written in transactions. Use it with an
 /// [`EncryptedStore`](crate::EncryptedStore) that has the same keys.
@@ -41,13 +41,11 @@ impl TransactionalStore for EncryptedTransactions {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
         let id = claim.identity.id();
         let token = claim.token;
-        Ok(match self.inner.begin(self.cipher.encrypt_claim(claim).map_err(not_applied)?).await? {
+        Ok(match self.inner.begin(self.cipher.encrypt_claim(claim)?).await? {
             BeginResult::Open { attempt, transaction } => {
                 let cipher = self.cipher.clone();
-                BeginResult::Open {
-                    attempt,
-                    transaction: Box::new(EncryptedTransaction { inner: transaction, cipher, id, token }),
-                }
+                let transaction = Box::new(EncryptedTransaction { inner: transaction, cipher, id, token });
+                BeginResult::Open { attempt, transaction }
             }
             BeginResult::Exists(found) => BeginResult::Exists(self.cipher.decrypt_or_log(found)),
             BeginResult::Busy => BeginResult::Busy,
@@ -73,10 +71,8 @@ impl Transaction for EncryptedTransaction {
         let decryptor = cipher.clone();
         let encrypt = move |outcome: Outcome| cipher.encrypt_outcome(id, token, &outcome);
         let action = match action {
-            TransactionAction::Commit(outcome) => TransactionAction::Commit(encrypt(outcome).map_err(not_applied)?),
-            TransactionAction::CommitRecord(outcome) => {
-                TransactionAction::CommitRecord(encrypt(outcome).map_err(not_applied)?)
-            }
+            TransactionAction::Commit(outcome) => TransactionAction::Commit(encrypt(outcome)?),
+            TransactionAction::CommitRecord(outcome) => TransactionAction::CommitRecord(encrypt(outcome)?),
             TransactionAction::RollBack => TransactionAction::RollBack,
             TransactionAction::BeforeCommit(before_commit) => {
                 TransactionAction::BeforeCommit(Box::new(move |connection| match before_commit(connection) {

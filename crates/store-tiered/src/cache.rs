@@ -101,7 +101,8 @@ impl CacheTier {
 
     /// Reports a finished claim in the background, so that the client does not wait.
     pub(crate) fn notify_completion(&self, id: RecordId, token: Token) {
-        let (cache, breakers) = (Arc::clone(&self.cache), Arc::clone(&self.breakers));
+        let cache = Arc::clone(&self.cache);
+        let breakers = Arc::clone(&self.breakers);
         self.spawn(async move {
             let breaker = breaker_for(&breakers, id);
             if breaker.allow() {

@@ -87,7 +87,7 @@ fn encode(record: &Record, response: Option<&RecordedResponse>, as_of: Timestamp
     out.extend(record.owner.as_bytes());
     out.extend(record.fingerprint.digest());
     put(&mut out, record.fingerprint.recipe().to_string().as_bytes());
-    let (identity, origin, times) = (&record.identity, &record.origin, &record.times);
+    let Record { identity, origin, times, .. } = record;
     for text in [
         identity.namespace().as_str(),
         identity.scope().source(),
@@ -155,13 +155,6 @@ impl<'a> Reader<'a> {
         self.exact().map(i64::from_be_bytes).map(Timestamp::from_micros)
     }
 
-    fn optional_time(&mut self, out: &mut Option<Timestamp>) -> Option<()> {
-        let [is_present] = self.exact()?;
-        let time = self.time()?;
-        *out = (is_present == 1).then_some(time);
-        Some(())
-    }
-
     fn duration(&mut self) -> Option<Duration> {
         self.exact().map(u64::from_be_bytes).map(Duration::from_micros)
     }
@@ -177,15 +170,17 @@ impl<'a> Reader<'a> {
         let fingerprint = self.exact()?;
         let fingerprint = Fingerprint::from_parts(fingerprint, self.text()?.parse().ok()?);
         let namespace = Namespace::from_stored(self.text()?).ok()?;
-        let (source, value) = (self.text()?, self.text()?);
-        let scope = Scope::new(source, value).ok()?;
+        let scope = Scope::new(self.text()?, self.text()?).ok()?;
         let identity = Identity::new(namespace, scope, Key::from_decoded(self.text()?).ok()?);
         let origin = Origin { route: self.text()?.into(), method: self.text()?.into(), path: self.text()?.into() };
         let lifetimes = Lifetimes { run: self.duration()?, ttl: self.duration()?, unknown_ttl: self.duration()? };
         let (created, started, deadline) = (self.time()?, self.time()?, self.time()?);
-        let (mut ended, mut expires) = (None, None);
-        self.optional_time(&mut ended)?;
-        self.optional_time(&mut expires)?;
+        let mut optional_time = || {
+            let [is_present] = self.exact()?;
+            self.time().map(|time| (is_present == 1).then_some(time))
+        };
+        let ended = optional_time()?;
+        let expires = optional_time()?;
         let attempts = u32::from_be_bytes(self.exact()?);
         let replays = u64::from_be_bytes(self.exact()?);
         let (state, response) = match entry.kind {

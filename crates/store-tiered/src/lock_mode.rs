@@ -95,8 +95,8 @@ impl LockModeStore {
         let claim = match (claim, running) {
             // The claim was taken over, so this outcome is fenced.
             (_, Some(running)) if running.record.token != token => {
-                let result = self.durable.get(id).await?;
-                return Ok(WriteResult::Fenced(effective_record(Some(running), result).map(Box::new)));
+                let durable = self.durable.get(id).await?;
+                return Ok(WriteResult::Fenced(effective_record(Some(running), durable).map(Box::new)));
             }
             (Some(claim), _) => claim,
             (None, Some(running)) if running.record.state != State::Completed => {
@@ -124,31 +124,31 @@ impl LockModeStore {
 }
 
 /// Chooses between the record in Redis and the durable one.
-fn effective_record(running: Option<RecordSnapshot>, result: Option<RecordSnapshot>) -> Option<RecordSnapshot> {
-    let (mut running, result) = match (running, result) {
-        (Some(running), Some(result)) => (running, result),
-        (running, result) => return running.or(result),
+fn effective_record(running: Option<RecordSnapshot>, durable: Option<RecordSnapshot>) -> Option<RecordSnapshot> {
+    let (mut running, durable) = match (running, durable) {
+        (Some(running), Some(durable)) => (running, durable),
+        (running, durable) => return running.or(durable),
     };
-    let is_unexpired = result.record.times.expires.is_none_or(|expires| result.now < expires);
-    let is_completed = result.record.state == State::Completed && is_unexpired;
-    if result.record.token == running.record.token || is_completed {
-        return Some(result);
+    let is_unexpired = durable.record.times.expires.is_none_or(|expires| durable.now < expires);
+    let is_completed = durable.record.state == State::Completed && is_unexpired;
+    if durable.record.token == running.record.token || is_completed {
+        return Some(durable);
     }
     if is_unexpired {
         // The running claim is a retry of the durable record.
-        running.record.attempts = running.record.attempts.saturating_add(result.record.attempts);
-        running.record.replays += result.record.replays;
-        running.record.times.created = result.record.times.created;
+        running.record.attempts = running.record.attempts.saturating_add(durable.record.attempts);
+        running.record.replays += durable.record.replays;
+        running.record.times.created = durable.record.times.created;
     }
     Some(running)
 }
 
 /// Rebuilds the claim of a running record so that it replaces the durable record, if any.
-fn rebuild_claim(running: Record, result: Option<&RecordSnapshot>) -> Claim {
-    let replaces = result.map(|result| ExpectedRecord {
-        token: result.record.token,
-        state: result.record.state,
-        expired: result.record.times.expires.is_some_and(|expires| expires <= result.now),
+fn rebuild_claim(running: Record, durable: Option<&RecordSnapshot>) -> Claim {
+    let replaces = durable.map(|durable| ExpectedRecord {
+        token: durable.record.token,
+        state: durable.record.state,
+        expired: durable.record.times.expires.is_some_and(|expires| expires <= durable.now),
     });
     let Record { identity, token, owner, fingerprint, origin, lifetimes, .. } = running;
     // An unexpired completed record is never replaced.
@@ -175,8 +175,9 @@ impl Store for LockModeStore {
                 return Ok(ClaimResult::Exists(found));
             }
             ClaimResult::Exists(found) => {
-                let result = self.durable.get(id).await?;
-                return Ok(ClaimResult::Exists(effective_record(Some(*found.clone()), result).map_or(found, Box::new)));
+                let durable = self.durable.get(id).await?;
+                let effective = effective_record(Some(*found.clone()), durable);
+                return Ok(ClaimResult::Exists(effective.map_or(found, Box::new)));
             }
         };
         let attempt = match self.durable.get(id).await {
@@ -211,19 +212,20 @@ impl Store for LockModeStore {
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         // A finishing record moves from Redis to the durable tier. Reading in that order cannot miss it.
         let running = self.redis.get(id).await?;
-        let result = self.durable.get(id).await?;
-        Ok(effective_record(running, result))
+        let durable = self.durable.get(id).await?;
+        Ok(effective_record(running, durable))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         // The order matters, as in `get`.
         let running = self.redis.get_metadata(ids).await?;
-        let results = self.durable.get_metadata(ids).await?;
+        let durable = self.durable.get_metadata(ids).await?;
         let by_id = |snapshots: Vec<RecordSnapshot>| -> HashMap<_, _> {
             snapshots.into_iter().map(|found| (found.record.identity.id(), found)).collect()
         };
-        let (mut running, mut results) = (by_id(running), by_id(results));
-        Ok(ids.iter().filter_map(|id| effective_record(running.remove(id), results.remove(id))).collect())
+        let mut running = by_id(running);
+        let mut durable = by_id(durable);
+        Ok(ids.iter().filter_map(|id| effective_record(running.remove(id), durable.remove(id))).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -248,8 +250,8 @@ impl Store for LockModeStore {
 
     async fn count_scope(&self, namespace: &Namespace, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
         let running = self.redis.count_scope(namespace, scope, limit);
-        let (running, results) = try_join(running, self.durable.count_scope(namespace, scope, limit)).await?;
-        Ok((running + results).min(limit))
+        let (running, durable) = try_join(running, self.durable.count_scope(namespace, scope, limit)).await?;
+        Ok((running + durable).min(limit))
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
@@ -261,14 +263,14 @@ impl Store for LockModeStore {
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        let (running, results) = try_join(self.redis.guarantee(), self.durable.guarantee()).await?;
+        let (running, durable) = try_join(self.redis.guarantee(), self.durable.guarantee()).await?;
         let mut limits =
             vec!["with `fast_mode` = \"lock\", claims are stored only in Redis; do not use it for payments".to_owned()];
         limits.extend(running.limits);
-        limits.extend(results.limits);
+        limits.extend(durable.limits);
         let mut declared = running.declared;
-        declared.extend(results.declared);
-        Ok(Guarantee { level: running.level.min(results.level), limits, declared })
+        declared.extend(durable.declared);
+        Ok(Guarantee { level: running.level.min(durable.level), limits, declared })
     }
 
     fn describe(&self) -> String {
@@ -283,7 +285,7 @@ impl Store for LockModeStore {
 #[async_trait]
 impl StoreAdmin for LockModeStore {
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let (mut records, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
+        let (mut records, next) = listing::page(filter, &*self.redis, &*self.durable, cursor, limit).await?;
         // Hide durable records that a running retry supersedes.
         let ids: Vec<_> = records.iter().map(|listed| listed.record.identity.id()).collect();
         let running: HashMap<_, _> = self.redis.get_metadata(&ids).await?.iter().map(id_and_token).collect();
@@ -323,7 +325,7 @@ impl StoreAdmin for LockModeStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        let (entries, next) = listing::page(filter, (&*self.redis, &*self.durable), cursor, limit).await?;
+        let (entries, next) = listing::page(filter, &*self.redis, &*self.durable, cursor, limit).await?;
         Ok(AuditPage { entries, next })
     }
 
@@ -335,23 +337,23 @@ impl StoreAdmin for LockModeStore {
     /// inherits the durable record's stored fingerprint when it finishes.
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
         match self.durable.get_metadata(&[id]).await?.pop() {
-            Some(result) if result.record.token == update.token => self.durable.reencrypt(id, update).await,
-            Some(result) if result.record.times.expires.is_none_or(|expires| result.now < expires) => Ok(false),
+            Some(durable) if durable.record.token == update.token => self.durable.reencrypt(id, update).await,
+            Some(durable) if durable.record.times.expires.is_none_or(|expires| durable.now < expires) => Ok(false),
             Some(_) | None => self.redis.reencrypt(id, update).await,
         }
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        let (running, results) = try_join(self.redis.stats(), self.durable.stats()).await?;
-        Ok(sum(running, &results))
+        let (running, durable) = try_join(self.redis.stats(), self.durable.stats()).await?;
+        Ok(sum(running, &durable))
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let (running, results) = try_join(self.redis.gauges(), self.durable.gauges()).await?;
+        let (running, durable) = try_join(self.redis.gauges(), self.durable.gauges()).await?;
         Ok(Gauges {
-            stats: sum(running.stats, &results.stats),
-            oldest_processing: running.oldest_processing.max(results.oldest_processing),
-            oldest_expired: running.oldest_expired.max(results.oldest_expired),
+            stats: sum(running.stats, &durable.stats),
+            oldest_processing: running.oldest_processing.max(durable.oldest_processing),
+            oldest_expired: running.oldest_expired.max(durable.oldest_expired),
             backlog: 0,
             oldest_queued: None,
         })

@@ -159,8 +159,7 @@ impl std::fmt::Debug for TieredStore {
 #[async_trait]
 impl Store for TieredStore {
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        let cache_key = cache_key(&claim);
-        self.claim_with(cache_key, self.durable.claim(claim)).await
+        self.claim_with(cache_key(&claim), self.durable.claim(claim)).await
     }
 
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
@@ -181,7 +180,9 @@ impl Store for TieredStore {
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let (mut found, mut misses, mut lookups) = (Vec::new(), Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut misses = Vec::new();
+        let mut lookups = Vec::new();
         for (id, (lookup, cached)) in ids.iter().zip(join_all(ids.iter().map(|id| self.get_cached(*id, None))).await) {
             if let Some(cached) = cached {
                 found.push(RecordSnapshot { response: None, ..cached });
@@ -281,8 +282,7 @@ impl StoreAdmin for TieredStore {
 #[async_trait]
 impl OperationQueue for TieredStore {
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let cache_key = cache_key(&claim);
-        self.claim_with(cache_key, self.durable.queue()?.enqueue(claim, request)).await
+        self.claim_with(cache_key(&claim), self.durable.queue()?.enqueue(claim, request)).await
     }
 
     async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {

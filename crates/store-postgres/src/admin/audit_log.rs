@@ -1,6 +1,6 @@
 //! Lists and trims the audit log, and logs manual sweeps.
 
-use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_core::{State, Timestamp};
 use oncekey_store::{
     AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, Cursor, MAX_AUDIT_ENTRIES,
     Operator, SweepStats,
@@ -10,9 +10,9 @@ use tokio_postgres::types::Type;
 
 use crate::admin::OperatorColumns;
 use crate::admin::listing::parse_cursor;
-use crate::connection::Session;
+use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::schema::row::{PgTimestamp, micros};
+use crate::schema::row::{self, PgTimestamp, micros};
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
@@ -21,18 +21,11 @@ pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &O
         VALUES (coalesce($1, statement_timestamp()), 'sweep', $2, $3, $4, $5, $6, $7, $8)";
     let now = session.server().clock_override();
     let count = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
-    let (deleted, expired) = (count(stats.deleted), count(stats.marked_unknown));
-    let OperatorColumns { who, via, origin, reason, call } = OperatorColumns::new(Some(operator));
-    let params = [
-        (&now as _, Type::TIMESTAMPTZ),
-        (&deleted as _, Type::INT8),
-        (&expired as _, Type::INT8),
-        (&who as _, Type::TEXT),
-        (&via as _, Type::TEXT),
-        (&origin as _, Type::TEXT),
-        (&reason as _, Type::TEXT),
-        (&call as _, Type::TEXT),
-    ];
+    let deleted = count(stats.deleted);
+    let marked = count(stats.marked_unknown);
+    let operator = OperatorColumns::new(Some(operator));
+    let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&deleted, Type::INT8), (&marked, Type::INT8)];
+    params.extend(operator.params());
     session.query(INSERT, &params).await.map(drop)
 }
 
@@ -51,16 +44,16 @@ pub(crate) async fn list(
     let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
     let id = filter.id.as_ref().map(|id| &id.as_bytes()[..]);
     let fetch_limit = i64::from(limit).saturating_add(1);
-    let params = [
-        (&before as _, Type::INT8),
-        (&id as _, Type::BYTEA),
-        (&filter.namespace as _, Type::TEXT),
-        (&filter.scope as _, Type::TEXT),
-        (&filter.key as _, Type::TEXT),
-        (&fetch_limit as _, Type::INT8),
+    let params: &[Param<'_>] = &[
+        (&before, Type::INT8),
+        (&id, Type::BYTEA),
+        (&filter.namespace, Type::TEXT),
+        (&filter.scope, Type::TEXT),
+        (&filter.key, Type::TEXT),
+        (&fetch_limit, Type::INT8),
     ];
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let rows = session.read(LIST, &params).await?;
+    let rows = session.read(LIST, params).await?;
     let entries = rows.iter().take(limit).map(decode).collect::<Result<Vec<_>, _>>()?;
     let last = rows.get(entries.len().wrapping_sub(1)).filter(|_| rows.len() > limit);
     let next = last.map(|row| row.try_get::<_, i64>(0)).transpose()?.map(|number| Cursor(number.to_string()));
@@ -78,7 +71,7 @@ fn decode(row: &Row) -> Result<AuditEntry, PgError> {
     let change = match row.try_get::<_, Option<&[u8]>>(2)? {
         Some(id) => AuditChange::Record {
             subject: AuditSubject {
-                id: RecordId::from_bytes(id.try_into().map_err(|_| PgError::Other("record ID has the wrong length"))?),
+                id: row::id(id)?,
                 namespace: row.try_get(3)?,
                 scope_source: row.try_get(4)?,
                 scope: row.try_get(5)?,
@@ -115,11 +108,7 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
     let at = PgTimestamp(now);
     let age = micros(AUDIT_RETENTION);
     let max_entries = i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX);
-    let params = [
-        (&at as _, Type::TIMESTAMPTZ),
-        (&limit as _, Type::INT8),
-        (&age as _, Type::INT8),
-        (&max_entries as _, Type::INT8),
-    ];
-    Ok(i64::try_from(session.query(TRIM, &params).await?.len()).unwrap_or(i64::MAX))
+    let params: &[Param<'_>] =
+        &[(&at, Type::TIMESTAMPTZ), (&limit, Type::INT8), (&age, Type::INT8), (&max_entries, Type::INT8)];
+    Ok(i64::try_from(session.query(TRIM, params).await?.len()).unwrap_or(i64::MAX))
 }

@@ -6,10 +6,10 @@ use oncekey_core::State;
 use oncekey_store::{Cursor, Filter, ListedRecord, Page, Stats};
 use tokio_postgres::types::Type;
 
-use crate::connection::Session;
+use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::queue::{far_future, is_queued};
-use crate::schema::row::{self, PgTimestamp, columns, micros};
+use crate::schema::row::{self, columns, micros};
 
 /// Prefilters in SQL. `Filter::matches` makes the final decision on each decoded record.
 macro_rules! list {
@@ -62,29 +62,25 @@ pub(crate) async fn list(
     limit: u32,
 ) -> Result<Page, PgError> {
     let mut before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
-    let is_open = matches!(filter.state, Some(State::Processing | State::Unknown));
+    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) { LIST_OPEN } else { LIST };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let chunk = i64::try_from(limit).unwrap_or(CHUNK).saturating_add(1).min(CHUNK);
     let mut page = Page { records: Vec::new(), next: None };
     let mut last = None;
     loop {
-        let now: Option<PgTimestamp> = session.server().clock_override();
-        let rows = session
-            .read(
-                if is_open { LIST_OPEN } else { LIST },
-                &[
-                    (&now, Type::TIMESTAMPTZ),
-                    (&before, Type::INT8),
-                    (&filter.namespace, Type::TEXT),
-                    (&filter.scope, Type::TEXT),
-                    (&filter.key, Type::TEXT),
-                    (&filter.route, Type::TEXT),
-                    (&filter.older_than.map(micros), Type::INT8),
-                    (&filter.state.map(State::name), Type::TEXT),
-                    (&chunk, Type::INT8),
-                ],
-            )
-            .await?;
+        let now = session.server().clock_override();
+        let params: [Param<'_>; 9] = [
+            (&now, Type::TIMESTAMPTZ),
+            (&before, Type::INT8),
+            (&filter.namespace, Type::TEXT),
+            (&filter.scope, Type::TEXT),
+            (&filter.key, Type::TEXT),
+            (&filter.route, Type::TEXT),
+            (&filter.older_than.map(micros), Type::INT8),
+            (&filter.state.map(State::name), Type::TEXT),
+            (&chunk, Type::INT8),
+        ];
+        let rows = session.read(sql, &params).await?;
         for row in &rows {
             let stored = row::decode(row)?;
             before = stored.claim_no;

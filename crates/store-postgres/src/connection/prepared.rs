@@ -54,10 +54,7 @@ pub(crate) struct StatementCache {
 impl StatementCache {
     /// Configures the session for short statements. Behind a pooler, changes nothing and returns `None`.
     pub(crate) async fn set_up(client: &Client) -> Result<Option<Self>, tokio_postgres::Error> {
-        if !configure_session(client, SETTINGS).await? {
-            return Ok(None);
-        }
-        Ok(Some(Self::default()))
+        Ok(configure_session(client, SETTINGS).await?.then(Self::default))
     }
 
     /// Runs a statement, preparing it if the cache is still enabled. A statement that was
@@ -106,10 +103,6 @@ async fn run(
 
 /// Whether the statement was rejected only because it was prepared.
 fn is_stale_statement(failure: &PgError) -> bool {
-    let code = failure.rejection_code();
-    code.is_some_and(|code| {
-        *code == SqlState::INVALID_SQL_STATEMENT_NAME
-            || *code == SqlState::DUPLICATE_PSTATEMENT
-            || *code == SqlState::FEATURE_NOT_SUPPORTED
-    })
+    let stale = [SqlState::INVALID_SQL_STATEMENT_NAME, SqlState::DUPLICATE_PSTATEMENT, SqlState::FEATURE_NOT_SUPPORTED];
+    failure.rejection_code().is_some_and(|code| stale.contains(code))
 }

@@ -87,14 +87,12 @@ impl<W: BatchWrite> Writer<W> {
     /// Starts a writer. Must be called within a Tokio runtime.
     pub(crate) fn start(server: &Arc<Server>) -> Self {
         let capacity = server.options().queue_capacity.max(1);
-        let ((normal, normal_rx), (urgent, urgent_rx), (overflow, overflow_rx)) =
-            (mpsc::channel(capacity), mpsc::channel(capacity), mpsc::channel(capacity));
+        let (normal, normal_rx) = mpsc::channel(capacity);
+        let (urgent, urgent_rx) = mpsc::channel(capacity);
+        let (overflow, overflow_rx) = mpsc::channel(capacity);
+        let queues = Queues { normal: normal_rx, urgent: urgent_rx, overflow };
         let unconfirmed = Arc::default();
-        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(Queues {
-            normal: normal_rx,
-            urgent: urgent_rx,
-            overflow,
-        }));
+        server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(queues));
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
         Self { normal, urgent }
     }

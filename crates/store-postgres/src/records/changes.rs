@@ -80,15 +80,16 @@ impl BatchWrite for Change {
         lock_timeout: Duration,
         duplicates: &mut DuplicateRate,
     ) -> Result<Vec<ItemResult<Self>>, PgError> {
-        let (mut claims, mut outcomes) = (Vec::new(), Vec::new());
+        let mut claims = Vec::new();
+        let mut outcomes = Vec::new();
         for change in batch {
             match change {
                 Self::Claim(claim) => claims.push(claim),
                 Self::Outcome(outcome) => outcomes.push(outcome),
             }
         }
-        let (mut claim_results, mut recorded) =
-            (HashMap::with_capacity(claims.len()), HashMap::with_capacity(outcomes.len()));
+        let mut claim_results = HashMap::with_capacity(claims.len());
+        let mut recorded = HashMap::with_capacity(outcomes.len());
         let new = claims::handle_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
         if new.is_empty() {
             outcomes::run(outcomes::RECORD, &outcomes, session, lock_timeout, &mut recorded).await?;

@@ -29,15 +29,12 @@ pub(crate) struct PendingClaim {
 /// The result of one attempt to write a claim.
 #[derive(Debug)]
 pub(crate) enum ClaimAttempt {
-    Granted(Grant),
+    Granted { attempt: u32, now: Timestamp },
     Exists(Box<RecordSnapshot>),
 }
 
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Grant {
-    pub(crate) attempt: u32,
-    pub(crate) now: Timestamp,
-}
+/// The claims of a batch whose result is known so far.
+type ClaimResults = HashMap<RecordId, Result<ClaimAttempt, PgError>>;
 
 impl PendingClaim {
     pub(crate) fn new(claim: Arc<Claim>) -> Self {
@@ -199,15 +196,11 @@ impl DuplicateRate {
         self.0 >= Self::HIGH
     }
 
-    pub(crate) fn update(
-        &mut self,
-        batch: &[&PendingClaim],
-        results: &HashMap<RecordId, Result<ClaimAttempt, PgError>>,
-    ) {
+    pub(crate) fn update(&mut self, batch: &[&PendingClaim], results: &ClaimResults) {
         let first: Vec<_> = batch.iter().filter(|item| !item.replaces()).collect();
         if !first.is_empty() {
-            let granted = |item: &&&&PendingClaim| matches!(results.get(&item.id), Some(Ok(ClaimAttempt::Granted(_))));
-            let duplicates = first.len() - first.iter().filter(granted).count();
+            let is_granted = |id| matches!(results.get(id), Some(Ok(ClaimAttempt::Granted { .. })));
+            let duplicates = first.iter().filter(|item| !is_granted(&item.id)).count();
             self.0 = (self.0 * 7 + duplicates * 1000 / first.len()) / 8;
         }
     }
@@ -220,7 +213,7 @@ pub(crate) async fn handle_existing<'a>(
     session: &Session,
     lock_timeout: Duration,
     duplicates: &DuplicateRate,
-    results: &mut HashMap<RecordId, Result<ClaimAttempt, PgError>>,
+    results: &mut ClaimResults,
 ) -> Result<Vec<&'a PendingClaim>, PgError> {
     let (replacing, first): (Vec<&PendingClaim>, Vec<&PendingClaim>) = batch.iter().partition(|item| item.replaces());
     if !replacing.is_empty() {
@@ -264,15 +257,12 @@ impl<'a> ExpectedColumns<'a> {
 }
 
 /// Collects the granted claims. Rows without an attempt count belong to outcomes.
-pub(crate) fn collect_results(
-    results: &mut HashMap<RecordId, Result<ClaimAttempt, PgError>>,
-    rows: &[Row],
-) -> Result<(), PgError> {
+pub(crate) fn collect_results(results: &mut ClaimResults, rows: &[Row]) -> Result<(), PgError> {
     for row in rows {
         let Some(attempt) = row.try_get::<_, Option<i32>>(1)? else { continue };
         let attempt = u32::try_from(attempt).unwrap_or(u32::MAX);
-        let granted = Grant { attempt, now: row.try_get::<_, PgTimestamp>(2)?.0 };
-        results.insert(row::id(row.try_get(0)?)?, Ok(ClaimAttempt::Granted(granted)));
+        let granted = ClaimAttempt::Granted { attempt, now: row.try_get::<_, PgTimestamp>(2)?.0 };
+        results.insert(row::id(row.try_get(0)?)?, Ok(granted));
     }
     Ok(())
 }

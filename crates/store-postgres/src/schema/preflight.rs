@@ -49,7 +49,8 @@ async fn inspect(options: &PostgresOptions) -> Result<PreflightReport, PgError> 
     let clock_override = session.server().clock_override();
     let rows = session.read(CLOCK_AND_CREATE, &[(&clock_override, tokio_postgres::types::Type::TIMESTAMPTZ)]).await?;
     let row = rows.first().ok_or(PgError::Other("clock query returned no rows"))?;
-    let (now, may_create) = (row.try_get::<_, PgTimestamp>(0)?.0, row.try_get(1)?);
+    let now = row.try_get::<_, PgTimestamp>(0)?.0;
+    let may_create = row.try_get(1)?;
     let missing =
         session.read(MISSING_PRIVILEGES, &[]).await?.iter().map(|row| row.try_get(0)).collect::<Result<_, _>>()?;
     Ok(PreflightReport { now, may_create, missing })

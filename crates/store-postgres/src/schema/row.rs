@@ -106,8 +106,8 @@ pub(crate) fn decode(row: &Row) -> Result<RecordRow, PgError> {
             expires: columns.optional_time(21)?,
         },
         response_status: columns.status()?,
-        attempts: columns.number(23, |row| row.try_get::<_, i32>(23).map(i64::from))?,
-        replays: columns.number(24, |row| row.try_get(24))?,
+        attempts: columns.number::<i32, _>(23)?,
+        replays: columns.number::<i64, _>(24)?,
     };
     if (record.state == State::Processing) != record.times.expires.is_none() {
         return Err(columns.corrupt("expiry is inconsistent with state"));
@@ -163,13 +163,9 @@ impl<'a> RowDecoder<'a> {
         Ok(self.get::<Option<PgTimestamp>>(column)?.map(|at| at.0))
     }
 
-    fn number<T: TryFrom<i64>>(
-        &self,
-        column: usize,
-        read: impl FnOnce(&Row) -> Result<i64, tokio_postgres::Error>,
-    ) -> Result<T, PgError> {
-        debug_assert!(column < COLUMNS, "column index out of range");
-        let number = read(self.row).map_err(|_| self.corrupt("a column is not a number"))?;
+    /// Reads an integer column of type `S` and converts it to `T`.
+    fn number<S: FromSql<'a>, T: TryFrom<S>>(&self, column: usize) -> Result<T, PgError> {
+        let number: S = self.row.try_get(column).map_err(|_| self.corrupt("a column is not a number"))?;
         T::try_from(number).map_err(|_| self.corrupt("a number is out of range"))
     }
 
@@ -179,7 +175,7 @@ impl<'a> RowDecoder<'a> {
     }
 
     fn duration(&self, column: usize) -> Result<Duration, PgError> {
-        self.number(column, |row| row.try_get(column)).map(Duration::from_micros)
+        self.number::<i64, _>(column).map(Duration::from_micros)
     }
 
     /// Decodes the identity and checks that it hashes to the row's ID.

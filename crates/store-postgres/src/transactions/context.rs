@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
 use oncekey_store::{BeginResult, Claim, RecordSnapshot, StoreError};
@@ -19,13 +20,13 @@ use crate::error::PgError;
 use crate::records::reader::Reader;
 use crate::store::PostgresStore;
 
-/// Attempts to begin a transaction when pooled connections turn out to be broken.
+/// Attempts to get a working connection, since idle ones may be broken.
 const MAX_ATTEMPTS: u32 = 5;
 
 /// State shared by all transactions of one pool.
 pub(super) struct TransactionContext {
     pub(super) server: Arc<Server>,
-    options: TransactionOptions,
+    pub(super) options: TransactionOptions,
     /// A connection outside the pool, used to terminate stuck transactions.
     pub(super) control: Arc<Session>,
     /// Reads records in batches, outside the transactions. Under SERIALIZABLE, looking up a missing
@@ -65,7 +66,7 @@ impl TransactionContext {
             .and_then(|row| row.try_get(0).ok())
             .ok_or(PgError::Other("marker insert returned no rows"))
             .map_err(PgError::not_applied)?;
-        let result = timeout(self.options.acquire_timeout + self.timeout(), pool.query_text(format!(
+        let check = format!(
             "SELECT EXISTS (SELECT FROM idempotency_nodes WHERE owner = decode('{marker}', 'hex'))::text, \
                  (has_table_privilege('idempotency_keys', 'SELECT') AND has_table_privilege('idempotency_keys', 'INSERT') \
                      AND has_table_privilege('idempotency_keys', 'UPDATE') \
@@ -73,9 +74,8 @@ impl TransactionContext {
                      AND has_table_privilege('idempotency_accepted', 'SELECT') \
                      AND has_table_privilege('idempotency_accepted', 'DELETE') \
                      AND has_sequence_privilege('idempotency_claims', 'USAGE'))::text"
-        )))
-        .await
-        .unwrap_or(Err(TransactionError::Timeout));
+        );
+        let result = self.with_pool_timeout(pool.query_text(check)).await;
         self.control.query(DELETE_MARKER, &[(&marker, Type::TEXT)]).await.map_err(PgError::into_open_error)?;
         let misconfigured = |reason| Err(StoreError::Misconfigured(TransactionError::Misconfigured(reason).into()));
         match result {
@@ -106,48 +106,58 @@ impl TransactionContext {
         self.server.clock_override().map(|at| at.0)
     }
 
-    /// See [`oncekey_store::TransactionalStore::begin`].
-    pub(super) async fn begin<P: Pool>(self: &Arc<Self>, pool: &P, claim: Claim) -> Result<BeginResult, StoreError> {
-        let mut last_error = TransactionError::NoConnection("the pooled connections are broken".to_owned());
-        for _ in 0..MAX_ATTEMPTS {
-            let script = Script::new(&claim, &self.options, self.now());
-            let (connection, rows) =
-                match timeout(self.options.acquire_timeout + self.timeout(), pool.begin(&script)).await {
-                    Ok(Ok(started)) => started,
-                    // An idle connection may have broken long ago. Nothing was committed, so retry.
-                    Ok(Err(error @ TransactionError::ConnectionLost(_))) => {
-                        last_error = error;
-                        continue;
-                    }
-                    Ok(Err(error)) => return Err(error.not_applied()),
-                    Err(_) => return Err(TransactionError::Timeout.not_applied()),
-                };
-            let lock = LockResult::parse(&rows).map_err(TransactionError::not_applied)?;
-            if !lock.locked {
-                self.roll_back(connection).await;
-                return Ok(BeginResult::Busy);
-            }
-            // Read after taking the lock, when no other handler transaction can write the record.
-            return match self.check_claim(&claim).await? {
-                Ok(attempt) => {
-                    let borrowed = connection.lend();
-                    let context = Arc::clone(self);
-                    let (pid, started) = (lock.pid, lock.now);
-                    let open =
-                        OpenTransaction { context, claim, script, pid, started, attempt, borrowed: Some(borrowed) };
-                    Ok(BeginResult::Open { attempt, transaction: Box::new(open) })
-                }
-                Err(found) => {
-                    self.roll_back(connection).await;
-                    Ok(BeginResult::Exists(found))
-                }
-            };
-        }
-        Err(last_error.not_applied())
+    /// Limits a call to the time allowed for acquiring a connection and running one statement.
+    pub(super) fn with_pool_timeout<T>(
+        &self,
+        call: impl Future<Output = Result<T, TransactionError>>,
+    ) -> impl Future<Output = Result<T, TransactionError>> {
+        // An `async fn` would store the large `call` future twice.
+        timeout(self.options.acquire_timeout + self.timeout(), call)
+            .map(|result| result.unwrap_or(Err(TransactionError::Timeout)))
     }
 
-    /// Rolls back an unused transaction.
-    async fn roll_back(&self, mut connection: impl Connection) {
+    /// Like `with_pool_timeout`, but retries if the connection is broken. `call` must be safe to repeat.
+    pub(super) async fn with_reconnect<T, F>(&self, call: impl Fn() -> F) -> Result<T, TransactionError>
+    where
+        F: Future<Output = Result<T, TransactionError>>,
+    {
+        for _ in 1..MAX_ATTEMPTS {
+            match self.with_pool_timeout(call()).await {
+                Err(TransactionError::ConnectionLost(_)) => {}
+                result => return result,
+            }
+        }
+        self.with_pool_timeout(call()).await
+    }
+
+    /// See [`oncekey_store::TransactionalStore::begin`].
+    pub(super) async fn begin<P: Pool>(self: &Arc<Self>, pool: &P, claim: Claim) -> Result<BeginResult, StoreError> {
+        let script = Script::new(&claim, &self.options, self.now());
+        let (connection, rows) =
+            self.with_reconnect(|| pool.begin(&script)).await.map_err(TransactionError::not_applied)?;
+        let LockResult { locked, pid, now: started } =
+            LockResult::parse(&rows).map_err(TransactionError::not_applied)?;
+        if !locked {
+            self.roll_back(connection).await;
+            return Ok(BeginResult::Busy);
+        }
+        // Read after taking the lock, when no other handler transaction can write the record.
+        match self.check_claim(&claim).await? {
+            Ok(attempt) => {
+                let borrowed = Some(connection.lend());
+                let context = Arc::clone(self);
+                let open = OpenTransaction { context, claim, script, pid, started, attempt, borrowed };
+                Ok(BeginResult::Open { attempt, transaction: Box::new(open) })
+            }
+            Err(found) => {
+                self.roll_back(connection).await;
+                Ok(BeginResult::Exists(found))
+            }
+        }
+    }
+
+    /// Rolls back and releases the connection. If that fails, closing the connection rolls back.
+    pub(super) async fn roll_back(&self, mut connection: impl Connection) {
         if let Ok(Ok(())) = timeout(self.timeout(), connection.run("ROLLBACK")).await {
             connection.release().await;
         }

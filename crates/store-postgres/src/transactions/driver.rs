@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use oncekey_core::Timestamp;
-use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::types::Type;
 
 use super::error::TransactionError;
 use super::protocol::{Commit, Rows, Script, Value};
@@ -61,15 +61,12 @@ pub(super) trait BorrowedConnection: Send + Sync + 'static {
 impl Value<'_> {
     /// Converts to a tokio-postgres parameter.
     pub(super) fn param(&self) -> Param<'_> {
-        fn typed(value: &(dyn ToSql + Sync), sql_type: Type) -> Param<'_> {
-            (value, sql_type)
-        }
         match self {
-            Self::Bytes(bytes) => typed(bytes, Type::BYTEA),
-            Self::Text(text) => typed(text, Type::TEXT),
-            Self::Int(number) => typed(number, Type::INT8),
-            Self::Small(number) => typed(number, Type::INT2),
-            Self::Bool(flag) => typed(flag, Type::BOOL),
+            Self::Bytes(bytes) => (bytes, Type::BYTEA),
+            Self::Text(text) => (text, Type::TEXT),
+            Self::Int(number) => (number, Type::INT8),
+            Self::Small(number) => (number, Type::INT2),
+            Self::Bool(flag) => (flag, Type::BOOL),
         }
     }
 }

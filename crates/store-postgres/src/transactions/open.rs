@@ -4,10 +4,9 @@ use std::any::Any;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncekey_core::{Event, State, Timestamp};
+use oncekey_core::{Event, Record, State, Timestamp};
 use oncekey_store::{
-    Claim, ExpectedRecord, Outcome, RecordSnapshot, StoreError, Transaction, TransactionAction, TransactionResult,
-    fault,
+    Claim, Outcome, RecordSnapshot, StoreError, Transaction, TransactionAction, TransactionResult, fault,
 };
 use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
@@ -154,25 +153,20 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
             write: pending.statement(),
             values: pending.values(self.context.now(), Some(&self.script.guard)),
         };
-        match timeout(self.context.timeout(), connection.commit(&commit)).await {
-            Ok(Ok((expires, now))) => {
+        let committed = timeout(self.context.timeout(), connection.commit(&commit)).await;
+        match committed.unwrap_or(Err(TransactionError::Timeout)) {
+            Ok((expires, now)) => {
                 connection.release().await;
                 Ok(TransactionResult::Recorded { expires, now })
             }
-            Ok(Err(error)) if error.is_ended_by_handler() => self.mark_unknown().await,
-            Ok(Err(error)) if error.is_rejected() => {
-                if let Ok(Ok(())) = timeout(self.context.timeout(), connection.run("ROLLBACK")).await {
-                    connection.release().await;
-                }
+            Err(error) if error.is_ended_by_handler() => self.mark_unknown().await,
+            Err(error) if error.is_rejected() => {
+                self.context.roll_back(connection).await;
                 self.handle_rejection(error, conflicted).await
             }
-            Ok(Err(error)) => {
+            Err(error) => {
                 drop(connection);
                 self.resolve_commit(&pending, error).await
-            }
-            Err(_) => {
-                drop(connection);
-                self.resolve_commit(&pending, TransactionError::Timeout).await
             }
         }
     }
@@ -200,9 +194,11 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
 
     /// Whether `found` is the record that the claim expected to replace and is not executing.
     fn may_replace(&self, found: &RecordSnapshot) -> bool {
-        let record = &found.record;
-        let matches = |expected: ExpectedRecord| expected.token == record.token && expected.state == record.state;
-        (record.state != State::Processing || record.is_queued()) && self.claim.replaces.is_some_and(matches)
+        (found.record.state != State::Processing || found.record.is_queued()) && self.expects(&found.record)
+    }
+
+    fn expects(&self, record: &Record) -> bool {
+        self.claim.replaces.is_some_and(|expected| expected.token == record.token && expected.state == record.state)
     }
 
     /// Determines whether an unacknowledged commit succeeded. The advisory lock is released when
@@ -237,8 +233,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
             return Ok(TransactionResult::Recorded { expires, now });
         }
         // The old record is unchanged, so the commit did not happen.
-        if self.claim.replaces.is_some_and(|expected| expected.token == record.token && expected.state == record.state)
-        {
+        if self.expects(record) {
             return Ok(TransactionResult::RetryableConflict);
         }
         Ok(TransactionResult::RecordExists(Box::new(found)))

@@ -126,12 +126,10 @@ impl ClientPool {
     }
 
     /// Acquires a connection and runs `sql` on it.
-    pub(super) async fn acquire_with(&self, sql: &str) -> Result<(PooledClient, Rows), TransactionError> {
+    pub(super) async fn acquire_with(&self, sql: &str) -> Result<PooledClient, TransactionError> {
         let client = self.get().await?;
-        let (reset, opened) = tokio::join!(self.reset(&client), client.query_text(sql));
-        reset?;
-        let rows = opened?;
-        Ok((client, rows))
+        let (reset, opened) = tokio::join!(self.reset(&client), client.send(sql));
+        reset.and(opened).map(|()| client)
     }
 
     /// Runs a standalone statement.
@@ -289,7 +287,7 @@ impl Connection for PooledClient {
         // later ones have no effect and COMMIT rolls back.
         let preamble = commit.preamble(self.insert.is_some());
         let (preamble, written, committed, ()) =
-            tokio::join!(self.send(&preamble), self.write(commit), self.send("COMMIT"), fault::point("commit_sent"),);
+            tokio::join!(self.send(&preamble), self.write(commit), self.send("COMMIT"), fault::point("commit_sent"));
         self.track_deallocation(preamble)?;
         let rows = written?;
         committed?;

@@ -17,13 +17,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use statements::{PendingStep, SETUP, StepId};
 use tokio::time::timeout;
+use tokio_postgres::Row;
 
 use super::context::TransactionContext;
 use super::driver::{BorrowedConnection, Connection, Pool};
 use super::error::TransactionError;
 use super::handle::PgTransaction;
-use super::pooled::ClientPool;
+use super::pooled::{ClientPool, PooledClient};
 use super::{TransactionOptions, protocol};
+use crate::connection::Param;
 use crate::store::PostgresStore;
 
 pub use error::PgStepsError;
@@ -56,7 +58,6 @@ pub struct PgRecoveryPoints(Arc<Shared>);
 struct Shared {
     context: Arc<TransactionContext>,
     pool: ClientPool,
-    options: TransactionOptions,
 }
 
 impl PgRecoveryPoints {
@@ -79,16 +80,16 @@ impl PgRecoveryPoints {
     }
 
     async fn new(store: &PostgresStore, pool: ClientPool, options: TransactionOptions) -> Result<Self, StoreError> {
-        let context = TransactionContext::new(store, options.clone(), &pool).await?;
+        let context = TransactionContext::new(store, options, &pool).await?;
         let sql = "SELECT (has_table_privilege('idempotency_steps', 'SELECT') \
                            AND has_table_privilege('idempotency_steps', 'INSERT'))::text";
-        let result = timeout(options.acquire_timeout + context.timeout(), pool.query_text(sql.to_owned())).await;
-        let rows = result.unwrap_or(Err(TransactionError::Timeout)).map_err(TransactionError::not_applied)?;
+        let rows =
+            context.with_pool_timeout(pool.query_text(sql.to_owned())).await.map_err(TransactionError::not_applied)?;
         if rows != [[Some("true".to_owned())]] {
             let error = TransactionError::Misconfigured("the pool's role needs SELECT and INSERT on idempotency_steps");
             return Err(StoreError::Misconfigured(error.into()));
         }
-        Ok(Self(Arc::new(Shared { context, pool, options })))
+        Ok(Self(Arc::new(Shared { context, pool })))
     }
 
     /// Returns the steps of a request's operation, for hyper, tonic or handlers without the extractor.
@@ -175,35 +176,25 @@ impl PgSteps {
         if let Some(saved) = self.saved(name).await? {
             return Ok(saved);
         }
-        let shared = &self.shared;
-        let borrowed = shared.begin().await?.lend();
+        let context = &self.shared.context;
+        let borrowed = self.shared.begin().await?.lend();
         let result = body(PgTransaction(Arc::clone(&borrowed))).await;
         // A statement may still be running in another task.
-        let taken = timeout(shared.options.lock_timeout, borrowed.take_back()).await.ok().flatten();
-        let mut connection = taken.ok_or_else(|| TransactionError::StillInUse.not_applied())?;
-        let step = result.and_then(|value| {
-            Ok((PendingStep::new(StepId::new(&self.fence, name), &value, shared.context.now())?, value))
-        });
+        let taken = timeout(context.options.lock_timeout, borrowed.take_back()).await.ok().flatten();
+        let connection = taken.ok_or_else(|| TransactionError::StillInUse.not_applied())?;
+        let step = result
+            .and_then(|value| Ok((PendingStep::new(StepId::new(&self.fence, name), &value, context.now())?, value)));
         let (step, value) = match step {
             Ok(step) => step,
             Err(error) => {
-                // If this fails, closing the connection rolls back.
-                if let Ok(Ok(())) = timeout(shared.context.timeout(), connection.run("ROLLBACK")).await {
-                    connection.release().await;
-                }
+                context.roll_back(connection).await;
                 return Err(error);
             }
         };
-        let committed =
-            timeout(shared.context.timeout(), step.commit(&connection, shared.context.server.options().lock_timeout))
-                .await;
-        match committed.unwrap_or(Err(TransactionError::Timeout.into_write_error().into())) {
-            Ok(()) => {
-                connection.release().await;
-                Ok(value)
-            }
-            Err(error) => Err(error),
-        }
+        let commit = step.commit(&connection, context.server.options().lock_timeout);
+        timeout(context.timeout(), commit).await.map_err(|_| TransactionError::Timeout.into_write_error())??;
+        connection.release().await;
+        Ok(value)
     }
 
     /// Returns an idempotency key for calling another service in `step`. The key is the same for
@@ -238,40 +229,14 @@ where
     }
 }
 
-/// Attempts to get a working connection, since idle ones may be broken.
-const MAX_ATTEMPTS: u32 = 5;
-
 impl Shared {
     /// Runs a standalone statement that is safe to retry.
-    async fn query(
-        &self,
-        sql: &str,
-        params: &[crate::connection::Param<'_>],
-    ) -> Result<Vec<tokio_postgres::Row>, TransactionError> {
-        let mut last_error = TransactionError::Unexpected;
-        for _ in 0..MAX_ATTEMPTS {
-            let result =
-                timeout(self.options.acquire_timeout + self.context.timeout(), self.pool.query(sql, params)).await;
-            match result.unwrap_or(Err(TransactionError::Timeout)) {
-                Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,
-                result => return result,
-            }
-        }
-        Err(last_error)
+    async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, TransactionError> {
+        self.context.with_reconnect(|| self.pool.query(sql, params)).await
     }
 
-    async fn begin(&self) -> Result<super::pooled::PooledClient, StoreError> {
-        let sql = format!("{}; {}", protocol::begin(&self.options, statements::IDLE_TIMEOUT), *SETUP);
-        let mut last_error = TransactionError::Unexpected;
-        for _ in 0..MAX_ATTEMPTS {
-            let result =
-                timeout(self.options.acquire_timeout + self.context.timeout(), self.pool.acquire_with(&sql)).await;
-            match result.unwrap_or(Err(TransactionError::Timeout)) {
-                Ok((connection, _)) => return Ok(connection),
-                Err(error @ TransactionError::ConnectionLost(_)) => last_error = error,
-                Err(error) => return Err(error.not_applied()),
-            }
-        }
-        Err(last_error.not_applied())
+    async fn begin(&self) -> Result<PooledClient, StoreError> {
+        let sql = format!("{}; {}", protocol::begin(&self.context.options, statements::IDLE_TIMEOUT), *SETUP);
+        self.context.with_reconnect(|| self.pool.acquire_with(&sql)).await.map_err(TransactionError::not_applied)
     }
 }

@@ -4,21 +4,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::{ClaimResult, Store, StoreError};
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::JoinSet;
 
-use crate::fixture::{SqlClient, clock, migrated, open, open_with_lock_timeout};
+use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, open_with_lock_timeout, store_and_client};
 
 /// PostgreSQL rejects text that contains NUL.
 #[tokio::test]
 async fn rejected_row_does_not_fail_batch() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let (store, _) = store_and_client().await;
     let mut claims = JoinSet::new();
     for n in 0..100 {
-        let mut claim = samples::claim_for(&format!("key-{n}"));
+        let mut claim = claim_for(&format!("key-{n}"));
         if n % 33 == 5 {
             claim.origin.path = "/a\0b".into();
         }
@@ -39,23 +39,21 @@ async fn locked_row_does_not_block_batch() {
     let database = migrated(&POSTGRES_15).await;
     let store = open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), Duration::from_millis(200)).await;
     let db = SqlClient::connect(&database).await;
-    let locked = samples::claim_for("held");
-    granted(&store.claim(locked.clone()).await);
-    db.client.batch_execute("BEGIN; UPDATE idempotency_keys SET replays = 1").await.expect("a row lock");
-    let claim = samples::claim_for("free");
-    let free = samples::claim_for("other");
-    granted(&store.claim(free.clone()).await);
+    let locked = store.grant("held").await;
+    db.execute("BEGIN; UPDATE idempotency_keys SET replays = 1").await;
+    let claim = claim_for("free");
+    let free = store.grant("other").await;
     // All three are submitted before the writer runs, so they form one batch.
     let (outcome, other, granted_meanwhile) = tokio::join!(
-        store.record_outcome(locked.identity.id(), locked.token, samples::completed("x")),
-        store.record_outcome(free.identity.id(), free.token, samples::completed("y")),
+        store.finish(&locked, samples::completed("x")),
+        store.finish(&free, samples::completed("y")),
         store.claim(claim),
     );
     assert!(matches!(outcome, Err(StoreError::NotApplied(_))), "{outcome:?}");
     written(&other);
     granted(&granted_meanwhile);
-    db.client.batch_execute("ROLLBACK").await.expect("lock released");
-    written(&store.record_outcome(locked.identity.id(), locked.token, samples::completed("x")).await);
+    db.execute("ROLLBACK").await;
+    written(&store.finish(&locked, samples::completed("x")).await);
 }
 
 /// Covers an outcome in the same batch and one submitted later.
@@ -69,12 +67,12 @@ async fn blocked_claim_does_not_delay_outcomes() {
         granted(&store.claim(claim.clone()).await);
     }
     let delete = "BEGIN; DELETE FROM idempotency_keys WHERE idempotency_key = 'gone'";
-    db.client.batch_execute(delete).await.expect("held");
+    db.execute(delete).await;
     let outcomes = async {
         for claim in [&first, &second] {
-            written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+            written(&store.finish(claim, samples::completed("x")).await);
         }
-        db.client.batch_execute("COMMIT").await.expect("lock released");
+        db.execute("COMMIT").await;
     };
     let duplicate = samples::claim(&deleted.identity, samples::owner());
     // The lock is released after the outcomes are written. If they waited for the claim, it would time out.
@@ -86,20 +84,20 @@ async fn blocked_claim_does_not_delay_outcomes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn contending_nodes_survive_deadlocks() {
     let database = migrated(&POSTGRES_15).await;
-    let mut stores: Vec<Arc<dyn Store>> = Vec::new();
+    let mut stores = Vec::new();
     for _ in 0..3 {
         stores.push(Arc::new(open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), TEST_TIMEOUT).await));
     }
     let mut claims = JoinSet::new();
     for n in 0..600 {
         let key = format!("key-{}", (n * 7919) % 200);
-        let claim = samples::claim_for(&key);
+        let claim = claim_for(&key);
         let store = stores[n % 3].clone();
         claims.spawn(async move {
             let is_granted =
                 matches!(store.claim(claim.clone()).await.expect("call succeeds"), ClaimResult::Granted { .. });
             if is_granted {
-                written(&store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+                written(&store.finish(&claim, samples::failed()).await);
             }
             store.add_replays(&[(claim.identity.id(), 1)]).await.expect("counted");
             u32::from(is_granted)
@@ -110,17 +108,11 @@ async fn contending_nodes_survive_deadlocks() {
 
 #[tokio::test]
 async fn concurrent_writes_share_commits() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    let db = SqlClient::connect(&database).await;
+    let (store, db) = store_and_client().await;
     let mut claims = JoinSet::new();
     for n in 0..200 {
         let store = store.clone();
-        claims.spawn(async move {
-            let claim = samples::claim_for(&format!("key-{n}"));
-            granted(&store.claim(claim.clone()).await);
-            claim
-        });
+        claims.spawn(async move { store.grant(&format!("key-{n}")).await });
     }
     let claims = claims.join_all().await;
     let transactions = "SELECT count(DISTINCT xmin::text) FROM idempotency_keys";
@@ -129,7 +121,7 @@ async fn concurrent_writes_share_commits() {
     for claim in claims {
         let store = store.clone();
         outcomes.spawn(async move {
-            written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("an answer")).await);
+            written(&store.finish(&claim, samples::completed("an answer")).await);
         });
     }
     outcomes.join_all().await;
@@ -138,15 +130,15 @@ async fn concurrent_writes_share_commits() {
 
 #[tokio::test]
 async fn claims_and_outcomes_share_commits() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    let claim = |key: String| samples::claim_for(&key);
+    let (store, db) = store_and_client().await;
     let mut calls = JoinSet::new();
     for n in 0..50 {
-        let (store, old, new) = (store.clone(), claim(format!("old-{n}")), claim(format!("new-{n}")));
+        let store = store.clone();
+        let old = claim_for(&format!("old-{n}"));
+        let new = claim_for(&format!("new-{n}"));
         granted(&store.claim(old.clone()).await);
         calls.spawn(async move {
-            let recording = store.record_outcome(old.identity.id(), old.token, samples::completed("x"));
+            let recording = store.finish(&old, samples::completed("x"));
             let (recorded, claimed) = tokio::join!(recording, store.claim(new));
             written(&recorded);
             granted(&claimed);
@@ -154,7 +146,7 @@ async fn claims_and_outcomes_share_commits() {
     }
     calls.join_all().await;
     let shared = "SELECT count(*) FROM (SELECT FROM idempotency_keys GROUP BY xmin::text HAVING count(DISTINCT status) = 2) AS t";
-    assert!(SqlClient::connect(&database).await.count(shared).await > 0, "no transaction wrote claims and outcomes");
+    assert!(db.count(shared).await > 0, "no transaction wrote claims and outcomes");
 }
 
 /// An outcome changes no indexed column and stays in its page, so no index grows.
@@ -165,15 +157,13 @@ async fn outcomes_are_hot_updates() {
     let database = migrated(&server).await;
     let store = open(&server.url(&database), clock()).await;
     for n in 0..100 {
-        let claim = samples::claim_for(&format!("key-{n}"));
-        granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("an answer")).await);
+        let claim = store.grant(&format!("key-{n}")).await;
+        written(&store.finish(&claim, samples::completed("an answer")).await);
     }
-    // Closing the connections flushes their statistics.
-    drop(store);
+
     let db = SqlClient::connect_to(&server.url(&database)).await;
     let updated = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
-    db.wait_for_count(updated, 100).await;
+    assert_eq!(db.flushed_count(updated).await, 100);
     let hot_updates = "SELECT n_tup_hot_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
     assert!(db.count(hot_updates).await >= 95, "{} of 100 outcomes stayed in their page", db.count(hot_updates).await);
 }
@@ -181,11 +171,8 @@ async fn outcomes_are_hot_updates() {
 /// An unchanged `xmax` shows that the row was not even locked.
 #[tokio::test]
 async fn duplicate_writes_nothing() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim_for("k");
-    granted(&store.claim(claim.clone()).await);
-    let db = SqlClient::connect(&database).await;
+    let (store, db) = store_and_client().await;
+    let claim = store.grant("k").await;
     let row = "SELECT (ctid, xmin, xmax)::text FROM idempotency_keys";
     let before: String = db.client.query_one(row, &[]).await.expect("a row").get(0);
     for _ in 0..10 {
@@ -198,18 +185,17 @@ async fn duplicate_writes_nothing() {
 
 #[tokio::test]
 async fn batched_reads_return_individual_results() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let (store, db) = store_and_client().await;
     let identity = |n: usize| samples::identity("acc-1", &format!("key-{n}"));
     for n in 0..50 {
         granted(&store.claim(samples::claim(&identity(n), samples::owner())).await);
     }
-    let db = SqlClient::connect(&database).await;
     let damage = "UPDATE idempotency_keys SET recipe = 'none' WHERE idempotency_key IN ('key-7', 'key-33')";
-    db.client.batch_execute(damage).await.expect("corrupted");
+    db.execute(damage).await;
     let mut reads = JoinSet::new();
     for n in 0..200 {
-        let (store, id) = (store.clone(), identity(n % 60).id());
+        let store = store.clone();
+        let id = identity(n % 60).id();
         reads.spawn(async move { (n % 60, id, store.get(id).await) });
     }
     for (n, id, result) in reads.join_all().await {
@@ -225,18 +211,14 @@ async fn batched_reads_return_individual_results() {
 /// A duplicate found by reading consumes no claim number, which shows the path it took.
 #[tokio::test]
 async fn frequent_duplicates_are_read_before_insert() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = |key: &str| samples::claim_for(key);
-    let (running, completed, damaged) = (claim("mine"), claim("ended"), claim("damaged"));
-    for claim in [&running, &completed, &damaged] {
-        granted(&store.claim(claim.clone()).await);
-    }
-    written(&store.record_outcome(completed.identity.id(), completed.token, samples::completed("x")).await);
-    let db = SqlClient::connect(&database).await;
+    let (store, db) = store_and_client().await;
+    let running = store.grant("running").await;
+    let completed = store.grant("ended").await;
+    store.grant("damaged").await;
+    written(&store.finish(&completed, samples::completed("x")).await);
     let damage = "UPDATE idempotency_keys SET recipe = 'none' WHERE idempotency_key = 'damaged'";
-    db.client.batch_execute(damage).await.expect("corrupted");
-    let duplicate = async || existing_record(store.claim(claim("ended")).await);
+    db.execute(damage).await;
+    let duplicate = async || existing_record(store.claim(claim_for("ended")).await);
     for _ in 0..20 {
         duplicate().await;
     }
@@ -246,9 +228,12 @@ async fn frequent_duplicates_are_read_before_insert() {
     for _ in 0..20 {
         assert_eq!(duplicate().await.response, Some(samples::response("x")));
     }
-    let (fresh, own, corrupt) =
-        (store.claim(claim("fresh")), store.claim(running.clone()), store.claim(claim("damaged")));
-    let (fresh, own, corrupt, existing) = tokio::join!(fresh, own, corrupt, duplicate());
+    let (fresh, own, corrupt, existing) = tokio::join!(
+        store.claim(claim_for("fresh")),
+        store.claim(running),
+        store.claim(claim_for("damaged")),
+        duplicate()
+    );
     granted(&fresh);
     granted(&own);
     assert!(matches!(corrupt, Err(StoreError::Corrupt(_))), "{corrupt:?}");
@@ -256,7 +241,7 @@ async fn frequent_duplicates_are_read_before_insert() {
     assert_eq!(db.count(last_claim_no).await, before + 1, "only the new record has a number");
     // The store inserts first again once duplicates are rare.
     for n in 0..20 {
-        granted(&store.claim(claim(&format!("new-{n}"))).await);
+        store.grant(&format!("new-{n}")).await;
     }
     duplicate().await;
     assert_eq!(db.count(last_claim_no).await, before + 22);

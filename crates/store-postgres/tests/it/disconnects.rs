@@ -4,16 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
-use oncekey_store::{
-    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, Store, StoreError,
-};
+use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, OperationQueue, QueuedRequest, Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, CutPoint, TEST_TIMEOUT};
 
-use crate::fixture::{clock, migrated, open_with_lock_timeout};
+use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of};
 
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const REPLACE: &str = "SET status = $18";
@@ -24,9 +22,9 @@ const DELETE: &str = "USING expired";
 
 const CUT_POINTS: [CutPoint; 2] = [CutPoint::BeforeCommit, CutPoint::AfterCommit];
 
-/// Two stores on one database: `store` connects through the cutter and `rival` directly.
+/// Two stores on one database: `store` connects through the proxy and `rival` directly.
 struct Harness {
-    cutter: CommitFaultProxy,
+    proxy: CommitFaultProxy,
     clock: Arc<ManualClock>,
     store: PostgresStore,
     rival: PostgresStore,
@@ -34,11 +32,12 @@ struct Harness {
 
 impl Harness {
     async fn new() -> Self {
-        let (database, cutter, clock) =
-            (migrated(&POSTGRES_15).await, CommitFaultProxy::start(POSTGRES_15.address()).await, clock());
-        let store = open_with_lock_timeout(&cutter.url(&database), clock.clone(), TEST_TIMEOUT).await;
+        let database = migrated(&POSTGRES_15).await;
+        let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
+        let clock = clock();
+        let store = open_with_lock_timeout(&proxy.url(&database), clock.clone(), TEST_TIMEOUT).await;
         let rival = open_with_lock_timeout(&POSTGRES_15.url(&database), clock.clone(), TEST_TIMEOUT).await;
-        Self { cutter, clock, store, rival }
+        Self { proxy, clock, store, rival }
     }
 
     /// Cuts the connection at `statement` and asserts that `call` returns `MayHaveBeenApplied`.
@@ -48,12 +47,31 @@ impl Harness {
         at: CutPoint,
         call: impl Future<Output = Result<T, StoreError>>,
     ) {
-        let before = self.cutter.cuts();
-        self.cutter.cut_every(1, statement, at);
+        let before = self.proxy.cuts();
+        self.proxy.cut_every(1, statement, at);
         let result = call.await;
-        self.cutter.clear_faults();
-        assert_eq!(self.cutter.cuts(), before + 1, "{statement} {at:?}: {result:?}");
+        self.proxy.clear_faults();
+        assert_eq!(self.proxy.cuts(), before + 1, "{statement} {at:?}: {result:?}");
         assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{statement} {at:?}: {result:?}");
+    }
+
+    /// Interrupts a claim, then submits a rival's claim and retries the first. Exactly one wins
+    /// `attempt`: the interrupted claim if it committed, otherwise the rival's.
+    async fn race_interrupted_claim(
+        &self,
+        statement: &'static str,
+        at: CutPoint,
+        attempt: u32,
+        new_claim: impl Fn() -> Claim,
+    ) {
+        let own = new_claim();
+        self.cut(statement, at, self.store.claim(own.clone())).await;
+        assert_eq!(self.holds(&own).await, at == CutPoint::AfterCommit);
+        let rival = self.rival.claim(new_claim()).await;
+        let retried = self.store.claim(own).await;
+        let (winner, loser) = if at == CutPoint::AfterCommit { (retried, rival) } else { (rival, retried) };
+        assert_eq!(granted(&winner), attempt, "{at:?}");
+        assert!(matches!(loser, Ok(ClaimResult::Exists(_))), "{at:?}: {loser:?}");
     }
 
     /// Whether the other node sees this claim's token in the record.
@@ -67,16 +85,7 @@ impl Harness {
 async fn interrupted_claim_is_recovered_by_token() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let (own, other) = (claim_for(&format!("{at:?}")), claim_for(&format!("{at:?}")));
-        harness.cut(CLAIM, at, harness.store.claim(own.clone())).await;
-        assert_eq!(harness.holds(&own).await, at == CutPoint::AfterCommit);
-        let rival_result = harness.rival.claim(other.clone()).await;
-        let retried = harness.store.claim(own.clone()).await;
-        // Exactly one claim wins: the interrupted one if it committed, otherwise the rival's.
-        let (winner, loser) =
-            if at == CutPoint::AfterCommit { (retried, rival_result) } else { (rival_result, retried) };
-        assert!(matches!(winner, Ok(ClaimResult::Granted { attempt: 1, .. })), "{at:?}: {winner:?}");
-        assert!(matches!(loser, Ok(ClaimResult::Exists(_))), "{at:?}: {loser:?}");
+        harness.race_interrupted_claim(CLAIM, at, 1, || claim_for(&format!("{at:?}"))).await;
     }
 }
 
@@ -85,21 +94,9 @@ async fn interrupted_claim_is_recovered_by_token() {
 async fn interrupted_reclaim_is_recovered_by_token() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let first = claim_for(&format!("{at:?}"));
-        granted(&harness.store.claim(first.clone()).await);
-        let (id, owner) = (first.identity.id(), samples::owner());
-        written(&harness.store.record_outcome(id, first.token, samples::failed()).await);
-        let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-        let retry = || samples::retry(&first.identity, owner, expected);
-        let (own, other) = (retry(), retry());
-        harness.cut(REPLACE, at, harness.store.claim(own.clone())).await;
-        assert_eq!(harness.holds(&own).await, at == CutPoint::AfterCommit);
-        let rival_result = harness.rival.claim(other).await;
-        let retried = harness.store.claim(own).await;
-        let (winner, loser) =
-            if at == CutPoint::AfterCommit { (retried, rival_result) } else { (rival_result, retried) };
-        assert!(matches!(winner, Ok(ClaimResult::Granted { attempt: 2, .. })), "{at:?}: {winner:?}");
-        assert!(matches!(loser, Ok(ClaimResult::Exists(_))), "{at:?}: {loser:?}");
+        let first = harness.store.grant(&format!("{at:?}")).await;
+        written(&harness.store.finish(&first, samples::failed()).await);
+        harness.race_interrupted_claim(REPLACE, at, 2, || retry_of(&first, State::Failed)).await;
     }
 }
 
@@ -122,24 +119,14 @@ async fn interrupted_enqueue_is_recovered_by_token() {
 async fn interrupted_outcome_is_written_once() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
-        let own = claim_for(&format!("{at:?}"));
-        let id = own.identity.id();
-        granted(&harness.store.claim(own.clone()).await);
-        harness.cut(OUTCOME, at, harness.store.record_outcome(id, own.token, samples::completed("x"))).await;
-        let state = async || harness.rival.get(id).await.expect("read succeeds").expect("record exists").record.state;
+        let own = harness.store.grant(&format!("{at:?}")).await;
+        harness.cut(OUTCOME, at, harness.store.finish(&own, samples::completed("x"))).await;
         let expected = if at == CutPoint::AfterCommit { State::Completed } else { State::Processing };
-        assert_eq!(state().await, expected, "{at:?}");
+        assert_eq!(harness.rival.snapshot(&own).await.record.state, expected, "{at:?}");
         harness.clock.advance(Duration::from_secs(1));
-        let retried = written(&harness.store.record_outcome(id, own.token, samples::completed("x")).await);
-        assert_eq!(
-            retried,
-            written(&harness.store.record_outcome(id, own.token, samples::completed("x")).await),
-            "{at:?}"
-        );
-        assert_eq!(
-            harness.rival.get(id).await.expect("read").expect("record exists").response,
-            Some(samples::response("x"))
-        );
+        let retried = written(&harness.store.finish(&own, samples::completed("x")).await);
+        assert_eq!(retried, written(&harness.store.finish(&own, samples::completed("x")).await), "{at:?}");
+        assert_eq!(harness.rival.snapshot(&own).await.response, Some(samples::response("x")));
     }
 }
 
@@ -147,10 +134,9 @@ async fn interrupted_outcome_is_written_once() {
 async fn next_sweep_finishes_interrupted_sweep() {
     for at in CUT_POINTS {
         let harness = Harness::new().await;
-        let (overdue, expiring) = (claim_for("lapsing"), claim_for("expiring"));
-        granted(&harness.store.claim(overdue.clone()).await);
-        granted(&harness.store.claim(expiring.clone()).await);
-        written(&harness.store.record_outcome(expiring.identity.id(), expiring.token, samples::completed("x")).await);
+        let overdue = harness.store.grant("overdue").await;
+        let expiring = harness.store.grant("expiring").await;
+        written(&harness.store.finish(&expiring, samples::completed("x")).await);
         let state = async |claim: &Claim| {
             harness.rival.get(claim.identity.id()).await.expect("read succeeds").map(|found| found.record.state)
         };
@@ -167,7 +153,7 @@ async fn next_sweep_finishes_interrupted_sweep() {
         assert_eq!(marked_count, u64::from(marked == State::Processing), "{at:?}");
         assert_eq!(state(&overdue).await, Some(State::Unknown));
         // The owner's late outcome is still accepted.
-        written(&harness.store.record_outcome(overdue.identity.id(), overdue.token, samples::completed("late")).await);
+        written(&harness.store.finish(&overdue, samples::completed("late")).await);
 
         harness.clock.advance(expiring.lifetimes.ttl);
         harness.cut(DELETE, at, harness.store.sweep(harness.clock.now(), 100)).await;

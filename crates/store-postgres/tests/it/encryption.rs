@@ -1,31 +1,25 @@
 //! Tamper detection and key rotation with an encrypted PostgreSQL store.
 
-use std::sync::Arc;
-
 use oncekey_core::State;
 use oncekey_store::Store;
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, insert_completed, samples};
-use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::fixture::{NEW_KEY, OLD_KEY, SqlClient, clock, keys, migrated, open};
+use crate::fixture::{NEW_KEY, OLD_KEY, keys, store_and_client};
 
 /// Runs the SQL in `damage` and returns whether each of two records is unreadable.
 async fn unreadable(damage: &str) -> [bool; 2] {
-    let database = migrated(&POSTGRES_15).await;
-    let store = EncryptedStore::new(
-        Arc::new(open(&POSTGRES_15.url(&database), clock()).await),
-        keys(&[OLD_KEY]),
-        PlaintextPolicy::Allow,
-    );
+    let (inner, db) = store_and_client().await;
+    let store = EncryptedStore::new(inner, keys(&[OLD_KEY]), PlaintextPolicy::Allow);
     let ids = [insert_completed(&store, "one", "1st").await, insert_completed(&store, "two", "2nd").await];
-    SqlClient::connect(&database).await.client.batch_execute(damage).await.expect("table modified");
+    db.execute(damage).await;
     let mut results = Vec::new();
     for id in ids {
         // Either the store or decryption may detect the damage. The record must never appear absent.
         results.push(store.get(id).await.map_or(true, |found| found.expect("record exists").is_encrypted()));
     }
-    results.try_into().expect("two")
+    results.try_into().expect("one result per record")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -55,11 +49,10 @@ async fn tampered_rows_are_unreadable() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rekey_covers_every_row() {
-    let database = migrated(&POSTGRES_15).await;
-    let inner: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let (inner, _) = store_and_client().await;
     let old = EncryptedStore::new(inner.clone(), keys(&[OLD_KEY]), PlaintextPolicy::Allow);
     let ids = [insert_completed(&*inner, "clear", "x").await, insert_completed(&old, "old", "x").await];
-    let running = samples::claim_for("running");
+    let running = claim_for("running");
     granted(&old.claim(running.clone()).await);
     let new = EncryptedStore::new(inner.clone(), keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow);
     let (stats, next) = new.rekey(None, 10, false).await.expect("rekey succeeds");

@@ -3,13 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_store::{Clock, ManualClock, Store};
+use oncekey_core::State;
+use oncekey_store::{
+    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, Store, StoreError, WriteResult,
+};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
-use oncekey_store_test::{Fixture, START, block_on};
+use oncekey_store_test::{Fixture, START, block_on, granted, samples};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::{Postgres, wait_until};
-use tokio::task::JoinSet;
+use oncekey_testkit::{Postgres, PostgresServer, Release, wait_until};
+use tokio::task::{JoinSet, spawn_blocking};
 use tokio_postgres::{Client, NoTls};
 
 /// Encryption keys for tests only.
@@ -47,6 +50,64 @@ pub(crate) async fn open_with_lock_timeout(url: &str, clock: Arc<dyn Clock>, loc
     PostgresStore::open(options).await.expect("the store opens")
 }
 
+pub(crate) async fn open_with_server_clock(url: &str) -> PostgresStore {
+    PostgresStore::open(options(url)).await.expect("the store opens")
+}
+
+/// Opens a store and an SQL client on a new database.
+pub(crate) async fn store_and_client() -> (Arc<PostgresStore>, SqlClient) {
+    let database = migrated(&POSTGRES_15).await;
+    (Arc::new(open(&POSTGRES_15.url(&database), clock()).await), SqlClient::connect(&database).await)
+}
+
+/// Starts a server that no other test uses.
+pub(crate) fn start_server(release: Release, settings: &str) -> Arc<PostgresServer> {
+    Arc::new(PostgresServer::start_with(release, settings, &[]).expect("PostgreSQL starts"))
+}
+
+/// Crashes, stops or starts a server while the store's tasks keep running.
+pub(crate) async fn run_blocking(server: &Arc<PostgresServer>, action: fn(&PostgresServer) -> std::io::Result<()>) {
+    let server = server.clone();
+    spawn_blocking(move || action(&server)).await.expect("no panic").expect("server command succeeds");
+}
+
+/// Builds the next attempt on an unexpired record that `previous` left in `state`.
+pub(crate) fn retry_of(previous: &Claim, state: State) -> Claim {
+    let expected = ExpectedRecord { token: previous.token, state, expired: false };
+    samples::retry(&previous.identity, samples::owner(), expected)
+}
+
+/// Shorthands for common store calls.
+pub(crate) trait StoreExt: Store {
+    /// Claims `key`. Panics unless the claim is granted.
+    async fn grant(&self, key: &str) -> Claim {
+        let claim = samples::claim_for(key);
+        granted(&self.claim(claim.clone()).await);
+        claim
+    }
+
+    /// Retries a claim with the same token until the result is definite.
+    async fn claim_until_definite(&self, claim: &Claim) -> Result<ClaimResult, StoreError> {
+        wait_until("a claim result", || async {
+            match self.claim(claim.clone()).await {
+                Err(StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)) => None,
+                result => Some(result),
+            }
+        })
+        .await
+    }
+
+    async fn finish(&self, claim: &Claim, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.record_outcome(claim.identity.id(), claim.token, outcome).await
+    }
+
+    async fn snapshot(&self, claim: &Claim) -> RecordSnapshot {
+        self.get(claim.identity.id()).await.expect("read succeeds").expect("record exists")
+    }
+}
+
+impl StoreExt for PostgresStore {}
+
 /// A separate connection for inspecting tables and holding locks.
 pub(crate) struct SqlClient {
     pub(crate) client: Client,
@@ -65,9 +126,28 @@ impl SqlClient {
         Self { client, _driver: driver }
     }
 
+    pub(crate) async fn execute(&self, sql: &str) {
+        self.client.batch_execute(sql).await.expect(sql);
+    }
+
     /// Runs a query that returns one integer.
     pub(crate) async fn count(&self, sql: &str) -> i64 {
         self.client.query_one(sql, &[]).await.expect("a row").get(0)
+    }
+
+    /// Reads a statistics counter once it includes all earlier statements. Sessions report their
+    /// statistics with a delay, so this closes every other session and flushes this one.
+    pub(crate) async fn flushed_count(&self, counter: &str) -> i64 {
+        const FLUSH: &str = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
+            WHERE datname = current_database() AND pid <> pg_backend_pid(); SELECT pg_stat_force_next_flush()";
+        self.execute(FLUSH).await;
+        self.count(counter).await
+    }
+
+    /// Polls until exactly one of this database's rows in `pg_stat_activity` matches `condition`.
+    pub(crate) async fn wait_for_session(&self, condition: &str) {
+        let sql = format!("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND {condition}");
+        self.wait_for_count(&sql, 1).await;
     }
 
     /// Polls until the query returns `expected`.
@@ -95,18 +175,43 @@ impl Drop for TestDatabase {
     }
 }
 
-fn shared(server: &'static Postgres, url: impl Fn(&str) -> String) -> Fixture {
-    Fixture::shared(TestDatabase::new(server), |database, clock| -> Arc<dyn Store> {
-        Arc::new(block_on(open(&url(&database.name), clock)))
-    })
+/// The server to connect to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Postgres15,
+    Postgres18,
+    Pooled,
+}
+
+impl Target {
+    pub(crate) fn server(self) -> &'static Postgres {
+        match self {
+            Self::Postgres15 | Self::Pooled => &POSTGRES_15,
+            Self::Postgres18 => &POSTGRES_18,
+        }
+    }
+
+    pub(crate) fn url(self, database: &str) -> String {
+        match self {
+            Self::Postgres15 => POSTGRES_15.url(database),
+            Self::Postgres18 => POSTGRES_18.url(database),
+            Self::Pooled => PGBOUNCER.url(database),
+        }
+    }
+
+    fn fixture(self) -> Fixture {
+        Fixture::shared(TestDatabase::new(self.server()), |database, clock| {
+            block_on(open(&self.url(&database.name), clock))
+        })
+    }
 }
 
 pub(crate) fn direct_15() -> Fixture {
-    shared(&POSTGRES_15, |database| POSTGRES_15.url(database))
+    Target::Postgres15.fixture()
 }
 
 pub(crate) fn direct_18() -> Fixture {
-    shared(&POSTGRES_18, |database| POSTGRES_18.url(database))
+    Target::Postgres18.fixture()
 }
 
 /// Two encrypted stores in the middle of a key rotation.
@@ -118,5 +223,5 @@ pub(crate) fn encrypted() -> Fixture {
 }
 
 pub(crate) fn pooled() -> Fixture {
-    shared(&POSTGRES_15, |database| PGBOUNCER.url(database))
+    Target::Pooled.fixture()
 }

@@ -2,32 +2,25 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Identity, Key, Namespace, RecordedResponse, Scope, State};
-use oncekey_store::{Filter, RecordSnapshot, Store, StoreAdmin, StoreError};
+use oncekey_core::{RecordedResponse, State};
+use oncekey_store::{Filter, RecordSnapshot, Store, StoreAdmin};
 use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql};
+use oncekey_store_test::samples;
 use oncekey_testkit::LEGACY_TABLE;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 
-use crate::fixture::{SqlClient, options};
+use crate::fixture::{SqlClient, open_with_server_clock, options};
+use crate::schema::{database_with, schema_error, startup_errors};
 
-fn identity(account: &str, key: &str) -> Identity {
-    Identity::new(
-        Namespace::default(),
-        Scope::new("header:X-Account-Id", account).expect("a scope"),
-        Key::from_decoded(key).expect("a key"),
-    )
-}
-
-/// Creates a legacy table. Each row has account, key, hash, state, status, body and hours until expiry.
-async fn legacy_database(table: &str, rows: &str) -> String {
-    let database = POSTGRES_15.database().await.expect("a new database");
+/// Creates a legacy table with [`rows`]. Each has account, key, hash, state, status, body and hours until expiry.
+async fn legacy_database() -> String {
+    let rows = rows();
     let sql = format!(
-        "{table}; INSERT INTO idempotency_keys (account_id, idempotency_key, request_hash, status, response_status, response_body, \
+        "{LEGACY_TABLE}; INSERT INTO idempotency_keys (account_id, idempotency_key, request_hash, status, response_status, response_body, \
          created_at, expires_at) SELECT a, k, h, s, c, b::jsonb, now() - interval '1 hour', now() + e * interval '1 hour' \
          FROM (VALUES {rows}) AS rows (a, k, h, s, c, b, e)"
     );
-    POSTGRES_15.execute(&database, &sql).await.expect("legacy table created");
-    database
+    database_with(&sql).await
 }
 
 /// One row of each kind.
@@ -49,7 +42,7 @@ fn rows() -> String {
 }
 
 async fn get(store: &PostgresStore, account: &str, key: &str) -> RecordSnapshot {
-    store.get(identity(account, key).id()).await.expect("readable").expect("a record")
+    store.get(samples::identity(account, key).id()).await.expect("readable").expect("a record")
 }
 
 fn body(found: &RecordSnapshot) -> Option<&[u8]> {
@@ -58,8 +51,9 @@ fn body(found: &RecordSnapshot) -> Option<&[u8]> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_migrations_import_rows() {
-    let database = legacy_database(LEGACY_TABLE, &rows()).await;
-    let (direct, pooled) = (options(&POSTGRES_15.url(&database)), options(&PGBOUNCER.url(&database)));
+    let database = legacy_database().await;
+    let direct = options(&POSTGRES_15.url(&database));
+    let pooled = options(&PGBOUNCER.url(&database));
     let (one, two) = tokio::join!(migrate(&direct), migrate(&pooled));
     assert_eq!((one.expect("migrated").to, two.expect("migrated").to), (5, 5));
     let store = PostgresStore::open(direct).await.expect("opens");
@@ -68,9 +62,9 @@ async fn concurrent_migrations_import_rows() {
 
 #[tokio::test]
 async fn migration_sql_imports_rows() {
-    let database = legacy_database(LEGACY_TABLE, &rows()).await;
+    let database = legacy_database().await;
     POSTGRES_15.execute(&database, &migration_sql()).await.expect("manual migration");
-    assert_records(&PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens")).await;
+    assert_records(&open_with_server_clock(&POSTGRES_15.url(&database)).await).await;
 }
 
 async fn assert_records(store: &PostgresStore) {
@@ -115,18 +109,16 @@ async fn imports_table_variants() {
         ("response_body JSONB", "response_body JSON"),
     ] {
         assert!(LEGACY_TABLE.contains(from), "{from}");
-        let database = POSTGRES_15.database().await.expect("a new database");
         let row = "INSERT INTO idempotency_keys (account_id, idempotency_key, request_hash, status, response_status, response_body, \
                    expires_at) VALUES ('acc-1', 'k', repeat('ab', 32), 'completed', 201, '{}', now() + interval '1 hour')";
         let sql = format!("{}; {row}", LEGACY_TABLE.replace(from, to));
-        POSTGRES_15.execute(&database, &sql).await.expect("legacy table created");
+        let database = database_with(&sql).await;
         migrate(&options(&POSTGRES_15.url(&database))).await.unwrap_or_else(|error| panic!("{to}: {error}"));
-        let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
+        let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
         assert_eq!(get(&store, "acc-1", "k").await.record.state, State::Completed, "{to}");
     }
     let renamed = LEGACY_TABLE.replace("response_status", "status_code");
-    let database = POSTGRES_15.database().await.expect("a new database");
-    POSTGRES_15.execute(&database, &renamed).await.expect("legacy table created");
+    let database = database_with(&renamed).await;
     migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
 }
 
@@ -145,15 +137,10 @@ async fn incompatible_table_is_described_and_untouched() {
         let table = LEGACY_TABLE.replace(from, to);
         assert_ne!(table, LEGACY_TABLE);
         let table = table.split("CREATE INDEX").next().expect("a table");
-        let database = POSTGRES_15.database().await.expect("a new database");
-        POSTGRES_15.execute(&database, table).await.expect("table created");
-        for error in [
-            migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-            PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-        ] {
-            let StoreError::Misconfigured(cause) = &error else { panic!("{error:?}") };
-            assert!(matches!(cause.downcast_ref(), Some(SchemaError::Incompatible { .. })), "{error:?}");
-            assert!(cause.to_string().contains(message), "{cause}");
+        let database = database_with(table).await;
+        for error in startup_errors(&database).await {
+            assert!(matches!(schema_error(&error), SchemaError::Incompatible { .. }), "{error:?}");
+            assert!(error.to_string().contains(message), "{error}");
         }
         assert!(POSTGRES_15.execute(&database, &migration_sql()).await.is_err(), "the manual migration also fails");
         let db = SqlClient::connect(&database).await;
@@ -164,9 +151,8 @@ async fn incompatible_table_is_described_and_untouched() {
 
 #[tokio::test]
 async fn dependent_view_prevents_import() {
-    let database = POSTGRES_15.database().await.expect("a new database");
     let view = format!("{LEGACY_TABLE}; CREATE VIEW pending AS SELECT * FROM idempotency_keys");
-    POSTGRES_15.execute(&database, &view).await.expect("table created");
+    let database = database_with(&view).await;
     let error = migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("rejected");
     assert!(error.to_string().contains("depend"), "{error:?}");
     POSTGRES_15.execute(&database, "SELECT response_body FROM pending").await.expect("still exists");

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use oncekey_store::{Store, StoreAdmin};
-use oncekey_store_test::{START, granted, samples, written};
-use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
-use oncekey_testkit::{PostgresServer, Release};
-use tokio::task::{JoinSet, spawn_blocking};
+use oncekey_store_postgres::PostgresStore;
+use oncekey_store_test::{START, samples, written};
+use oncekey_testkit::Release;
+use oncekey_testkit::shared::POSTGRES_15;
+use tokio::task::JoinSet;
 
-use crate::fixture::{SqlClient, clock, migrated, open};
+use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, start_server};
 
 const SCANS: &str = "SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
@@ -20,34 +21,21 @@ const FILL: &str = "INSERT INTO idempotency_keys SELECT decode(md5(n::text), 'he
 
 async fn unanalyzed_database() -> (String, SqlClient) {
     let database = migrated(&POSTGRES_15).await;
-    POSTGRES_15
-        .execute(&database, "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off)")
-        .await
-        .expect("altered");
     let db = SqlClient::connect(&database).await;
+    db.execute("ALTER TABLE idempotency_keys SET (autovacuum_enabled = off)").await;
     (database, db)
 }
 
-/// Reads a statistics counter once it includes all earlier statements. Sessions report their
-/// statistics with a delay, so this closes every other session and flushes this one.
-async fn flushed_count(db: &SqlClient, counter: &str) -> i64 {
-    const FLUSH: &str = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
-        WHERE datname = current_database() AND pid <> pg_backend_pid(); SELECT pg_stat_force_next_flush()";
-    db.client.batch_execute(FLUSH).await.expect("statistics are flushed");
-    db.count(counter).await
-}
-
 /// Runs every per-request store call on `keys` concurrently. Updates each record twice.
-async fn run_requests(store: &Arc<dyn Store>, keys: std::ops::Range<u32>) {
+async fn run_requests(store: &Arc<PostgresStore>, keys: std::ops::Range<u32>) {
     let mut calls = JoinSet::new();
     for n in keys {
         let store = store.clone();
         calls.spawn(async move {
-            let claim = samples::claim_for(&format!("key-{n}"));
-            granted(&store.claim(claim.clone()).await);
-            store.claim(samples::claim(&claim.identity, samples::owner())).await.expect("held");
+            let claim = store.grant(&format!("key-{n}")).await;
+            store.claim(samples::claim(&claim.identity, samples::owner())).await.expect("duplicate succeeds");
             store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
-            written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+            written(&store.finish(&claim, samples::completed("x")).await);
             store.get(claim.identity.id()).await.expect("read");
             store.add_replays(&[(claim.identity.id(), 1)]).await.expect("counted");
         });
@@ -58,18 +46,18 @@ async fn run_requests(store: &Arc<dyn Store>, keys: std::ops::Range<u32>) {
 /// Checks the server's scan counter after requests and a sweep on 5,000 unanalyzed records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn requests_never_scan_table() {
-    for pooled in [false, true] {
+    for target in [Target::Postgres15, Target::Pooled] {
         let (database, db) = unanalyzed_database().await;
-        db.client.batch_execute(FILL).await.expect("filled");
+        db.execute(FILL).await;
         // Creating the indexes scanned the empty table.
-        let before = flushed_count(&db, SCANS).await;
-        let url = if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) };
-        let store: Arc<dyn Store> = Arc::new(open(&url, clock()).await);
+        let before = db.flushed_count(SCANS).await;
+        let url = target.url(&database);
+        let store = Arc::new(open(&url, clock()).await);
         run_requests(&store, 0..300).await;
         store.sweep(START, 1000).await.expect("swept");
         drop(store);
-        assert_eq!(flushed_count(&db, UPDATES).await, 600);
-        assert_eq!(flushed_count(&db, SCANS).await, before, "scans of the whole table, pooled: {pooled}");
+        assert_eq!(db.flushed_count(UPDATES).await, 600);
+        assert_eq!(db.flushed_count(SCANS).await, before, "scans of the whole table, {target:?}");
     }
 }
 
@@ -78,34 +66,33 @@ async fn requests_never_scan_table() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prepared_plans_survive_table_growth() {
     let (database, db) = unanalyzed_database().await;
-    let before = flushed_count(&db, SCANS).await;
-    let store: Arc<dyn Store> = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
-    granted(&store.claim(samples::claim_for("first")).await);
-    db.client.batch_execute("VACUUM ANALYZE idempotency_keys").await.expect("analysed");
+    let before = db.flushed_count(SCANS).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    store.grant("first").await;
+    db.execute("VACUUM ANALYZE idempotency_keys").await;
     // Run every prepared statement. Replay counting is not prepared and may scan a tiny table.
-    let claim = samples::claim_for("second");
-    granted(&store.claim(claim.clone()).await);
+    let claim = store.grant("second").await;
     store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.finish(&claim, samples::completed("x")).await);
     store.get(claim.identity.id()).await.expect("read");
     let prepare = "SET plan_cache_mode = force_generic_plan; \
         PREPARE look (bytea[]) AS SELECT * FROM idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE look ('{}')";
-    db.client.batch_execute(prepare).await.expect("prepared");
+    db.execute(prepare).await;
 
-    db.client.batch_execute(FILL).await.expect("filled");
+    db.execute(FILL).await;
     run_requests(&store, 0..300).await;
     drop(store);
-    assert_eq!(flushed_count(&db, UPDATES).await, 601);
-    assert_eq!(flushed_count(&db, SCANS).await, before, "scans of the whole table");
+    assert_eq!(db.flushed_count(UPDATES).await, 601);
+    assert_eq!(db.flushed_count(SCANS).await, before, "scans of the whole table");
 
-    db.client.batch_execute("EXECUTE look ('{}')").await.expect("executed");
-    assert_eq!(flushed_count(&db, SCANS).await, before + 1);
+    db.execute("EXECUTE look ('{}')").await;
+    assert_eq!(db.flushed_count(SCANS).await, before + 1);
 }
 
 #[tokio::test]
 async fn gauges_sample_large_table() {
     let (database, db) = unanalyzed_database().await;
-    db.client.batch_execute(&FILL.replace("5000", "15000")).await.expect("filled");
+    db.execute(&FILL.replace("5000", "15000")).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
     let gauges = store.gauges().await.expect("gauges");
     assert!(gauges.stats.records["completed"].abs_diff(15_000) < 4_000, "{gauges:?}");
@@ -120,24 +107,24 @@ async fn gauges_read_bounded_number_of_rows() {
         "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
     const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; \
         SELECT count(*) FROM (SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL LIMIT 100000) AS unknown";
-    for (pooled, year, expected_fetches) in [(false, 2100, 10_000), (true, 2020, 1_000)] {
+    for (target, year, expected_fetches) in [(Target::Postgres15, 2100, 10_000), (Target::Pooled, 2020, 1_000)] {
         let (database, db) = unanalyzed_database().await;
-        db.client.batch_execute(&FILL.replace("5000", "100000")).await.expect("filled");
+        db.execute(&FILL.replace("5000", "100000")).await;
         let times = format!(
             "UPDATE idempotency_keys SET deadline = t, sweep_at = t, expires_at = t FROM (VALUES (timestamptz '{year}-01-01')) AS v (t)"
         );
-        db.client.batch_execute(&times).await.expect("set");
-        let scans = flushed_count(&db, SCANS).await;
+        db.execute(&times).await;
+        let scans = db.flushed_count(SCANS).await;
         let fetched = db.count(FETCHED).await;
-        let store = open(&if pooled { PGBOUNCER.url(&database) } else { POSTGRES_15.url(&database) }, clock()).await;
+        let store = open(&target.url(&database), clock()).await;
         let gauges = store.gauges().await.expect("gauges");
         assert!(gauges.stats.records["completed"].abs_diff(100_000) < 25_000, "{gauges:?}");
         drop(store);
-        assert_eq!(flushed_count(&db, FETCHED).await, fetched + expected_fetches);
-        assert_eq!(flushed_count(&db, SCANS).await, scans, "scans of the whole table, pooled: {pooled}");
+        assert_eq!(db.flushed_count(FETCHED).await, fetched + expected_fetches);
+        assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {target:?}");
 
-        db.client.batch_execute(COUNT_UNKNOWN).await.expect("query succeeds");
-        assert_eq!(flushed_count(&db, SCANS).await, scans + 1);
+        db.execute(COUNT_UNKNOWN).await;
+        assert_eq!(db.flushed_count(SCANS).await, scans + 1);
     }
 }
 
@@ -147,15 +134,13 @@ async fn gauges_read_bounded_number_of_rows() {
 /// provider, which turns an attempt to compile a statement into an error on any build.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sweep_is_not_jit_compiled() {
-    let settings = "jit_provider = plpgsql\njit_above_cost = -1\n";
-    let server = spawn_blocking(|| PostgresServer::start_with(Release::V15, settings, &[])).await.expect("no panic");
-    let server = server.expect("PostgreSQL 15 starts");
+    let server = start_server(Release::V15, "jit_provider = plpgsql\njit_above_cost = -1\n");
     let url = server.url(&migrated(&server).await);
     let db = SqlClient::connect_to(&url).await;
-    db.client.batch_execute(FILL).await.expect("filled");
+    db.execute(FILL).await;
     let store = open(&url, clock()).await;
     for sql in ["ALTER SYSTEM SET jit_above_cost = 10", "SELECT pg_reload_conf()"] {
-        db.client.batch_execute(sql).await.expect("JIT is enabled");
+        db.execute(sql).await;
     }
     db.wait_for_count("SELECT current_setting('jit_above_cost')::bigint", 10).await;
 

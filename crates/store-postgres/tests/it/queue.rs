@@ -1,6 +1,5 @@
 //! The cost of reserving queued operations, and the cleanup of their requests.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
@@ -11,10 +10,12 @@ use oncekey_store::{
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Pooler, Postgres, PostgresServer, Release, by_tier};
-use tokio::task::{JoinSet, spawn_blocking};
+use oncekey_testkit::{Pooler, Postgres, Release, by_tier};
+use tokio::task::JoinSet;
 
-use crate::fixture::{SqlClient, clock, migrated, open, options};
+use crate::fixture::{
+    SqlClient, StoreExt, clock, migrated, open, open_with_server_clock, start_server, store_and_client,
+};
 
 const RESERVE: Duration = Duration::from_hours(1);
 
@@ -24,6 +25,10 @@ fn queued_claim(scope: &str, key: &str) -> Claim {
 
 fn request() -> QueuedRequest {
     QueuedRequest("a request".into())
+}
+
+async fn reserve(store: &PostgresStore, limit: u32) -> Vec<ReservedOperation> {
+    store.reserve_due(limit, RESERVE).await.expect("reserve succeeds")
 }
 
 fn worker_claim(reserved: &ReservedOperation) -> Claim {
@@ -52,14 +57,17 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
     );
     let database = migrated(server).await;
     let db = SqlClient::connect_to(&server.url(&database)).await;
-    db.client.batch_execute(&fill).await.expect("filled");
+    db.execute(&fill).await;
     (database, db)
 }
 
-/// Cumulative scan and read counts of the turn index.
-const INDEX_SCANS: &str = "SELECT idx_scan FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_accepted_turn'";
-const INDEX_READS: &str =
-    "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_accepted_turn'";
+/// Returns the cumulative scan and read counts of the turn index, from one statistics snapshot.
+async fn index_usage(db: &SqlClient) -> (i64, i64) {
+    let sql =
+        "SELECT idx_scan, idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_accepted_turn'";
+    let row = db.client.query_one(sql, &[]).await.expect("index exists");
+    (row.get(0), row.get(1))
+}
 
 /// No queue operation scans a table, and reserving reads about as many entries as it returns.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -68,54 +76,46 @@ async fn cost_is_independent_of_queue_length() {
         WHERE relname IN ('idempotency_keys', 'idempotency_accepted')";
     const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'";
     // On a shared server, other tests' open transactions would keep dead index entries alive.
-    let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
+    let server = start_server(Release::V15, "");
     let pooler = Pooler::start(&server).expect("PgBouncer starts");
     let queued = by_tier(20_000, 100_000);
     for pooled in [false, true] {
         let (database, db) = fill_queue(&server, queued).await;
-        drop(db);
-        // A connection reports its statistics when it closes, or a few seconds later.
-        let db = SqlClient::connect_to(&server.url(&database)).await;
-        db.wait_for_count(
-            "SELECT n_tup_ins FROM pg_stat_user_tables WHERE relname = 'idempotency_accepted'",
-            queued.into(),
-        )
-        .await;
-        let (scans, reads) = (db.count(SCANS).await, db.count(INDEX_READS).await);
+        let scans = db.flushed_count(SCANS).await;
+        let (_, reads) = index_usage(&db).await;
         let store = open(&if pooled { pooler.url(&database) } else { server.url(&database) }, clock()).await;
         for n in 0..20 {
             granted(&store.enqueue(queued_claim("few", &format!("k-{n}")), request()).await);
         }
         for _ in 0..20 {
-            let reserved = store.reserve_due(16, RESERVE).await.expect("reserve succeeds");
+            let reserved = reserve(&store, 16).await;
             assert_eq!(reserved.len(), 16);
             let claim = worker_claim(&reserved[0]);
             granted(&store.claim(claim.clone()).await);
             let schedule = RetrySchedule { delay: RESERVE, attempts: 1 };
             assert!(store.reschedule(claim.identity.id(), claim.token, schedule).await.expect("rescheduled"));
-            written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+            written(&store.finish(&claim, samples::completed("x")).await);
         }
         drop(store);
-        db.wait_for_count(UPDATES, 20 * 17).await;
+        assert_eq!(db.flushed_count(UPDATES).await, 20 * 17);
         assert_eq!(db.count(SCANS).await, scans, "full table scans, pooled: {pooled}");
-        let reads = db.count(INDEX_READS).await - reads;
+        let reads = index_usage(&db).await.1 - reads;
         assert!((320..1000).contains(&reads), "read {reads} entries to reserve 320, pooled: {pooled}");
 
-        let control = SqlClient::connect_to(&server.url(&database)).await;
-        control.client.batch_execute("SELECT max(since) FROM idempotency_accepted").await.expect("query succeeds");
-        drop(control);
-        db.wait_for_count(SCANS, scans + 1).await;
+        // Control: the counter detects a scan.
+        db.execute("SELECT max(since) FROM idempotency_accepted").await;
+        assert_eq!(db.flushed_count(SCANS).await, scans + 1);
     }
 }
 
 /// Polls until the statistics update, then returns the index entries read per poll.
 async fn reads_per_poll(store: &PostgresStore, db: &SqlClient) -> i64 {
-    let (scans, reads) = (db.count(INDEX_SCANS).await, db.count(INDEX_READS).await);
+    let (scans, reads) = index_usage(db).await;
     loop {
-        assert_eq!(store.reserve_due(16, RESERVE).await.expect("reserve succeeds").len(), 0);
-        let new_scans = db.count(INDEX_SCANS).await - scans;
-        if new_scans > 0 {
-            return (db.count(INDEX_READS).await - reads) / new_scans;
+        assert_eq!(reserve(store, 16).await.len(), 0);
+        let (scans_now, reads_now) = index_usage(db).await;
+        if scans_now > scans {
+            return (reads_now - reads) / (scans_now - scans);
         }
     }
 }
@@ -124,19 +124,17 @@ async fn reads_per_poll(store: &PostgresStore, db: &SqlClient) -> i64 {
 /// control, a new process without a scan position reads them all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn long_transaction_does_not_slow_polling() {
-    let ((database, db), clock) = (fill_queue(&POSTGRES_15, 5000).await, clock());
+    let (database, db) = fill_queue(&POSTGRES_15, 5000).await;
+    let clock = clock();
     let dump = SqlClient::connect(&database).await;
-    dump.client
-        .batch_execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM idempotency_keys")
-        .await
-        .expect("begun");
+    dump.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM idempotency_keys").await;
     let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
     for _ in 0..10 {
-        assert_eq!(store.reserve_due(500, RESERVE).await.expect("reserve succeeds").len(), 500);
+        assert_eq!(reserve(&store, 500).await.len(), 500);
     }
     for _ in 0..3 {
         clock.advance(Duration::from_secs(10));
-        assert_eq!(store.reserve_due(16, RESERVE).await.expect("reserve succeeds").len(), 0);
+        assert_eq!(reserve(&store, 16).await.len(), 0);
     }
     reads_per_poll(&store, &db).await;
     assert!(reads_per_poll(&store, &db).await < 10);
@@ -150,15 +148,12 @@ async fn long_transaction_does_not_slow_polling() {
 #[tokio::test]
 async fn finishing_operation_deletes_request() {
     let database = migrated(&POSTGRES_15).await;
-    let (store, db) = (
-        PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens"),
-        SqlClient::connect(&database).await,
-    );
+    let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
+    let db = SqlClient::connect(&database).await;
     let count_requests = "SELECT count(*) FROM idempotency_accepted";
     for outcome in ["completed", "failed", "purged", "resolved", "swept"] {
         granted(&store.enqueue(queued_claim("acc-1", outcome), request()).await);
-        let reserved =
-            store.reserve_due(1, RESERVE).await.expect("reserve succeeds").pop().expect("operation is queued");
+        let reserved = reserve(&store, 1).await.pop().expect("operation is queued");
         let claim = worker_claim(&reserved);
         let id = claim.identity.id();
         granted(&store.claim(claim.clone()).await);
@@ -188,29 +183,28 @@ async fn finishing_operation_deletes_request() {
 /// An unknown operation expires while its request is still stored.
 #[tokio::test]
 async fn reused_key_does_not_inherit_request() {
-    let (database, clock) = (migrated(&POSTGRES_15).await, clock());
+    let database = migrated(&POSTGRES_15).await;
+    let clock = clock();
     let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
     granted(&store.enqueue(queued_claim("acc-1", "k"), request()).await);
-    let lost = worker_claim(
-        &store.reserve_due(1, RESERVE).await.expect("reserve succeeds").pop().expect("operation is queued"),
-    );
+    let lost = worker_claim(&reserve(&store, 1).await.pop().expect("operation is queued"));
     granted(&store.claim(lost.clone()).await);
-    written(&store.record_outcome(lost.identity.id(), lost.token, samples::unknown()).await);
+    written(&store.finish(&lost, samples::unknown()).await);
     clock.advance(lost.lifetimes.unknown_ttl);
     let replaces = ExpectedRecord { token: lost.token, state: State::Unknown, expired: true };
     granted(&store.claim(samples::retry(&lost.identity, samples::owner(), replaces)).await);
-    assert_eq!(store.reserve_due(1, RESERVE).await.expect("reserve succeeds").len(), 0);
+    assert_eq!(reserve(&store, 1).await.len(), 0);
     assert_eq!(store.gauges().await.expect("gauges").backlog, 0, "the orphaned request is deleted");
 }
 
 /// Also checks that a rejected row (text containing NUL) does not fail its batch.
 #[tokio::test]
 async fn concurrent_enqueues_share_commits() {
-    let database = migrated(&POSTGRES_15).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let (store, db) = store_and_client().await;
     let mut calls = JoinSet::new();
     for n in 0..200 {
-        let (store, mut claim) = (store.clone(), queued_claim("acc-1", &format!("k-{n}")));
+        let store = store.clone();
+        let mut claim = queued_claim("acc-1", &format!("k-{n}"));
         if n % 50 == 7 {
             claim.origin.path = "/a\0b".into();
         }
@@ -223,7 +217,6 @@ async fn concurrent_enqueues_share_commits() {
             assert_eq!(granted(&result), 0);
         }
     }
-    let db = SqlClient::connect(&database).await;
     let same_commit =
         "SELECT count(*) FROM idempotency_accepted AS a JOIN idempotency_keys AS k USING (id) WHERE a.xmin = k.xmin";
     assert_eq!(db.count(same_commit).await, 196, "a request is committed with its record");

@@ -6,17 +6,27 @@ use oncekey_store::{
     StoreAdmin, StoreError, SweepStats,
 };
 use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql, preflight};
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use tokio::task::JoinSet;
 
-use crate::fixture::options;
+use crate::fixture::{StoreExt, migrated, open_with_server_clock, options};
 
-async fn empty_database() -> String {
-    POSTGRES_15.database().await.expect("a new database")
+/// Creates an unmigrated database and runs `sql` in it.
+pub(crate) async fn database_with(sql: &str) -> String {
+    let database = POSTGRES_15.database().await.expect("a new database");
+    POSTGRES_15.execute(&database, sql).await.expect(sql);
+    database
 }
 
-fn schema_error(error: &StoreError) -> &SchemaError {
+/// Returns the errors from migrating and from opening a database that both must reject.
+pub(crate) async fn startup_errors(database: &str) -> [StoreError; 2] {
+    let options = options(&POSTGRES_15.url(database));
+    [migrate(&options).await.expect_err("rejected"), PostgresStore::open(options).await.expect_err("rejected")]
+}
+
+pub(crate) fn schema_error(error: &StoreError) -> &SchemaError {
     match error {
         StoreError::Misconfigured(cause) => cause.downcast_ref().expect("a schema error"),
         other => panic!("{other:?}"),
@@ -25,14 +35,14 @@ fn schema_error(error: &StoreError) -> &SchemaError {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_migrations_succeed() {
-    let database = empty_database().await;
+    let database = POSTGRES_15.database().await.expect("a new database");
     let mut nodes = JoinSet::new();
     for n in 0..8 {
         let url = if n % 2 == 0 { POSTGRES_15.url(&database) } else { PGBOUNCER.url(&database) };
         nodes.spawn(async move { migrate(&options(&url)).await.expect("migrated") });
     }
-    for migrated in nodes.join_all().await {
-        assert_eq!(migrated.to, 5);
+    for report in nodes.join_all().await {
+        assert_eq!(report.to, 5);
     }
     let again = migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
     assert_eq!((again.from, again.to), (5, 5));
@@ -40,43 +50,34 @@ async fn concurrent_migrations_succeed() {
 
 #[tokio::test]
 async fn migration_sql_creates_schema() {
-    let database = empty_database().await;
-    POSTGRES_15.execute(&database, &migration_sql()).await.expect("manual migration");
-    let migrated = migrate(&options(&POSTGRES_15.url(&database))).await.expect("nothing is left to do");
-    assert_eq!((migrated.from, migrated.to), (5, 5));
-    let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
-    granted(&store.claim(samples::claim_for("k")).await);
+    let database = database_with(&migration_sql()).await;
+    let report = migrate(&options(&POSTGRES_15.url(&database))).await.expect("nothing is left to do");
+    assert_eq!((report.from, report.to), (5, 5));
+    let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
+    store.grant("k").await;
 }
 
 #[tokio::test]
 async fn open_fails_without_schema() {
-    let database = empty_database().await;
+    let database = POSTGRES_15.database().await.expect("a new database");
     let error = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected");
     assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: 5 });
 }
 
 #[tokio::test]
 async fn newer_schema_is_rejected() {
-    let database = empty_database().await;
-    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
+    let database = migrated(&POSTGRES_15).await;
     POSTGRES_15.execute(&database, "UPDATE oncekey_schema SET version = 7").await.expect("upgraded");
-    for error in [
-        migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-        PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-    ] {
+    for error in startup_errors(&database).await {
         assert_eq!(*schema_error(&error), SchemaError::Newer { found: 7, known: 5 });
     }
 }
 
 #[tokio::test]
 async fn foreign_table_is_reported_and_untouched() {
-    let database = empty_database().await;
     let create_table = "CREATE TABLE idempotency_keys (id INTEGER); INSERT INTO idempotency_keys VALUES (1)";
-    POSTGRES_15.execute(&database, create_table).await.expect("table created");
-    for error in [
-        migrate(&options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-        PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected"),
-    ] {
+    let database = database_with(create_table).await;
+    for error in startup_errors(&database).await {
         assert!(matches!(schema_error(&error), SchemaError::Incompatible { .. }), "{error:?}");
         assert!(error.to_string().contains("`idempotency_keys`"), "{error}");
     }
@@ -86,8 +87,7 @@ async fn foreign_table_is_reported_and_untouched() {
 
 #[tokio::test]
 async fn role_without_ddl_can_serve() {
-    let database = empty_database().await;
-    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
+    let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; \
          GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_sweeps, \
@@ -100,12 +100,12 @@ async fn role_without_ddl_can_serve() {
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     migrate(&options).await.expect("nothing to do");
     let store = PostgresStore::open(options.clone()).await.expect("opens");
-    let claim = samples::claim_for("k");
+    let claim = claim_for("k");
     let now = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
     granted(&store.claim(claim).await);
     store.sweep(now, 10).await.expect("swept");
     store.stats().await.expect("counted");
-    store.log_sweep(oncekey_store::SweepStats::default(), &samples::operator("c")).await.expect("logged");
+    store.log_sweep(SweepStats::default(), &samples::operator("c")).await.expect("logged");
     assert_eq!(store.audit_log(&AuditFilter::default(), None, 1).await.expect("listed").entries.len(), 1);
     store.guarantee().await.expect("guarantee");
     let queued = samples::claim(&samples::identity("acc-1", "later"), OwnerId::UNASSIGNED);
@@ -121,14 +121,12 @@ async fn role_without_ddl_can_serve() {
 
 #[tokio::test]
 async fn failed_audit_write_rolls_back_change() {
-    let database = empty_database().await;
-    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
-    let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
+    let database = migrated(&POSTGRES_15).await;
+    let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     let mut ids = Vec::new();
     for key in ["k-1", "k-2"] {
-        let claim = samples::claim_for(key);
-        granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
+        let claim = store.grant(key).await;
+        written(&store.finish(&claim, samples::unknown()).await);
         ids.push(claim.identity.id());
     }
     let rename = |from: &str, to: &str| format!("ALTER TABLE {from} RENAME TO {to}");
@@ -149,9 +147,8 @@ async fn failed_audit_write_rolls_back_change() {
 /// The length of the log is measured by sequence numbers.
 #[tokio::test]
 async fn sweep_trims_audit_log() {
-    let database = empty_database().await;
-    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
-    let store = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect("opens");
+    let database = migrated(&POSTGRES_15).await;
+    let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     for call in ["first", "second"] {
         store.log_sweep(SweepStats::default(), &samples::operator(call)).await.expect("logged");
     }

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use oncekey_store::Store;
-use oncekey_store_test::{granted, samples};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use tokio::task::JoinSet;
 
-use crate::fixture::{SqlClient, clock, migrated, open};
+use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, store_and_client};
 
 const VALID: &str =
     "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope') AND indisvalid";
@@ -17,13 +16,13 @@ async fn first_count_creates_index() {
     let database = migrated(&POSTGRES_15).await;
     let db = SqlClient::connect(&database).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim_for("k");
-    granted(&store.claim(claim.clone()).await);
+    let claim = store.grant("k").await;
     assert_eq!(db.count(VALID).await, 0);
     let mut counts = JoinSet::new();
     for n in 0..4 {
         let url = if n % 2 == 0 { POSTGRES_15.url(&database) } else { PGBOUNCER.url(&database) };
-        let (store, claim) = (Arc::new(open(&url, clock()).await), claim.clone());
+        let store = Arc::new(open(&url, clock()).await);
+        let claim = claim.clone();
         counts.spawn(async move { store.count_scope(claim.identity.namespace(), claim.identity.scope(), 5).await });
     }
     for count in counts.join_all().await {
@@ -34,13 +33,10 @@ async fn first_count_creates_index() {
 
 #[tokio::test]
 async fn invalid_index_is_rebuilt() {
-    let database = migrated(&POSTGRES_15).await;
-    let db = SqlClient::connect(&database).await;
-    let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let claim = samples::claim_for("k");
-    granted(&store.claim(claim.clone()).await);
+    let (store, db) = store_and_client().await;
+    let claim = store.grant("k").await;
     // Building a unique index over duplicate values fails and leaves an invalid index.
-    granted(&store.claim(samples::claim_for("other")).await);
+    store.grant("other").await;
     let broken = "CREATE UNIQUE INDEX CONCURRENTLY idempotency_keys_scope ON idempotency_keys (account_id)";
     db.client.batch_execute(broken).await.expect_err("duplicate account_id");
     let exists = "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope')";

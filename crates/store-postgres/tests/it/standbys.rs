@@ -5,24 +5,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, RecordId};
-use oncekey_store::{ClaimResult, Store, StoreError};
+use oncekey_store::{Store, StoreError};
 use oncekey_store_postgres::PostgresStore;
-use oncekey_store_test::{granted, samples};
+use oncekey_store_test::samples::claim_for;
+use oncekey_store_test::{existing_record, granted, samples};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT, wait_until};
-use tokio::task::spawn_blocking;
 
-use crate::fixture::{clock, migrated, options};
+use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server};
 
 #[tokio::test]
 async fn read_only_host_is_skipped() {
-    let read_only = "default_transaction_read_only = on";
-    let replica = spawn_blocking(move || PostgresServer::start_with(Release::V15, read_only, &[]));
-    let replica = replica.await.expect("no panic").expect("starts");
+    let replica = start_server(Release::V15, "default_transaction_read_only = on");
     let database = migrated(&POSTGRES_15).await;
     let both = format!("postgres://postgres@{},{}/{database}", replica.address(), POSTGRES_15.address());
-    let store = PostgresStore::open(options(&both).with_clock(clock())).await.expect("opens");
-    granted(&store.claim(samples::claim_for("k")).await);
+    let store = open(&both, clock()).await;
+    store.grant("k").await;
 
     let error = PostgresStore::open(options(&replica.url("postgres"))).await.expect_err("rejected");
     assert!(matches!(error, StoreError::NotApplied(_)), "a failover may be under way: {error:?}");
@@ -30,11 +28,10 @@ async fn read_only_host_is_skipped() {
 
 #[tokio::test]
 async fn guarantee_follows_server_settings() {
-    let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
-    let server = Arc::new(server);
+    let server = start_server(Release::V15, "");
     let database = migrated(&server).await;
     let guarantee = async || {
-        let store = PostgresStore::open(options(&server.url(&database))).await.expect("opens");
+        let store = open_with_server_clock(&server.url(&database)).await;
         store.guarantee().await.expect("guarantee")
     };
     let first = guarantee().await;
@@ -42,8 +39,7 @@ async fn guarantee_follows_server_settings() {
     assert!(first.limits.len() == 1 && first.limits[0].contains("`fsync`"), "{first:?}");
 
     server.execute(&database, "ALTER SYSTEM SET fsync = on").await.expect("set");
-    let restarted = server.clone();
-    spawn_blocking(move || restarted.crash()).await.expect("no panic").expect("restarted");
+    run_blocking(&server, PostgresServer::crash).await;
     assert_eq!(guarantee().await.level, GuaranteeLevel::AtMostOnce);
 
     let off = format!("ALTER DATABASE {database} SET synchronous_commit = off");
@@ -55,14 +51,14 @@ async fn guarantee_follows_server_settings() {
 
 /// A server whose commits can be made to wait for a nonexistent standby.
 struct Harness {
-    server: PostgresServer,
+    server: Arc<PostgresServer>,
     database: String,
     store: PostgresStore,
 }
 
 impl Harness {
     async fn start() -> Self {
-        let server = spawn_blocking(|| PostgresServer::start(Release::V15)).await.expect("no panic").expect("starts");
+        let server = start_server(Release::V15, "");
         let database = migrated(&server).await;
         let options = options(&server.url(&database)).with_clock(clock()).with_timeout(Duration::from_secs(2));
         let store = PostgresStore::open(options).await.expect("opens");
@@ -70,7 +66,7 @@ impl Harness {
     }
 
     async fn execute(&self, sql: &str) {
-        self.server.execute(&self.database, sql).await.expect("done");
+        self.server.execute(&self.database, sql).await.expect(sql);
     }
 
     /// Returns once commits block. Server processes reload their settings asynchronously.
@@ -111,17 +107,10 @@ async fn unreplicated_claim_is_not_granted() {
     let harness = Harness::start().await;
     harness.require_standby().await;
     let store = &harness.store;
-    let claim = samples::claim_for("k");
+    let claim = claim_for("k");
     let (result, ()) = tokio::join!(store.claim(claim.clone()), harness.on_blocked_commit("pg_cancel_backend(pid)"));
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-    let observe = async {
-        loop {
-            if let Some(found) = store.get(claim.identity.id()).await.expect("read") {
-                break found;
-            }
-        }
-    };
-    let found = tokio::time::timeout(TEST_TIMEOUT, observe).await.expect("the local commit is visible");
+    let found = wait_until("the local commit", async || store.get(claim.identity.id()).await.expect("read")).await;
     assert_eq!(found.record.token, claim.token, "a read alone would suggest that the claim was granted");
     for _ in 0..2 {
         let retry = store.claim(claim.clone()).await;
@@ -130,15 +119,11 @@ async fn unreplicated_claim_is_not_granted() {
 
     harness.execute("ALTER SYSTEM RESET synchronous_standby_names").await;
     harness.execute("SELECT pg_reload_conf()").await;
-    let confirmed = async {
-        loop {
-            match store.claim(claim.clone()).await {
-                Err(StoreError::MayHaveBeenApplied(_)) => {}
-                result => break result,
-            }
-        }
+    let confirmed = async || match store.claim(claim.clone()).await {
+        Err(StoreError::MayHaveBeenApplied(_)) => None,
+        result => Some(result),
     };
-    granted(&tokio::time::timeout(TEST_TIMEOUT, confirmed).await.expect("the claim is confirmed"));
+    granted(&wait_until("the claim to be confirmed", confirmed).await);
 }
 
 /// The first connection is blocked, so the retry uses the second, which must also know about the
@@ -150,7 +135,7 @@ async fn unreplicated_outcome_is_not_acknowledged() {
     let [claim, other] = ["k", "other"].map(samples::claim_for);
     granted(&store.claim(claim.clone()).await);
     harness.require_standby().await;
-    let record = || store.record_outcome(claim.identity.id(), claim.token, samples::completed("x"));
+    let record = || store.finish(&claim, samples::completed("x"));
     let (result, ()) = tokio::join!(record(), harness.on_blocked_commit("pg_cancel_backend(pid)"));
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     let retry = async {
@@ -171,11 +156,9 @@ struct Cluster {
 
 impl Cluster {
     async fn start(release: Release) -> Self {
-        let primary = spawn_blocking(move || PostgresServer::start_with(release, "fsync = on", &[])).await;
-        let primary = Arc::new(primary.expect("no panic").expect("starts"));
+        let primary = start_server(release, "fsync = on");
         let database = migrated(&primary).await;
-        let source = primary.clone();
-        let standby = spawn_blocking(move || source.standby("second")).await.expect("no panic").expect("streams");
+        let standby = primary.standby("second").expect("the standby starts");
         Self { primary, standby: Arc::new(standby), database }
     }
 
@@ -183,62 +166,43 @@ impl Cluster {
     async fn open(&self) -> PostgresStore {
         let hosts = format!("{},{}", self.standby.address(), self.primary.address());
         let url = format!("postgres://postgres@{hosts}/{}", self.database);
-        PostgresStore::open(options(&url).with_clock(clock())).await.expect("opens")
+        open(&url, clock()).await
     }
 
     async fn wait_for_level(&self, store: &PostgresStore, level: GuaranteeLevel) {
         let has_level = async || (store.guarantee().await.expect("guarantee").level == level).then_some(());
         wait_until("the guarantee level", has_level).await;
     }
-
-    async fn run_blocking(server: &Arc<PostgresServer>, action: fn(&PostgresServer) -> std::io::Result<()>) {
-        let server = server.clone();
-        spawn_blocking(move || action(&server)).await.expect("no panic").expect("done");
-    }
 }
 
 async fn grant_thirty(store: &PostgresStore) -> Vec<RecordId> {
     let mut ids = Vec::new();
     for n in 0..30 {
-        let claim = samples::claim_for(&format!("key-{n}"));
-        granted(&store.claim(claim.clone()).await);
+        let claim = store.grant(&format!("key-{n}")).await;
         ids.push(claim.identity.id());
     }
     ids
 }
 
 /// Crashes the primary, promotes the standby, and checks that the same store finds every claim.
-async fn synchronous_failover(release: Release) {
-    let cluster = Cluster::start(release).await;
-    let store = cluster.open().await;
-    cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
-    for sql in ["ALTER SYSTEM SET synchronous_standby_names = 'second'", "SELECT pg_reload_conf()"] {
-        cluster.primary.execute(&cluster.database, sql).await.expect("set");
-    }
-    cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnce).await;
-    // Commits wait only after the checkpointer reloads its settings, which CHECKPOINT forces.
-    cluster.primary.execute(&cluster.database, "CHECKPOINT").await.expect("done");
-    let ids = grant_thirty(&store).await;
-    Cluster::run_blocking(&cluster.primary, PostgresServer::kill).await;
-    Cluster::run_blocking(&cluster.standby, PostgresServer::promote).await;
-    assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 30);
-    let retry = samples::claim_for("key-0");
-    let attempt = async {
-        loop {
-            match store.claim(retry.clone()).await {
-                // The writer was still connected to the old primary.
-                Err(StoreError::MayHaveBeenApplied(_) | StoreError::NotApplied(_)) => {}
-                result => break result,
-            }
-        }
-    };
-    assert_exists(&tokio::time::timeout(TEST_TIMEOUT, attempt).await.expect("call succeeds"));
-}
-
 #[tokio::test]
 async fn synchronous_failover_keeps_claims() {
     for release in Release::for_tier() {
-        synchronous_failover(release).await;
+        let cluster = Cluster::start(release).await;
+        let store = cluster.open().await;
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+        for sql in ["ALTER SYSTEM SET synchronous_standby_names = 'second'", "SELECT pg_reload_conf()"] {
+            cluster.primary.execute(&cluster.database, sql).await.expect("set");
+        }
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnce).await;
+        // Commits wait only after the checkpointer reloads its settings, which CHECKPOINT forces.
+        cluster.primary.execute(&cluster.database, "CHECKPOINT").await.expect("done");
+        let ids = grant_thirty(&store).await;
+        run_blocking(&cluster.primary, PostgresServer::kill).await;
+        run_blocking(&cluster.standby, PostgresServer::promote).await;
+        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 30);
+        // The writer may still be connected to the old primary.
+        existing_record(store.claim_until_definite(&claim_for("key-0")).await);
     }
 }
 
@@ -251,33 +215,25 @@ async fn standby_is_never_used() {
             let result = PostgresStore::open(options(&url(cluster.standby.address().to_string()))).await;
             assert!(matches!(result, Err(StoreError::NotApplied(_))), "{release:?} {parameters}: {result:?}");
             let both = format!("{},{}", cluster.standby.address(), cluster.primary.address());
-            let store = PostgresStore::open(options(&url(both)).with_clock(clock())).await.expect("opens");
+            let store = open(&url(both), clock()).await;
             let key = format!("key-{}", parameters.len());
-            granted(&store.claim(samples::claim_for(&key)).await);
+            store.grant(&key).await;
         }
     }
-}
-
-fn assert_exists(result: &Result<ClaimResult, StoreError>) {
-    assert!(matches!(result, Ok(ClaimResult::Exists(_))), "{result:?}");
 }
 
 /// The standby is down while the claims are written. The guarantee level reports this risk.
 #[tokio::test]
 async fn control_asynchronous_failover_loses_claims() {
     for release in Release::for_tier() {
-        asynchronous_failover(release).await;
+        let cluster = Cluster::start(release).await;
+        let store = cluster.open().await;
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+        run_blocking(&cluster.standby, PostgresServer::stop).await;
+        let ids = grant_thirty(&store).await;
+        run_blocking(&cluster.primary, PostgresServer::kill).await;
+        run_blocking(&cluster.standby, PostgresServer::restart).await;
+        run_blocking(&cluster.standby, PostgresServer::promote).await;
+        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 0);
     }
-}
-
-async fn asynchronous_failover(release: Release) {
-    let cluster = Cluster::start(release).await;
-    let store = cluster.open().await;
-    cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
-    Cluster::run_blocking(&cluster.standby, PostgresServer::stop).await;
-    let ids = grant_thirty(&store).await;
-    Cluster::run_blocking(&cluster.primary, PostgresServer::kill).await;
-    Cluster::run_blocking(&cluster.standby, PostgresServer::restart).await;
-    Cluster::run_blocking(&cluster.standby, PostgresServer::promote).await;
-    assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 0);
 }

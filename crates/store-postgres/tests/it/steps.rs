@@ -12,14 +12,13 @@ use oncekey_store_postgres::{
 };
 use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
-use oncekey_testkit::Postgres;
-use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::fixture::{SqlClient, clock, migrated, open, options};
+use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, options, retry_of};
 
 /// A database with an application table, a store and recovery points.
 struct Harness {
-    store: Arc<PostgresStore>,
+    store: PostgresStore,
     points: PgRecoveryPoints,
     clock: Arc<ManualClock>,
     db: SqlClient,
@@ -29,28 +28,20 @@ const ROWS: &str = "SELECT count(*) FROM ledger";
 const STEPS: &str = "SELECT count(*) FROM idempotency_steps";
 
 impl Harness {
-    async fn new(server: &Postgres, url: impl Fn(&str) -> String) -> Self {
-        let database = migrated(server).await;
-        let (url, clock) = (url(&database), clock());
-        let db = SqlClient::connect_to(&server.url(&database)).await;
-        db.client.batch_execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await.expect("a table");
-        let store = Arc::new(open(&url, clock.clone()).await);
+    async fn new(target: Target) -> Self {
+        let database = migrated(target.server()).await;
+        let clock = clock();
+        let db = SqlClient::connect_to(&target.server().url(&database)).await;
+        db.execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await;
+        let store = open(&target.url(&database), clock.clone()).await;
         let points = PgRecoveryPoints::open(&store, 3, TransactionOptions::default()).await.expect("points");
         Self { store, points, clock, db }
     }
 
     /// Claims the operation and returns its steps.
-    async fn execute(&self, claim: &Claim) -> PgSteps {
+    async fn start(&self, claim: &Claim) -> PgSteps {
         granted(&self.store.claim(claim.clone()).await);
         self.points.steps(Fence { id: claim.identity.id(), token: claim.token })
-    }
-
-    /// Starts the next attempt on a record that `previous` left in `state`.
-    async fn retry(&self, previous: &Claim, state: State, expired: bool) -> (Claim, PgSteps) {
-        let replaces = ExpectedRecord { token: previous.token, state, expired };
-        let claim = samples::retry(&previous.identity, samples::owner(), replaces);
-        let steps = self.execute(&claim).await;
-        (claim, steps)
     }
 
     async fn counts(&self) -> (i64, i64) {
@@ -68,21 +59,21 @@ async fn insert_entry(tx: PgTransaction) -> Result<i64, PgStepsError> {
 macro_rules! test_matrix {
     ($($case:ident)+) => {
         $(mod $case {
-            use super::{PGBOUNCER, POSTGRES_15, POSTGRES_18, Harness};
+            use super::{Harness, Target};
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_15() {
-                super::$case(Harness::new(&POSTGRES_15, |database| POSTGRES_15.url(database)).await).await;
+                super::$case(Harness::new(Target::Postgres15).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn postgres_18() {
-                super::$case(Harness::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await).await;
+                super::$case(Harness::new(Target::Postgres18).await).await;
             }
 
             #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
             async fn pgbouncer() {
-                super::$case(Harness::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await).await;
+                super::$case(Harness::new(Target::Pooled).await).await;
             }
         })+
     };
@@ -104,23 +95,23 @@ test_matrix! {
 
 async fn saved_step_is_visible_to_next_attempt(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
+    let steps = harness.start(&first).await;
     assert_eq!(steps.saved::<String>("charged").await.expect("read"), None);
     steps.save("charged", "ch_1").await.expect("saved");
-    let other = harness.execute(&claim_for("other")).await;
+    let other = harness.start(&claim_for("other")).await;
     assert_eq!(other.saved::<String>("charged").await.expect("read"), None, "steps are per operation");
     for (outcome, state) in [(samples::unknown(), State::Unknown), (samples::failed(), State::Failed)] {
         let previous = claim_for(state.name());
-        harness.execute(&previous).await.save("charged", &(7, "ä\0")).await.expect("saved");
-        written(&harness.store.record_outcome(previous.identity.id(), previous.token, outcome).await);
-        let (_, retry) = harness.retry(&previous, state, false).await;
+        harness.start(&previous).await.save("charged", &(7, "ä\0")).await.expect("saved");
+        written(&harness.store.finish(&previous, outcome).await);
+        let retry = harness.start(&retry_of(&previous, state)).await;
         assert_eq!(retry.saved("charged").await.expect("read"), Some((7, "ä\0".to_owned())), "{state:?}");
     }
     assert!(matches!(steps.saved::<u32>("charged").await, Err(PgStepsError::Value(_))));
 }
 
 async fn step_is_saved_once(harness: Harness) {
-    let steps = harness.execute(&claim_for("order")).await;
+    let steps = harness.start(&claim_for("order")).await;
     steps.save("charged", &1).await.expect("saved");
     steps.save("charged", &1).await.expect("saving the same value succeeds");
     assert!(matches!(steps.save("charged", &2).await, Err(PgStepsError::AlreadySaved)));
@@ -136,11 +127,11 @@ async fn step_is_saved_once(harness: Harness) {
 
 async fn rows_and_step_commit_once(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
+    let steps = harness.start(&first).await;
     assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
     assert_eq!(steps.transaction("entered", insert_entry).await.expect("saved value"), 1);
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
-    let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+    written(&harness.store.finish(&first, samples::unknown()).await);
+    let retry = harness.start(&retry_of(&first, State::Unknown)).await;
     let result: Result<i64, _> = retry.transaction("entered", async |_| panic!("the step ran twice")).await;
     assert_eq!(result.expect("saved value"), 1);
     assert_eq!(retry.transaction("entered twice", insert_entry).await.expect("another step"), 2);
@@ -152,7 +143,7 @@ async fn rows_and_step_commit_once(harness: Harness) {
 }
 
 async fn failed_step_rolls_back(harness: Harness) {
-    let steps = harness.execute(&claim_for("order")).await;
+    let steps = harness.start(&claim_for("order")).await;
     let rejected = steps.transaction("entered", async |tx| {
         insert_entry(tx).await?;
         Err::<i64, _>(PgStepsError::rolled_back("sold out"))
@@ -171,7 +162,7 @@ async fn failed_step_rolls_back(harness: Harness) {
     });
     assert!(matches!(ignored_error.await, Err(PgStepsError::Store(StoreError::NotApplied(_)))));
     let deferred = "CREATE TABLE once (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)";
-    harness.db.client.batch_execute(deferred).await.expect("a table");
+    harness.db.execute(deferred).await;
     let failed_commit = steps.transaction("entered", async |tx| {
         insert_entry(tx.clone()).await?;
         tx.batch_execute("INSERT INTO once VALUES (1), (1)").await?;
@@ -184,10 +175,7 @@ async fn failed_step_rolls_back(harness: Harness) {
         insert_entry(tx).await?;
         std::future::pending::<Result<i64, PgStepsError>>().await
     }));
-    let idle = harness.db.wait_for_count(
-        "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'",
-        1,
-    );
+    let idle = harness.db.wait_for_session("state = 'idle in transaction'");
     tokio::select! { result = &mut dropped => panic!("{result:?}"), () = idle => {} }
     drop(dropped);
     assert_eq!(harness.counts().await, (0, 0));
@@ -197,17 +185,18 @@ async fn failed_step_rolls_back(harness: Harness) {
 
 async fn superseded_attempt_cannot_write(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
+    let steps = harness.start(&first).await;
     steps.save("charged", "ch_1").await.expect("saved");
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
-    let (second, retry) = harness.retry(&first, State::Unknown, false).await;
+    written(&harness.store.finish(&first, samples::unknown()).await);
+    let second = retry_of(&first, State::Unknown);
+    let retry = harness.start(&second).await;
     assert!(matches!(steps.saved::<String>("charged").await, Err(PgStepsError::TakenOver)));
     assert!(matches!(steps.save("settled", &1).await, Err(PgStepsError::TakenOver)));
     assert!(matches!(steps.transaction("entered", insert_entry).await, Err(PgStepsError::TakenOver)));
     assert_eq!(harness.counts().await, (0, 1));
     assert_eq!(retry.saved::<String>("charged").await.expect("read").as_deref(), Some("ch_1"));
     // No attempt can write after the operation completes.
-    written(&harness.store.record_outcome(second.identity.id(), second.token, samples::completed("done")).await);
+    written(&harness.store.finish(&second, samples::completed("done")).await);
     assert!(matches!(retry.save("settled", &1).await, Err(PgStepsError::TakenOver)));
     // Control: the insert succeeds without the fencing check.
     let unfenced =
@@ -217,11 +206,11 @@ async fn superseded_attempt_cannot_write(harness: Harness) {
 
 async fn takeover_during_transaction_prevents_commit(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
+    let steps = harness.start(&first).await;
     let result = steps.transaction("entered", async |tx| {
         let count = insert_entry(tx).await?;
-        written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
-        let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+        written(&harness.store.finish(&first, samples::unknown()).await);
+        let retry = harness.start(&retry_of(&first, State::Unknown)).await;
         assert_eq!(retry.saved::<i64>("entered").await.expect("read"), None);
         Ok(count)
     });
@@ -234,30 +223,23 @@ async fn takeover_waits_for_save(harness: Harness) {
     let slow = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS \
                     'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN NEW; END'; \
                 CREATE TRIGGER slowly BEFORE INSERT ON idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
-    harness.db.client.batch_execute(slow).await.expect("a trigger");
+    harness.db.execute(slow).await;
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
-    harness.db.client.batch_execute("SELECT pg_advisory_lock(7)").await.expect("locked");
-    let waiting = |event: &str| {
-        format!("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = '{event}'")
-    };
+    let steps = harness.start(&first).await;
+    written(&harness.store.finish(&first, samples::unknown()).await);
+    harness.db.execute("SELECT pg_advisory_lock(7)").await;
     let takeover = async {
-        harness.db.wait_for_count(&waiting("advisory"), 1).await;
+        harness.db.wait_for_session("wait_event = 'advisory'").await;
         // The claim may hit its lock timeout, so retry it.
-        let claim = samples::retry(
-            &first.identity,
-            samples::owner(),
-            ExpectedRecord { token: first.token, state: State::Unknown, expired: false },
-        );
+        let claim = retry_of(&first, State::Unknown);
         let claiming = async {
             while let Err(error) = harness.store.claim(claim.clone()).await {
                 assert!(matches!(error, StoreError::NotApplied(_)), "{error:?}");
             }
         };
         let releasing = async {
-            harness.db.wait_for_count(&waiting("transactionid"), 1).await;
-            harness.db.client.batch_execute("SELECT pg_advisory_unlock(7)").await.expect("unlocked");
+            harness.db.wait_for_session("wait_event = 'transactionid'").await;
+            harness.db.execute("SELECT pg_advisory_unlock(7)").await;
         };
         tokio::join!(claiming, releasing);
         harness.points.steps(Fence { id: claim.identity.id(), token: claim.token })
@@ -270,21 +252,22 @@ async fn takeover_waits_for_save(harness: Harness) {
 /// Steps are accepted whenever a late outcome would be.
 async fn expired_attempt_can_save_until_takeover(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::unknown()).await);
+    let steps = harness.start(&first).await;
+    written(&harness.store.finish(&first, samples::unknown()).await);
     steps.save("charged", &1).await.expect("saved");
-    let (_, retry) = harness.retry(&first, State::Unknown, false).await;
+    let retry = harness.start(&retry_of(&first, State::Unknown)).await;
     assert_eq!(retry.saved("charged").await.expect("read"), Some(1));
 }
 
 async fn reused_key_has_no_steps(harness: Harness) {
     let first = claim_for("order");
-    let steps = harness.execute(&first).await;
+    let steps = harness.start(&first).await;
     steps.save("charged", &1).await.expect("saved");
     let key = steps.key("charge");
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::completed("done")).await);
+    written(&harness.store.finish(&first, samples::completed("done")).await);
     harness.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
-    let (_, reused) = harness.retry(&first, State::Completed, true).await;
+    let replaces = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
+    let reused = harness.start(&samples::retry(&first.identity, samples::owner(), replaces)).await;
     assert_eq!(reused.saved::<i64>("charged").await.expect("read"), None);
     reused.save("charged", &2).await.expect("saved");
     assert_eq!(reused.saved("charged").await.expect("read"), Some(2));
@@ -292,17 +275,17 @@ async fn reused_key_has_no_steps(harness: Harness) {
 }
 
 async fn steps_are_deleted_with_record(harness: Harness) {
-    let (expired, purged, retained) = (claim_for("swept"), claim_for("purged"), claim_for("kept"));
+    let [expired, purged, retained] = ["swept", "purged", "kept"].map(claim_for);
     for claim in [&expired, &purged] {
-        let steps = harness.execute(claim).await;
+        let steps = harness.start(claim).await;
         for name in ["one", "two"] {
             steps.save(name, &1).await.expect("saved");
         }
     }
-    written(&harness.store.record_outcome(expired.identity.id(), expired.token, samples::completed("done")).await);
-    written(&harness.store.record_outcome(purged.identity.id(), purged.token, samples::unknown()).await);
+    written(&harness.store.finish(&expired, samples::completed("done")).await);
+    written(&harness.store.finish(&purged, samples::unknown()).await);
     harness.clock.advance(samples::LIFETIMES.ttl + Duration::from_secs(1));
-    harness.execute(&retained).await.save("one", &1).await.expect("saved");
+    harness.start(&retained).await.save("one", &1).await.expect("saved");
     let result = harness.store.sweep(harness.clock.now(), 100).await.expect("swept");
     assert_eq!((result.deleted, harness.db.count(STEPS).await), (1, 3));
     harness.store.purge(purged.identity.id()).await.expect("purged");
@@ -310,7 +293,7 @@ async fn steps_are_deleted_with_record(harness: Harness) {
 }
 
 async fn manual_commit_or_rollback_is_detected(harness: Harness) {
-    let steps = harness.execute(&claim_for("order")).await;
+    let steps = harness.start(&claim_for("order")).await;
     for sql in ["ROLLBACK", "ROLLBACK; BEGIN", "COMMIT"] {
         let result = steps.transaction("entered", async |tx| {
             let count = insert_entry(tx.clone()).await?;
@@ -325,19 +308,15 @@ async fn manual_commit_or_rollback_is_detected(harness: Harness) {
 
 #[tokio::test]
 async fn steps_require_claim() {
-    let harness = Harness::new(&POSTGRES_18, |database| POSTGRES_18.url(database)).await;
+    let harness = Harness::new(Target::Postgres18).await;
     let error = harness.points.steps_for(&Extensions::new()).expect_err("no claim");
     assert!(matches!(error, PgStepsError::Unclaimed));
     assert_eq!(error.into_response().status(), 500);
     let response = PgStepsError::TakenOver.into_response();
-    assert_eq!(
-        (response.status().as_u16(), response.headers().get("retry-after")),
-        (503, None),
-        "503 without Retry-After means unknown"
-    );
+    assert_eq!(response.status(), 503);
+    assert_eq!(response.headers().get("retry-after"), None, "503 without Retry-After means unknown");
     let mut extensions = Extensions::new();
-    let claim = claim_for("order");
-    granted(&harness.store.claim(claim.clone()).await);
+    let claim = harness.store.grant("order").await;
     extensions.insert(Fence { id: claim.identity.id(), token: claim.token });
     harness.points.steps_for(&extensions).expect("steps").save("charged", &1).await.expect("saved");
 }
@@ -361,13 +340,13 @@ async fn role_without_step_privileges_is_rejected() {
 
 #[tokio::test]
 async fn broken_connections_are_replaced() {
-    let harness = Harness::new(&POSTGRES_15, |database| PGBOUNCER.url(database)).await;
-    let steps = harness.execute(&claim_for("order")).await;
+    let harness = Harness::new(Target::Pooled).await;
+    let steps = harness.start(&claim_for("order")).await;
     let sql = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() \
                AND pid <> pg_backend_pid()";
     steps.save("one", &1).await.expect("saved");
-    harness.db.client.batch_execute(sql).await.expect("ended");
+    harness.db.execute(sql).await;
     steps.save("two", &2).await.expect("saved");
-    harness.db.client.batch_execute(sql).await.expect("ended");
+    harness.db.execute(sql).await;
     assert_eq!(steps.transaction("entered", insert_entry).await.expect("committed"), 1);
 }

@@ -2,15 +2,13 @@
 
 use std::fs;
 
-use oncekey_store::{Store, StoreError};
+use oncekey_store::StoreError;
 use oncekey_store_postgres::{PostgresStore, migrate};
-use oncekey_store_test::{granted, samples};
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{PostgresServer, Release, scratch_dir};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use tokio::task::spawn_blocking;
 
-use crate::fixture::{migrated, options};
+use crate::fixture::{SqlClient, StoreExt, migrated, options};
 
 /// Creates a self-signed certificate authority.
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
@@ -33,11 +31,8 @@ async fn check_modes(release: Release) {
     let params = CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
     let certificate = params.signed_by(&key, &trusted).expect("a certificate");
     let (certificate, key) = (certificate.pem(), key.serialize_pem());
-    let server = spawn_blocking(move || {
-        let files = [("server.crt", certificate.as_bytes()), ("server.key", key.as_bytes())];
-        PostgresServer::start_with(release, "ssl = on", &files)
-    });
-    let server = server.await.expect("no panic").expect("starts");
+    let files = [("server.crt", certificate.as_bytes()), ("server.key", key.as_bytes())];
+    let server = PostgresServer::start_with(release, "ssl = on", &files).expect("PostgreSQL starts");
     let directory = scratch_dir().expect("a directory");
     for (name, authority) in [("ours.pem", &trusted), ("other.pem", &untrusted)] {
         fs::write(directory.path().join(name), authority.pem()).expect("written");
@@ -48,16 +43,11 @@ async fn check_modes(release: Release) {
     let port = server.address().port();
     let url = |host: &str, parameters: &str| format!("postgres://postgres@{host}:{port}/{database}?{parameters}");
 
-    let (trusted, untrusted, empty) = (root("ours.pem"), root("other.pem"), root("none.pem"));
+    let [trusted, untrusted, empty] = ["ours.pem", "other.pem", "none.pem"].map(root);
     let encrypted = async |host: &str, parameters: &str| {
         let store = PostgresStore::open(options(&url(host, parameters))).await?;
         let sql = "SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE ssl AND datname = current_database()";
-        let connected = tokio_postgres::connect(&server.url(&database), tokio_postgres::NoTls).await.expect("connects");
-        let (client, connection) = connected;
-        let count = tokio::select! {
-            row = client.query_one(sql, &[]) => row.expect("a row").get::<_, i64>(0),
-            _ = connection => 0,
-        };
+        let count = SqlClient::connect_to(&server.url(&database)).await.count(sql).await;
         drop(store);
         Ok::<_, StoreError>(count > 0)
     };
@@ -88,7 +78,7 @@ async fn check_modes(release: Release) {
     let full = options(&url("localhost", &format!("sslmode=verify-full&sslrootcert={trusted}")));
     migrate(&full).await.expect("migrated");
     let store = PostgresStore::open(full).await.expect("opens");
-    granted(&store.claim(samples::claim_for("k")).await);
+    store.grant("k").await;
 }
 
 #[tokio::test]

@@ -7,21 +7,20 @@ use deadpool_postgres::{Manager, Pool};
 use http::Extensions;
 use oncekey_core::State;
 use oncekey_store::{
-    BeginResult, Claim, Store, StoreError, Transaction, TransactionAction, TransactionHandle, TransactionResult,
-    TransactionalStore,
+    BeginResult, Claim, RecordSnapshot, Store, StoreError, Transaction, TransactionAction, TransactionHandle,
+    TransactionResult, TransactionalStore,
 };
 use oncekey_store_postgres::{
     PgTransaction, PgTransactionError, PgTransactions, PostgresStore, SqlxTransaction, SqlxTransactions,
     TransactionOptions,
 };
-use oncekey_store_test::samples;
-use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::{Postgres, wait_until};
+use oncekey_store_test::{expect_open, samples};
+use oncekey_testkit::wait_until;
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Executor};
 use tokio_postgres::NoTls;
 
-use crate::fixture::{SqlClient, clock, migrated, open};
+use crate::fixture::{SqlClient, Target, clock, migrated, open};
 
 mod conflicts;
 mod disconnects;
@@ -35,31 +34,6 @@ mod suite;
 enum Driver {
     TokioPostgres,
     Sqlx,
-}
-
-/// The server to connect to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Target {
-    Postgres15,
-    Postgres18,
-    Pooled,
-}
-
-impl Target {
-    fn server(self) -> &'static Postgres {
-        match self {
-            Self::Postgres15 | Self::Pooled => &POSTGRES_15,
-            Self::Postgres18 => &POSTGRES_18,
-        }
-    }
-
-    fn url(self, database: &str) -> String {
-        match self {
-            Self::Postgres15 => POSTGRES_15.url(database),
-            Self::Postgres18 => POSTGRES_18.url(database),
-            Self::Pooled => PGBOUNCER.url(database),
-        }
-    }
 }
 
 /// Runs each case with each driver and target.
@@ -89,7 +63,7 @@ use test_matrix;
 struct Harness {
     driver: Driver,
     url: String,
-    store: Arc<PostgresStore>,
+    store: PostgresStore,
     transactions: Arc<dyn TransactionalStore>,
     db: SqlClient,
 }
@@ -101,34 +75,49 @@ impl Harness {
 
     async fn with_options(driver: Driver, target: Target, size: u32, options: TransactionOptions) -> Self {
         let database = migrated(target.server()).await;
-        Self::with_urls(driver, &target.url(&database), &target.server().url(&database), size, options).await
+        let direct = target.server().url(&database);
+        let store = open(&direct, clock()).await;
+        Self::with_store(driver, store, &target.url(&database), &direct, size, options).await
     }
 
-    /// The pool connects to `url`. The store and the test connect to `direct`.
-    async fn with_urls(driver: Driver, url: &str, direct: &str, size: u32, options: TransactionOptions) -> Self {
+    /// The pool connects to `url`, and the test's own SQL to `direct`.
+    async fn with_store(
+        driver: Driver,
+        store: PostgresStore,
+        url: &str,
+        direct: &str,
+        size: u32,
+        options: TransactionOptions,
+    ) -> Self {
         let db = SqlClient::connect_to(direct).await;
-        db.client
-            .batch_execute("CREATE TABLE ledger (key TEXT NOT NULL, amount INT NOT NULL DEFAULT 1)")
-            .await
-            .expect("a table");
-        let store = Arc::new(open(direct, clock()).await);
-        let transactions = transactions(driver, &store, url, size, options).await.expect("transactions");
+        db.execute("CREATE TABLE ledger (key TEXT NOT NULL, amount INT NOT NULL DEFAULT 1)").await;
+        let transactions =
+            retry_not_applied(async || transactions(driver, &store, url, size, options.clone()).await).await;
         Self { driver, url: url.to_owned(), store, transactions, db }
     }
 
-    async fn open(&self, claim: &Claim) -> (u32, TestTransaction) {
-        match self.transactions.begin(claim.clone()).await {
-            Ok(BeginResult::Open { attempt, transaction }) => (attempt, TestTransaction::new(self.driver, transaction)),
-            other => panic!("expected an open transaction, got {}", describe(&other)),
-        }
+    async fn open(&self, claim: &Claim) -> TestTransaction {
+        self.open_attempt(claim).await.1
+    }
+
+    /// Like `open`, but also returns the attempt number.
+    async fn open_attempt(&self, claim: &Claim) -> (u32, TestTransaction) {
+        let (attempt, transaction) = expect_open(self.transactions.begin(claim.clone()).await);
+        (attempt, TestTransaction::new(self.driver, transaction))
+    }
+
+    /// Begins a transaction and inserts the ledger row for the claim's key.
+    async fn open_and_pay(&self, claim: &Claim) -> TestTransaction {
+        let mut tx = self.open(claim).await;
+        tx.pay(claim.identity.key().as_str()).await;
+        tx
     }
 
     /// Begins once no other transaction holds the claim.
     async fn open_when_free(&self, claim: &Claim) -> TestTransaction {
         wait_until("the other transaction to end", async || match self.transactions.begin(claim.clone()).await {
-            Ok(BeginResult::Open { transaction, .. }) => Some(TestTransaction::new(self.driver, transaction)),
             Ok(BeginResult::Busy) => None,
-            other => panic!("expected an open transaction, got {}", describe(&other)),
+            result => Some(TestTransaction::new(self.driver, expect_open(result).1)),
         })
         .await
     }
@@ -136,10 +125,14 @@ impl Harness {
     /// Retries on timeouts, which a busy machine can hit while connecting.
     async fn open_with_retry(&self, claim: &Claim) -> TestTransaction {
         let result = retry_not_applied(async || self.transactions.begin(claim.clone()).await).await;
-        match result {
-            BeginResult::Open { transaction, .. } => TestTransaction::new(self.driver, transaction),
-            other => panic!("expected an open transaction, got {}", describe(&Ok(other))),
-        }
+        TestTransaction::new(self.driver, expect_open(Ok(result)).1)
+    }
+
+    /// Returns the record that blocks `claim`. Panics if there is none.
+    async fn existing(&self, claim: Claim) -> RecordSnapshot {
+        let result = self.transactions.begin(claim).await;
+        let Ok(BeginResult::Exists(found)) = result else { panic!("{}", describe(&result)) };
+        *found
     }
 
     async fn state(&self, claim: &Claim) -> Option<State> {
@@ -261,10 +254,6 @@ fn extensions(transaction: &dyn Transaction) -> Extensions {
     extensions
 }
 
-fn claim(key: &str) -> Claim {
-    samples::claim_for(key)
-}
-
 fn describe(result: &Result<BeginResult, StoreError>) -> String {
     match result {
         Ok(BeginResult::Open { attempt, .. }) => format!("open, attempt {attempt}"),
@@ -272,4 +261,18 @@ fn describe(result: &Result<BeginResult, StoreError>) -> String {
         Ok(BeginResult::Busy) => "busy".to_owned(),
         Err(error) => format!("{error:?}"),
     }
+}
+
+/// Every way in which a handler's transaction can finish.
+fn all_actions() -> [TransactionAction; 3] {
+    [
+        TransactionAction::Commit(samples::completed("done")),
+        TransactionAction::CommitRecord(samples::completed("declined")),
+        TransactionAction::RollBack,
+    ]
+}
+
+#[track_caller]
+fn assert_recorded(result: &Result<TransactionResult, StoreError>) {
+    assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
 }

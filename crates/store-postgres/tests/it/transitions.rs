@@ -1,17 +1,17 @@
 //! Checks the outcome statements against the core state machine.
 
-use oncekey_core::{Event, State, Timestamp, transition};
+use oncekey_core::{Event, State, TransitionError, transition};
 use oncekey_store::{Claim, Outcome, Store, WriteResult};
 use oncekey_store_postgres::PostgresStore;
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples};
 use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::fixture::{clock, migrated, open};
+use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock};
 
 /// Sets the state with raw SQL, independently of the code under test.
 async fn force_state(store: &PostgresStore, database: &str, key: &str, state: State) -> Claim {
-    let claim = samples::claim_for(key);
-    granted(&store.claim(claim.clone()).await);
+    let claim = store.grant(key).await;
     if state != State::Processing {
         let unknown = if state == State::Unknown { "started_at" } else { "NULL" };
         let sql = format!(
@@ -31,15 +31,15 @@ async fn statements_match_core_transitions() {
     let mut cases = 0;
     for state in State::ALL {
         for event in [Event::Complete, Event::Fail, Event::MarkUnknown] {
-            for matches in [true, false] {
-                let key = format!("{state}-{event:?}-{matches}");
+            for token_matches in [true, false] {
+                let key = format!("{state}-{event:?}-{token_matches}");
                 let claim = force_state(&store, &database, &key, state).await;
-                let before = store.get(claim.identity.id()).await.expect("read").expect("record exists").record;
-                let token = if matches { claim.token } else { samples::token() };
+                let before = store.snapshot(&claim).await.record;
+                let token = if token_matches { claim.token } else { samples::token() };
                 let outcome = Outcome { event, response: None };
                 let recorded = store.record_outcome(claim.identity.id(), token, outcome).await.expect("recorded");
-                let after = store.get(claim.identity.id()).await.expect("read").expect("record exists").record;
-                match transition(Some(state), event, matches) {
+                let after = store.snapshot(&claim).await.record;
+                match transition(Some(state), event, token_matches) {
                     Ok(expected) => {
                         assert_eq!(after.state, expected, "{key}");
                         assert!(matches!(recorded, WriteResult::Written { .. }), "{key}: {recorded:?}");
@@ -47,11 +47,7 @@ async fn statements_match_core_transitions() {
                     Err(error) => {
                         assert_eq!(after, before, "{key}");
                         let is_written = matches!(recorded, WriteResult::Written { .. });
-                        assert_eq!(
-                            is_written,
-                            error == oncekey_core::TransitionError::AlreadyWritten,
-                            "{key}: {recorded:?}"
-                        );
+                        assert_eq!(is_written, error == TransitionError::AlreadyWritten, "{key}: {recorded:?}");
                     }
                 }
                 cases += 1;
@@ -64,14 +60,12 @@ async fn statements_match_core_transitions() {
 #[tokio::test]
 async fn records_use_server_time() {
     let database = migrated(&POSTGRES_15).await;
-    let options = crate::fixture::options(&POSTGRES_15.url(&database));
-    let store = PostgresStore::open(options).await.expect("opens");
-    let now = |found: &oncekey_store::RecordSnapshot| found.now;
-    let claim = samples::claim_for("k");
-    let heartbeat_at: Timestamp = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
+    let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
+    let claim = claim_for("k");
+    let heartbeat_at = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
     granted(&store.claim(claim.clone()).await);
-    let found = store.get(claim.identity.id()).await.expect("read").expect("record exists");
-    assert!(heartbeat_at <= found.record.times.started && found.record.times.started <= now(&found));
+    let found = store.snapshot(&claim).await;
+    assert!(heartbeat_at <= found.record.times.started && found.record.times.started <= found.now);
     assert!(found.owner_alive);
     assert_eq!(found.record.times.deadline, found.record.times.started.after(claim.lifetimes.run));
 }

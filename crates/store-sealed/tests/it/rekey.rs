@@ -1,10 +1,9 @@
 //! Key rotation, including interruption and concurrent writes.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncekey_core::State;
-use oncekey_store::{ExpectedRecord, Filter, RecordSnapshot, Store, StoreAdmin};
+use oncekey_store::{Claim, ExpectedRecord, Filter, RecordSnapshot, Store, StoreAdmin};
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
 use oncekey_store_test::{Fault, FaultyStore, Op, granted, insert_completed, samples, written};
 use tokio::task::JoinSet;
@@ -13,7 +12,8 @@ use crate::fixture::{NEW, OLD, TestDatabase, clock, encrypted, keys};
 
 /// Runs one full pass, two records at a time.
 async fn rekey_all(store: &EncryptedStore) -> RekeyStats {
-    let (mut total, mut cursor) = (RekeyStats::default(), None);
+    let mut total = RekeyStats::default();
+    let mut cursor = None;
     loop {
         let (stats, next) = store.rekey(cursor, 2, false).await.expect("rekey succeeds");
         total += stats;
@@ -28,12 +28,16 @@ async fn get(store: &dyn Store, key: &str) -> RecordSnapshot {
     store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists")
 }
 
-async fn create_without_response(store: &dyn Store, key: &str, failed: bool) {
+async fn insert_running(store: &dyn Store, key: &str) -> Claim {
     let claim = samples::claim_for(key);
     granted(&store.claim(claim.clone()).await);
-    if failed {
-        written(&store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
-    }
+    claim
+}
+
+async fn insert_failed(store: &dyn Store, key: &str) -> Claim {
+    let claim = insert_running(store, key).await;
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+    claim
 }
 
 #[tokio::test]
@@ -41,10 +45,10 @@ async fn reencrypts_old_and_plaintext_records() {
     let database = TestDatabase::new();
     let plaintext = database.open(clock());
     insert_completed(&*plaintext, "clear", "one").await;
-    create_without_response(&*plaintext, "clear-running", false).await;
+    insert_running(&*plaintext, "clear-running").await;
     let old = encrypted(plaintext.clone(), &[OLD]);
     insert_completed(&old, "old", "two").await;
-    create_without_response(&old, "old-failed", true).await;
+    insert_failed(&old, "old-failed").await;
     let new = encrypted(plaintext.clone(), &[NEW, OLD]);
     insert_completed(&new, "new", "three").await;
     let before = new.list(&Filter::default(), None, 10).await.expect("listed");
@@ -70,15 +74,12 @@ async fn unreadable_records_are_counted_and_skipped() {
     let inner = database.open(clock());
     insert_completed(&encrypted(inner.clone(), &[OLD]), "lost", "one").await;
     insert_completed(&*inner, "clear", "two").await;
-    let dump = database
-        .connect()
-        .query_row("SELECT group_concat(hex(body)) FROM responses", [], |row| row.get::<_, String>(0));
+    let sql = "SELECT group_concat(hex(body)) FROM responses";
+    let bodies = || database.connect().query_row(sql, [], |row| row.get::<_, String>(0)).expect("bodies are read");
+    let before = bodies();
     let strict = EncryptedStore::new(inner, keys(&[NEW]), PlaintextPolicy::Reject);
     assert_eq!(rekey_all(&strict).await, RekeyStats { scanned: 2, unreadable: 2, ..RekeyStats::default() });
-    let after = database
-        .connect()
-        .query_row("SELECT group_concat(hex(body)) FROM responses", [], |row| row.get::<_, String>(0));
-    assert_eq!(after, dump, "a possibly forged record must not be encrypted");
+    assert_eq!(bodies(), before, "a possibly forged record must not be encrypted");
 }
 
 /// A retry claims the record between the read and the write. The next pass reencrypts it.
@@ -87,9 +88,7 @@ async fn concurrent_write_wins() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
     let old = encrypted(inner.clone(), &[OLD]);
-    let claim = samples::claim_for("k");
-    granted(&old.claim(claim.clone()).await);
-    written(&old.record_outcome(claim.identity.id(), claim.token, samples::failed()).await);
+    let claim = insert_failed(&old, "k").await;
 
     let faulty = Arc::new(FaultyStore::new(inner.clone()));
     let new = Arc::new(encrypted(faulty.clone(), &[NEW, OLD]));
@@ -138,10 +137,9 @@ async fn rotation_under_load_loses_nothing() {
     let inner = database.open(clock());
     let behind = Arc::new(encrypted(inner.clone(), &[OLD, NEW]));
     let ahead = Arc::new(encrypted(inner.clone(), &[NEW, OLD]));
-    let done = Arc::new(AtomicBool::new(false));
     let mut load = JoinSet::new();
-    load.spawn({
-        let (behind, ahead, done) = (behind.clone(), ahead.clone(), done.clone());
+    let writer = load.spawn({
+        let ahead = ahead.clone();
         async move {
             for number in 0..RECORDS {
                 let (one, two) = if number % 2 == 0 { (&behind, &ahead) } else { (&ahead, &behind) };
@@ -149,11 +147,10 @@ async fn rotation_under_load_loses_nothing() {
                 insert_completed(&**one, &key, "x").await;
                 assert_eq!(get(&**two, &key).await.response, Some(samples::response("x")));
             }
-            done.store(true, Ordering::Release);
         }
     });
     let mut reencrypted = 0;
-    while !done.load(Ordering::Acquire) {
+    while !writer.is_finished() {
         let total = rekey_all(&ahead).await;
         assert_eq!(total.unreadable, 0);
         reencrypted += total.reencrypted;

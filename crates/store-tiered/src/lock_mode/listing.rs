@@ -6,18 +6,16 @@ use oncekey_store::{AuditEntry, AuditFilter, Cursor, Filter, ListedRecord, Store
 
 const SEPARATOR: char = '|';
 
+/// The items of a page and the cursor of the next one.
+type PageResult<T> = Result<(Vec<T>, Option<Cursor>), StoreError>;
+
 /// A filter for records or audit entries.
 #[async_trait]
 pub(crate) trait Listing: Sync {
     type Item: Send;
 
     /// Fetches a page from one store, newest first.
-    async fn fetch(
-        &self,
-        store: &dyn StoreAdmin,
-        from: Option<Cursor>,
-        limit: u32,
-    ) -> Result<(Vec<Self::Item>, Option<Cursor>), StoreError>;
+    async fn fetch(&self, store: &dyn StoreAdmin, from: Option<Cursor>, limit: u32) -> PageResult<Self::Item>;
 
     /// Returns the sort key of an item.
     fn timestamp(item: &Self::Item) -> Timestamp;
@@ -27,12 +25,7 @@ pub(crate) trait Listing: Sync {
 impl Listing for Filter {
     type Item = ListedRecord;
 
-    async fn fetch(
-        &self,
-        store: &dyn StoreAdmin,
-        from: Option<Cursor>,
-        limit: u32,
-    ) -> Result<(Vec<ListedRecord>, Option<Cursor>), StoreError> {
+    async fn fetch(&self, store: &dyn StoreAdmin, from: Option<Cursor>, limit: u32) -> PageResult<ListedRecord> {
         let page = store.list(self, from, limit).await?;
         Ok((page.records, page.next))
     }
@@ -46,12 +39,7 @@ impl Listing for Filter {
 impl Listing for AuditFilter {
     type Item = AuditEntry;
 
-    async fn fetch(
-        &self,
-        store: &dyn StoreAdmin,
-        from: Option<Cursor>,
-        limit: u32,
-    ) -> Result<(Vec<AuditEntry>, Option<Cursor>), StoreError> {
+    async fn fetch(&self, store: &dyn StoreAdmin, from: Option<Cursor>, limit: u32) -> PageResult<AuditEntry> {
         let page = store.audit_log(self, from, limit).await?;
         Ok((page.entries, page.next))
     }
@@ -67,12 +55,6 @@ enum TierCursor {
     Start,
     After(Cursor),
     End,
-}
-
-impl TierCursor {
-    fn after(next: Option<Cursor>) -> Self {
-        next.map_or(Self::End, Self::After)
-    }
 }
 
 /// The positions in both tiers.
@@ -127,10 +109,11 @@ fn split_limit(redis: &[Timestamp], durable: &[Timestamp], limit: u32) -> (u32, 
 /// the page, and once to get exactly that share with a matching cursor.
 pub(crate) async fn page<L: Listing>(
     listing: &L,
-    (redis_store, durable_store): (&dyn StoreAdmin, &dyn StoreAdmin),
+    redis_store: &dyn StoreAdmin,
+    durable_store: &dyn StoreAdmin,
     cursor: Option<Cursor>,
     limit: u32,
-) -> Result<(Vec<L::Item>, Option<Cursor>), StoreError> {
+) -> PageResult<L::Item> {
     let MergedCursor { redis, durable } = MergedCursor::parse(cursor)?;
     let (redis_times, redis) = peek_times(listing, redis_store, redis, limit).await?;
     let (durable_times, durable) = peek_times(listing, durable_store, durable, limit).await?;
@@ -165,5 +148,5 @@ async fn read_tier<L: Listing>(
         position => return Ok((Vec::new(), position.clone())),
     };
     let (items, next) = listing.fetch(store, from, limit).await?;
-    Ok((items, TierCursor::after(next)))
+    Ok((items, next.map_or(TierCursor::End, TierCursor::After)))
 }

@@ -2,122 +2,84 @@
 
 use std::sync::Arc;
 
-use oncekey_core::Identity;
-use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, ShadowCount, ShadowStats, Store};
-use oncekey_store_sealed::{EncryptedStore, RekeyStats};
-use oncekey_store_test::{FaultyStore, LEASE, Op, START, existing_record, granted, samples, written};
-use oncekey_store_tiered::TieredStore;
-use oncekey_testkit::shared::{REDIS_7, key_prefix};
+use oncekey_store::{Claim, RecordSnapshot, ShadowCount, ShadowStats, Store};
+use oncekey_store_sealed::RekeyStats;
+use oncekey_store_test::{existing_record, granted, samples, written};
+use oncekey_testkit::shared::REDIS_7;
 
-use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, long_timeouts, redis, tiered_with};
+use crate::fixture::{NEW_KEY, OLD_KEY, encrypted};
 use crate::lock_mode::LockMode;
+use crate::nodes::{Nodes, duplicate};
 
-/// A tiered store whose durable tier counts its calls.
-struct Tiers {
-    durable: Arc<FaultyStore>,
-    store: Arc<TieredStore>,
-    prefix: String,
-}
-
-impl Tiers {
-    async fn new() -> Self {
-        let (clock, prefix) = (Arc::new(ManualClock::at(START)), key_prefix());
-        let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-        let store = tiered_with(long_timeouts(), durable.clone(), redis(&REDIS_7.url(), &prefix), clock);
-        // The cache is used only after the durable tier has reported its time.
-        store.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
-        Self { durable, store, prefix }
-    }
-
-    fn node(&self, keys: &[&str]) -> EncryptedStore {
-        encrypted(self.store.clone(), keys)
-    }
-
-    /// Sends a duplicate. Returns whether it was a cache hit, and the record.
-    async fn duplicate(&self, node: &dyn Store, identity: &Identity) -> (bool, RecordSnapshot) {
-        let before = self.durable.calls(Op::Claim);
-        let found = existing_record(node.claim(samples::claim(identity, samples::owner())).await);
-        (self.durable.calls(Op::Claim) == before, found)
-    }
-}
-
-async fn completed(store: &dyn Store, identity: &Identity, body: &'static str) {
-    let claim = samples::claim(identity, samples::owner());
+/// Completes a record through `store`, checks that Redis serves its duplicates, and returns the cached record.
+async fn complete_and_cache(nodes: &Nodes, store: &dyn Store, claim: &Claim) -> RecordSnapshot {
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(identity.id(), claim.token, samples::completed(body)).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("CANARY")).await);
+    let durable = existing_record(store.claim(duplicate(claim)).await);
+    let (hit_durable, cached) = nodes.hits_durable(store.claim(duplicate(claim))).await;
+    assert!(!hit_durable, "the record is cached");
+    let cached = existing_record(cached);
+    assert_eq!(cached.record, durable.record);
+    cached
 }
 
 /// Caches a response that contains a canary, and counts the canaries in Redis.
-async fn canaries(node: &dyn Store, tiers: &Tiers) -> usize {
-    let identity = samples::identity("acc-1", "k");
-    completed(node, &identity, "CANARY").await;
-    let (_, first) = tiers.duplicate(node, &identity).await;
-    let (cache_hit, found) = tiers.duplicate(node, &identity).await;
-    assert!(cache_hit, "the record is cached");
-    assert_eq!((&found.response, &found.record), (&Some(samples::response("CANARY")), &first.record));
-    REDIS_7.dump(&format!("*:{}:*", tiers.prefix)).expect("dumped").matches("CANARY").count()
+async fn canaries(nodes: &Nodes, store: &dyn Store) -> usize {
+    let cached = complete_and_cache(nodes, store, &samples::claim_for("k")).await;
+    assert_eq!(cached.response, Some(samples::response("CANARY")));
+    REDIS_7.dump(&format!("*:{}:*", nodes.prefix)).expect("dumped").matches("CANARY").count()
 }
 
 #[tokio::test]
 async fn cache_entries_are_encrypted() {
-    let tiers = Tiers::new().await;
-    assert_eq!(canaries(&tiers.node(&[OLD_KEY]), &tiers).await, 0);
+    let nodes = Nodes::new().await;
+    assert_eq!(canaries(&nodes, &encrypted(nodes.a.clone(), &[OLD_KEY])).await, 0);
 }
 
 #[tokio::test]
 async fn control_unencrypted_entry_contains_plaintext() {
-    let tiers = Tiers::new().await;
-    assert_eq!(canaries(&*tiers.store, &tiers).await, 1);
+    let nodes = Nodes::new().await;
+    assert_eq!(canaries(&nodes, &*nodes.a).await, 1);
 }
 
 /// Caches a record under the old key, rekeys through `via`, and reads it with only the new key.
-async fn after_rekeying(via: impl Fn(&Tiers) -> Arc<dyn Store>) -> RecordSnapshot {
-    let (tiers, identity) = (Tiers::new().await, samples::identity("acc-1", "k"));
-    let old = tiers.node(&[OLD_KEY]);
-    completed(&old, &identity, "answer").await;
-    tiers.duplicate(&old, &identity).await;
-    assert!(tiers.duplicate(&old, &identity).await.0, "the record is cached");
-    let (stats, _) = encrypted(via(&tiers), &[NEW_KEY, OLD_KEY]).rekey(None, 10, false).await.expect("rekey succeeds");
+async fn after_rekeying(via: impl Fn(&Nodes) -> Arc<dyn Store>) -> RecordSnapshot {
+    let nodes = Nodes::new().await;
+    let claim = samples::claim_for("k");
+    complete_and_cache(&nodes, &encrypted(nodes.a.clone(), &[OLD_KEY]), &claim).await;
+    let (stats, _) = encrypted(via(&nodes), &[NEW_KEY, OLD_KEY]).rekey(None, 10, false).await.expect("rekey succeeds");
     assert_eq!(stats, RekeyStats { scanned: 1, reencrypted: 1, ..RekeyStats::default() });
-    tiers.duplicate(&tiers.node(&[NEW_KEY]), &identity).await.1
+    existing_record(encrypted(nodes.a, &[NEW_KEY]).claim(duplicate(&claim)).await)
 }
 
 #[tokio::test]
 async fn rekey_invalidates_cache() {
-    let found = after_rekeying(|tiers| tiers.store.clone()).await;
-    assert_eq!(found.response, Some(samples::response("answer")));
+    assert_eq!(after_rekeying(|nodes| nodes.a.clone()).await.response, Some(samples::response("CANARY")));
 }
 
 #[tokio::test]
 async fn control_rekey_bypassing_cache_leaves_unreadable_entry() {
-    assert!(after_rekeying(|tiers| tiers.durable.clone()).await.is_encrypted());
+    assert!(after_rekeying(|nodes| nodes.durable.clone()).await.is_encrypted());
 }
 
 #[tokio::test]
 async fn shadow_records_are_cached_and_counts_are_durable() {
-    let tiers = Tiers::new().await;
+    let nodes = Nodes::new().await;
     let real = samples::identity("acc-1", "k");
-    let identity = real.with_namespace(real.namespace().shadow());
-    completed(&*tiers.store, &identity, "x").await;
-    tiers.duplicate(&*tiers.store, &identity).await;
-    assert!(tiers.duplicate(&*tiers.store, &identity).await.0);
+    let shadow = real.with_namespace(real.namespace().shadow());
+    complete_and_cache(&nodes, &*nodes.a, &samples::claim(&shadow, samples::owner())).await;
 
-    let count = ShadowCount {
+    let counts = [ShadowCount {
         namespace: real.namespace().clone(),
         route: "/orders".to_owned(),
         kind: "executed".to_owned(),
         day: 20_000,
         count: 3,
-    };
+    }];
     let lock_mode = LockMode::new().await;
-    for (store, durable) in
-        [(&*tiers.store as &dyn ShadowStats, &tiers.durable), (&*lock_mode.store, &lock_mode.durable)]
-    {
-        store.save_shadow_counts(samples::owner(), std::slice::from_ref(&count)).await.expect("counted");
-        assert_eq!(store.load_shadow_counts(real.namespace(), 0).await.expect("counts"), std::slice::from_ref(&count));
-        assert_eq!(
-            durable.load_shadow_counts(real.namespace(), 0).await.expect("counts"),
-            std::slice::from_ref(&count)
-        );
+    for (store, durable) in [(&*nodes.a as &dyn ShadowStats, &nodes.durable), (&*lock_mode.store, &lock_mode.durable)] {
+        store.save_shadow_counts(samples::owner(), &counts).await.expect("counted");
+        assert_eq!(store.load_shadow_counts(real.namespace(), 0).await.expect("counts"), counts);
+        assert_eq!(durable.load_shadow_counts(real.namespace(), 0).await.expect("counts"), counts);
     }
 }

@@ -19,16 +19,12 @@ pub(crate) fn redis(url: &str, prefix: &str) -> RedisOptions {
     RedisOptions::from_url(url).expect("a URL").with_subprefix(prefix)
 }
 
-fn tiered(durable: Arc<dyn Store>, redis: RedisOptions, clock: Arc<dyn Clock>) -> Arc<TieredStore> {
-    tiered_with(Timeouts::default(), durable, redis, clock)
-}
-
 /// For tests that need a cache hit even on a busy machine.
 pub(crate) fn long_timeouts() -> Timeouts {
     Timeouts::default().with_request(TEST_TIMEOUT).with_background(TEST_TIMEOUT)
 }
 
-pub(crate) fn tiered_with(
+pub(crate) fn tiered(
     timeouts: Timeouts,
     durable: Arc<dyn Store>,
     redis: RedisOptions,
@@ -41,7 +37,7 @@ fn on_memory(url: &str) -> Fixture {
     let redis = redis(url, &key_prefix());
     let mut fixture = Fixture::shared(OnceLock::<Arc<MemoryStore>>::new(), |memory, clock| {
         let memory = memory.get_or_init(|| Arc::new(MemoryStore::new(clock.clone())));
-        tiered(memory.clone(), redis.clone(), clock)
+        tiered(Timeouts::default(), memory.clone(), redis.clone(), clock)
     });
     fixture.max_staleness = MAX_STALENESS;
     fixture
@@ -50,9 +46,7 @@ fn on_memory(url: &str) -> Fixture {
 fn on_postgres(server: &'static Postgres, url: &str) -> Fixture {
     let redis = redis(url, &key_prefix());
     let mut fixture = Fixture::shared(TestDatabase::new(server), |database, clock| {
-        let options = PostgresOptions::from_url(&server.url(&database.name)).expect("a URL");
-        let durable = block_on(PostgresStore::open(options.with_clock(clock.clone()))).expect("the store opens");
-        tiered(Arc::new(durable), redis.clone(), clock)
+        tiered(Timeouts::default(), database.open(clock.clone()), redis.clone(), clock)
     });
     fixture.max_staleness = MAX_STALENESS;
     fixture
@@ -110,6 +104,11 @@ impl TestDatabase {
         };
         Self { server, name: block_on(server.database_like(migrate_template)).expect("a new database") }
     }
+
+    fn open(&self, clock: Arc<dyn Clock>) -> Arc<PostgresStore> {
+        let options = PostgresOptions::from_url(&self.server.url(&self.name)).expect("a URL");
+        Arc::new(block_on(PostgresStore::open(options.with_clock(clock))).expect("the store opens"))
+    }
 }
 
 impl Drop for TestDatabase {
@@ -123,9 +122,7 @@ impl Drop for TestDatabase {
 pub(crate) fn lock_mode() -> Fixture {
     let redis = redis(&REDIS_7.url(), &key_prefix());
     Fixture::shared(TestDatabase::new(&POSTGRES_15), |database, clock| {
-        let options = PostgresOptions::from_url(&POSTGRES_15.url(&database.name)).expect("a URL");
-        let durable = block_on(PostgresStore::open(options.with_clock(clock.clone()))).expect("the store opens");
-        let claims = block_on(RedisStore::open(redis.clone().with_clock(clock))).expect("the store opens");
-        Arc::new(LockModeStore::new(Arc::new(durable), Arc::new(claims)))
+        let claims = block_on(RedisStore::open(redis.clone().with_clock(clock.clone()))).expect("the store opens");
+        Arc::new(LockModeStore::new(database.open(clock), Arc::new(claims)))
     })
 }

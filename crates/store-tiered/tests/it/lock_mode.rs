@@ -63,18 +63,14 @@ async fn reencrypts_in_owning_tier() {
     let lock_mode = LockMode::new().await;
     let claim = lock_mode.claimed("running", None).await;
     assert!(lock_mode.reencrypt(&claim, State::Processing).await);
-    assert_eq!(
-        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
-        (Some([9; 32]), None)
-    );
+    assert_eq!(digest(&*lock_mode.claims, &claim).await, Some([9; 32]));
+    assert_eq!(digest(&*lock_mode.durable, &claim).await, None);
 
     let claim = lock_mode.claimed("completed", None).await;
     written(&lock_mode.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     assert!(lock_mode.reencrypt(&claim, State::Completed).await);
-    assert_eq!(
-        (digest(&*lock_mode.claims, &claim).await, digest(&*lock_mode.durable, &claim).await),
-        (None, Some([9; 32]))
-    );
+    assert_eq!(digest(&*lock_mode.claims, &claim).await, None);
+    assert_eq!(digest(&*lock_mode.durable, &claim).await, Some([9; 32]));
     assert!(!lock_mode.reencrypt(&claim, State::Processing).await);
 }
 

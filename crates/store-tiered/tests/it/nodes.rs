@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use oncekey_core::RecordId;
-use oncekey_store::{Claim, ManualClock, MemoryStore, Store, WriteResult};
+use oncekey_store::{Claim, ManualClock, MemoryStore, RecordSnapshot, Store};
 use oncekey_store_redis::{CacheEntryKind, RecordCache};
-use oncekey_store_test::{FaultyStore, LEASE, Op, START, granted, samples};
+use oncekey_store_test::{FaultyStore, Gate, LEASE, Op, START, existing_record, granted, samples, written};
 use oncekey_store_tiered::{TieredStore, Timeouts};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::wait_until;
 
-use crate::fixture::{long_timeouts, redis, tiered_with};
+use crate::fixture::{long_timeouts, redis, tiered};
 
 pub(crate) struct Nodes {
     pub(crate) durable: Arc<FaultyStore>,
@@ -23,12 +23,11 @@ pub(crate) struct Nodes {
 
 impl Nodes {
     pub(crate) async fn new() -> Self {
-        Self::with_urls(&REDIS_7.url(), &REDIS_7.url()).await
+        Self::with_url(&REDIS_7.url()).await
     }
 
-    /// Creates nodes that reach the same Redis through separate URLs.
-    pub(crate) async fn with_urls(url_a: &str, url_b: &str) -> Self {
-        Self::with_prefix(&key_prefix(), [long_timeouts(); 2], url_a, url_b).await
+    pub(crate) async fn with_url(url: &str) -> Self {
+        Self::with_prefix(&key_prefix(), [long_timeouts(); 2], url, url).await
     }
 
     /// Creates the nodes with a key prefix and separate Redis timeouts for `a` and `b`.
@@ -36,7 +35,8 @@ impl Nodes {
         let clock = Arc::new(ManualClock::at(START));
         let durable = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
         let [a, b] = [(url_a, timeouts[0]), (url_b, timeouts[1])]
-            .map(|(url, timeouts)| tiered_with(timeouts, durable.clone(), redis(url, prefix), clock.clone()));
+            .map(|(url, timeouts)| tiered(timeouts, durable.clone(), redis(url, prefix), clock.clone()));
+        // The cache is used only after the durable tier has reported its time.
         for node in [&a, &b] {
             node.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
         }
@@ -60,24 +60,32 @@ impl Nodes {
         claim
     }
 
+    /// Completes a record and caches it by sending a duplicate.
+    pub(crate) async fn cached(&self, key: &str) -> Claim {
+        let claim = self.completed(key).await;
+        self.send_duplicate(&claim).await;
+        claim
+    }
+
+    /// Sends a duplicate to node `b` and returns the existing record.
+    pub(crate) async fn send_duplicate(&self, claim: &Claim) -> RecordSnapshot {
+        existing_record(self.b.claim(duplicate(claim)).await)
+    }
+
+    /// Sends a duplicate to node `b` and returns whether Redis alone served it.
+    pub(crate) async fn is_cache_hit(&self, claim: &Claim) -> bool {
+        !self.hits_durable(self.send_duplicate(claim)).await.0
+    }
+
     pub(crate) async fn complete(&self, claim: &Claim) {
-        let outcome = samples::completed("answer");
-        let recorded = self.a.record_outcome(claim.identity.id(), claim.token, outcome).await.expect("recorded");
-        assert!(matches!(recorded, WriteResult::Written { .. }));
-        self.wait_for_entry(claim.identity.id(), |entry| {
-            entry.is_none_or(|entry| entry.kind != CacheEntryKind::Running)
-        })
-        .await;
+        let id = claim.identity.id();
+        written(&self.a.record_outcome(id, claim.token, samples::completed("answer")).await);
+        self.wait_for_entry(id, |kind| kind != Some(CacheEntryKind::Running)).await;
     }
 
     /// Polls the cache entry, which is updated in the background.
-    pub(crate) async fn wait_for_entry(
-        &self,
-        id: RecordId,
-        predicate: impl Fn(Option<oncekey_store_redis::CacheEntry>) -> bool,
-    ) {
-        let check = async || predicate(self.cache.get(id).await.expect("Redis responds").entry).then_some(());
-        wait_until("the expected cache entry", check).await;
+    pub(crate) async fn wait_for_entry(&self, id: RecordId, predicate: impl Fn(Option<CacheEntryKind>) -> bool) {
+        wait_until("the expected cache entry", async || predicate(self.kind(id).await).then_some(())).await;
     }
 
     /// Waits for the first completion marker. Assumes that nothing is cached yet.
@@ -108,4 +116,14 @@ impl Nodes {
 /// A competing claim on the same record.
 pub(crate) fn duplicate(claim: &Claim) -> Claim {
     samples::claim(&claim.identity, samples::owner())
+}
+
+/// Runs `call` up to `gate`, runs `meanwhile`, and then lets `call` finish.
+pub(crate) async fn interleave<T>(gate: Gate, call: impl Future<Output = T>, meanwhile: impl Future<Output = ()>) -> T {
+    let control = async {
+        gate.reached().await;
+        meanwhile.await;
+        gate.open();
+    };
+    tokio::join!(call, control).0
 }

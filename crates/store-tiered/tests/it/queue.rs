@@ -1,18 +1,14 @@
 //! The cache must not report a queued or rescheduled operation as running.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use oncekey_core::{OwnerId, State};
-use oncekey_store::{
-    Claim, ClaimResult, ExpectedRecord, OperationQueue, QueuedRequest, RetrySchedule, Store as _, StoreError,
-};
+use oncekey_store::{Claim, ExpectedRecord, OperationQueue, QueuedRequest, RecordSnapshot, RetrySchedule, Store as _};
 use oncekey_store_redis::CacheEntryKind;
 use oncekey_store_test::{LEASE, Op, existing_record, granted, samples, written};
-use tokio::task::JoinSet;
 
-use crate::nodes::{Nodes, duplicate};
+use crate::nodes::{Nodes, duplicate, interleave};
 
 const RETRY_NOW: RetrySchedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
 
@@ -20,8 +16,8 @@ fn request() -> QueuedRequest {
     QueuedRequest(Bytes::from_static(b"request"))
 }
 
-async fn enqueue_duplicate(node: &dyn OperationQueue, claim: &Claim) -> Result<ClaimResult, StoreError> {
-    node.enqueue(samples::claim(&claim.identity, OwnerId::UNASSIGNED), request()).await
+async fn enqueue_duplicate(node: &dyn OperationQueue, claim: &Claim) -> RecordSnapshot {
+    existing_record(node.enqueue(samples::claim(&claim.identity, OwnerId::UNASSIGNED), request()).await)
 }
 
 /// Enqueues an operation on node `a`.
@@ -48,7 +44,7 @@ async fn queued_record_is_not_cached() {
     let nodes = Nodes::new().await;
     let claim = enqueue(&nodes).await;
     for node in [&nodes.a, &nodes.b] {
-        assert!(existing_record(enqueue_duplicate(&**node, &claim).await).record.is_queued());
+        assert!(enqueue_duplicate(&**node, &claim).await.record.is_queued());
         assert!(existing_record(node.claim(duplicate(&claim)).await).record.is_queued());
         assert_eq!(nodes.kind(claim.identity.id()).await, None);
     }
@@ -61,21 +57,21 @@ async fn duplicates_follow_operation_state() {
     let claim = enqueue(&nodes).await;
     let id = claim.identity.id();
     let running = start(&nodes).await;
-    existing_record(enqueue_duplicate(&*nodes.a, &claim).await);
+    enqueue_duplicate(&*nodes.a, &claim).await;
     let (hit_durable, found) = nodes.hits_durable(enqueue_duplicate(&*nodes.a, &claim)).await;
-    assert!(!hit_durable && existing_record(found).record.token == running.token);
+    assert!(!hit_durable && found.record.token == running.token);
 
     assert!(nodes.b.reschedule(id, running.token, RETRY_NOW).await.expect("rescheduled"));
-    nodes.wait_for_entry(id, |copy| copy.is_none()).await;
-    assert!(existing_record(enqueue_duplicate(&*nodes.a, &claim).await).record.is_queued());
+    nodes.wait_for_entry(id, |kind| kind.is_none()).await;
+    assert!(enqueue_duplicate(&*nodes.a, &claim).await.record.is_queued());
 
     nodes.clock.advance(LEASE);
     let last = start(&nodes).await;
     written(&nodes.b.record_outcome(id, last.token, samples::completed("answer")).await);
-    nodes.wait_for_entry(id, |copy| copy.is_none()).await;
-    existing_record(enqueue_duplicate(&*nodes.a, &claim).await);
+    nodes.wait_for_entry(id, |kind| kind.is_none()).await;
+    enqueue_duplicate(&*nodes.a, &claim).await;
     let (hit_durable, found) = nodes.hits_durable(enqueue_duplicate(&*nodes.a, &claim)).await;
-    assert!(!hit_durable && existing_record(found).response == Some(samples::response("answer")));
+    assert!(!hit_durable && found.response == Some(samples::response("answer")));
 }
 
 /// The durable read precedes the reschedule and the cache write follows it.
@@ -86,17 +82,14 @@ async fn read_before_reschedule_is_not_cached() {
     let id = claim.identity.id();
     let running = start(&nodes).await;
     let gate = nodes.durable.hold_after(Op::Enqueue);
-    let mut readers = JoinSet::new();
-    let (node, duplicate) = (Arc::clone(&nodes.a), claim.clone());
-    readers.spawn(async move { existing_record(enqueue_duplicate(&*node, &duplicate).await) });
-    gate.reached().await;
-    assert!(nodes.b.reschedule(id, running.token, RETRY_NOW).await.expect("rescheduled"));
-    nodes.wait_for_notification().await;
-    gate.open();
-    let stale = readers.join_next().await.expect("a reader").expect("no panic");
+    let meanwhile = async {
+        assert!(nodes.b.reschedule(id, running.token, RETRY_NOW).await.expect("rescheduled"));
+        nodes.wait_for_notification().await;
+    };
+    let stale = interleave(gate, enqueue_duplicate(&*nodes.a, &claim), meanwhile).await;
     assert!(stale.owner_alive && !stale.record.is_queued(), "the read preceded the reschedule");
     assert_eq!(nodes.kind(id).await, None);
-    assert!(existing_record(enqueue_duplicate(&*nodes.a, &claim).await).record.is_queued());
+    assert!(enqueue_duplicate(&*nodes.a, &claim).await.record.is_queued());
 }
 
 /// Bypassing Redis leaves a stale entry for one second. A worker can still start the operation, once.
@@ -105,14 +98,14 @@ async fn control_reschedule_bypassing_cache_leaves_entry() {
     let nodes = Nodes::new().await;
     let claim = enqueue(&nodes).await;
     let running = start(&nodes).await;
-    existing_record(enqueue_duplicate(&*nodes.a, &claim).await);
+    enqueue_duplicate(&*nodes.a, &claim).await;
     assert_eq!(nodes.kind(claim.identity.id()).await, Some(CacheEntryKind::Running));
     assert!(nodes.durable.reschedule(claim.identity.id(), running.token, RETRY_NOW).await.expect("rescheduled"));
-    assert!(!existing_record(enqueue_duplicate(&*nodes.a, &claim).await).record.is_queued());
+    assert!(!enqueue_duplicate(&*nodes.a, &claim).await.record.is_queued());
     let next = start(&nodes).await;
     let late = nodes.b.record_outcome(running.identity.id(), running.token, samples::completed("late")).await;
     assert!(matches!(late, Ok(oncekey_store::WriteResult::Fenced(_))), "{late:?}");
     nodes.clock.advance(Duration::from_secs(1));
-    let found = existing_record(enqueue_duplicate(&*nodes.a, &claim).await);
+    let found = enqueue_duplicate(&*nodes.a, &claim).await;
     assert_eq!((found.record.token, found.record.state), (next.token, State::Processing));
 }

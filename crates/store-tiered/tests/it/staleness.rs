@@ -1,28 +1,23 @@
 //! Cache consistency under races, lost invalidations and Redis failures.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
-use oncekey_store::{
-    ClaimResult, Outcome, PurgeResult, RecordSnapshot, Resolution, ResolveResult, Store as _, StoreAdmin, StoreHandle,
-    WriteResult,
-};
+use oncekey_store::{ClaimResult, PurgeResult, Resolution, ResolveResult, Store as _, StoreAdmin, StoreHandle};
 use oncekey_store_redis::CacheEntryKind;
-use oncekey_store_test::{Fault, LEASE, Op, existing_record, granted, samples};
+use oncekey_store_test::{Fault, LEASE, Op, existing_record, granted, samples, written};
 use oncekey_store_tiered::Timeouts;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, wait_until};
-use tokio::task::JoinSet;
 
 use crate::fixture::long_timeouts;
-use crate::nodes::{Nodes, duplicate};
+use crate::nodes::{Nodes, duplicate, interleave};
 
 #[tokio::test]
 async fn cache_serves_repeated_duplicates() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
-    let first = existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let first = nodes.send_duplicate(&claim).await;
     let calls = nodes.durable.calls(Op::Claim);
     for node in [&nodes.a, &nodes.b] {
         for _ in 0..20 {
@@ -38,7 +33,7 @@ async fn running_record_is_cached_until_completion() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
     let id = claim.identity.id();
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     for node in [&nodes.a, &nodes.b] {
         let (hit_durable, found) = nodes.hits_durable(node.claim(duplicate(&claim))).await;
         assert!(!hit_durable && existing_record(found).record.state == State::Processing);
@@ -54,35 +49,34 @@ async fn running_record_is_cached_until_completion() {
 async fn running_entry_expires_after_one_second() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     // Bypass the cache, like a node that cannot reach Redis.
     nodes.durable.record_outcome(claim.identity.id(), claim.token, samples::failed()).await.expect("recorded");
     nodes.clock.advance(Duration::from_millis(900));
-    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Processing);
+    assert_eq!(nodes.send_duplicate(&claim).await.record.state, State::Processing);
     nodes.clock.advance(Duration::from_millis(100));
-    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Failed);
+    assert_eq!(nodes.send_duplicate(&claim).await.record.state, State::Failed);
 }
 
 #[tokio::test]
 async fn completed_entry_expires_with_ttl_or_record() {
     let nodes = Nodes::new().await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     nodes.clock.advance(Duration::from_secs(9));
-    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0);
+    assert!(nodes.is_cache_hit(&claim).await);
     nodes.clock.advance(Duration::from_secs(1));
-    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0);
+    assert!(!nodes.is_cache_hit(&claim).await);
 
     let mut short = duplicate(&claim);
     short.identity = samples::identity("acc-1", "short");
     short.lifetimes.ttl = Duration::from_secs(3);
     granted(&nodes.a.claim(short.clone()).await);
     nodes.complete(&short).await;
-    existing_record(nodes.b.claim(duplicate(&short)).await);
+    nodes.send_duplicate(&short).await;
     nodes.clock.advance(Duration::from_secs(3).saturating_sub(Duration::from_micros(1)));
-    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&short))).await.0);
+    assert!(nodes.is_cache_hit(&short).await);
     nodes.clock.advance(Duration::from_micros(1));
-    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&short))).await.0);
+    assert!(!nodes.is_cache_hit(&short).await);
 }
 
 #[tokio::test]
@@ -90,13 +84,10 @@ async fn read_before_purge_is_not_cached() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
     let gate = nodes.durable.hold_after(Op::Claim);
-    let mut readers = JoinSet::new();
-    let (node, competing) = (Arc::clone(&nodes.b), duplicate(&claim));
-    readers.spawn(async move { existing_record(node.claim(competing).await) });
-    gate.reached().await;
-    assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
-    gate.open();
-    let stale: RecordSnapshot = readers.join_next().await.expect("a reader").expect("no panic");
+    let meanwhile = async {
+        assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
+    };
+    let stale = interleave(gate, nodes.send_duplicate(&claim), meanwhile).await;
     assert_eq!(stale.record.state, State::Completed, "the read preceded the purge");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
@@ -108,17 +99,14 @@ async fn entry_cached_during_purge_is_removed() {
     let claim = nodes.completed("k").await;
     let id = claim.identity.id();
     let gate = nodes.durable.hold_before(Op::Purge);
-    let mut purging = JoinSet::new();
-    let node = Arc::clone(&nodes.a);
-    purging.spawn(async move { node.purge(id).await.expect("purged") });
-    gate.reached().await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.kind(id).await, None, "invalidation blocks new entries");
-    nodes.for_each_key("redis.call('DEL', key)");
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
-    assert_eq!(nodes.kind(id).await, Some(CacheEntryKind::Completed));
-    gate.open();
-    assert_eq!(purging.join_next().await.expect("a purge").expect("no panic"), PurgeResult::Done);
+    let meanwhile = async {
+        nodes.send_duplicate(&claim).await;
+        assert_eq!(nodes.kind(id).await, None, "invalidation blocks new entries");
+        nodes.for_each_key("redis.call('DEL', key)");
+        nodes.send_duplicate(&claim).await;
+        assert_eq!(nodes.kind(id).await, Some(CacheEntryKind::Completed));
+    };
+    assert_eq!(interleave(gate, nodes.a.purge(id), meanwhile).await.expect("purged"), PurgeResult::Done);
     assert_eq!(nodes.kind(id).await, None);
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
@@ -128,7 +116,7 @@ async fn purge_through_handle_invalidates_cache() {
     let nodes = Nodes::new().await;
     let claim = nodes.completed("k").await;
     let id = claim.identity.id();
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     assert_eq!(nodes.kind(id).await, Some(CacheEntryKind::Completed));
     StoreHandle::from(nodes.a.clone()).admin().expect("admin capability").purge(id).await.expect("purged");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
@@ -138,8 +126,7 @@ async fn purge_through_handle_invalidates_cache() {
 #[tokio::test]
 async fn ambiguous_purge_invalidates_cache() {
     let nodes = Nodes::new().await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     nodes.durable.fail_next(Op::Purge, Fault::ReplyLost);
     nodes.a.purge(claim.identity.id()).await.expect_err("reply is lost");
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
@@ -148,10 +135,9 @@ async fn ambiguous_purge_invalidates_cache() {
 #[tokio::test]
 async fn control_purge_bypassing_cache_leaves_entry() {
     let nodes = Nodes::new().await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     assert_eq!(nodes.durable.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     nodes.clock.advance(Duration::from_secs(10));
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
@@ -170,7 +156,7 @@ async fn failed_invalidation_is_retried() {
     assert_eq!(nodes.b.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
     existing_record(nodes.a.claim(duplicate(&claim)).await);
     proxy.release();
-    nodes.wait_for_entry(claim.identity.id(), |entry| entry.is_none()).await;
+    nodes.wait_for_entry(claim.identity.id(), |kind| kind.is_none()).await;
     assert_eq!(granted(&nodes.a.claim(duplicate(&claim)).await), 1);
 }
 
@@ -181,25 +167,20 @@ async fn read_before_completion_is_not_cached() {
     let claim = nodes.claimed("k").await;
     let id = claim.identity.id();
     let gate = nodes.durable.hold_after(Op::Claim);
-    let mut readers = JoinSet::new();
-    let (node, competing) = (Arc::clone(&nodes.b), duplicate(&claim));
-    readers.spawn(async move { existing_record(node.claim(competing).await) });
-    gate.reached().await;
-    let recorded = nodes.a.record_outcome(id, claim.token, samples::completed("answer")).await.expect("recorded");
-    assert!(matches!(recorded, WriteResult::Written { .. }));
-    nodes.wait_for_notification().await;
-    gate.open();
-    let stale = readers.join_next().await.expect("a reader").expect("no panic");
+    let meanwhile = async {
+        written(&nodes.a.record_outcome(id, claim.token, samples::completed("answer")).await);
+        nodes.wait_for_notification().await;
+    };
+    let stale = interleave(gate, nodes.send_duplicate(&claim), meanwhile).await;
     assert_eq!(stale.record.state, State::Processing, "the read preceded the outcome");
     assert_eq!(nodes.kind(id).await, None);
-    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).record.state, State::Completed);
+    assert_eq!(nodes.send_duplicate(&claim).await.record.state, State::Completed);
 }
 
 #[tokio::test]
 async fn late_notification_keeps_completed_entry() {
     let nodes = Nodes::new().await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     nodes.cache.mark_ended(claim.identity.id(), claim.token).await.expect("notified");
     assert_eq!(nodes.kind(claim.identity.id()).await, Some(CacheEntryKind::Completed));
     nodes.cache.mark_ended(claim.identity.id(), samples::token()).await.expect("notified");
@@ -210,19 +191,15 @@ async fn late_notification_keeps_completed_entry() {
 #[tokio::test]
 async fn late_cache_write_is_rejected() {
     let nodes = Nodes::new().await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     let id = claim.identity.id();
     let lookup = nodes.cache.get(id).await.expect("Redis responds");
     let entry = lookup.entry.expect("cache entry");
     nodes.for_each_key("redis.call('DEL', key)");
     let now = lookup.at.as_micros();
     let put = async |at| {
-        nodes
-            .cache
-            .put(id, Timestamp::from_micros(at), entry.clone(), Duration::from_mins(1))
-            .await
-            .expect("call succeeds")
+        let at = Timestamp::from_micros(at);
+        nodes.cache.put(id, at, entry.clone(), Duration::from_mins(1)).await.expect("Redis responds")
     };
     assert!(!put(now - 2_000_001).await, "lookup is too old");
     assert!(!put(now + 3_600_000_000).await, "lookup time is in the future");
@@ -238,7 +215,7 @@ async fn own_claim_bypasses_cache() {
     let claim = samples::claim(&samples::identity("acc-1", "k"), owner);
     nodes.durable.fail_next(Op::Claim, Fault::ReplyLost);
     nodes.a.claim(claim.clone()).await.expect_err("reply is lost");
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     assert_eq!(nodes.kind(claim.identity.id()).await, Some(CacheEntryKind::Running));
     assert_eq!(granted(&nodes.a.claim(claim).await), 1);
 }
@@ -254,20 +231,20 @@ async fn corrupt_or_misplaced_entry_is_ignored() {
         "redis.call('SET', key, 'R' .. string.sub(redis.call('GET', key), 2))",
     ] {
         let nodes = Nodes::new().await;
-        let claim = nodes.completed("k").await;
-        existing_record(nodes.b.claim(duplicate(&claim)).await);
+        let claim = nodes.cached("k").await;
         nodes.for_each_key(script);
         let (hit_durable, found) = nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await;
         assert!(hit_durable, "{script}");
         assert_eq!(existing_record(found).response, Some(samples::response("answer")), "{script}");
     }
     let nodes = Nodes::new().await;
-    let (one, other) = (nodes.completed("one").await, nodes.completed("other").await);
-    existing_record(nodes.b.claim(duplicate(&one)).await);
+    let one = nodes.completed("one").await;
+    let other = nodes.completed("other").await;
+    nodes.send_duplicate(&one).await;
     let lookup = nodes.cache.get(one.identity.id()).await.expect("Redis responds");
     let entry = lookup.entry.expect("cache entry");
     assert!(nodes.cache.put(other.identity.id(), lookup.at, entry, Duration::from_mins(1)).await.expect("put"));
-    assert!(nodes.hits_durable(nodes.b.claim(duplicate(&other))).await.0);
+    assert!(!nodes.is_cache_hit(&other).await);
 }
 
 #[tokio::test]
@@ -275,14 +252,13 @@ async fn only_running_and_completed_records_are_cached() {
     let nodes = Nodes::new().await;
     for outcome in [samples::failed(), samples::unknown()] {
         let claim = nodes.claimed(&format!("{:?}", outcome.event)).await;
-        let outcome: Outcome = outcome;
         nodes.a.record_outcome(claim.identity.id(), claim.token, outcome).await.expect("recorded");
-        existing_record(nodes.b.claim(duplicate(&claim)).await);
+        nodes.send_duplicate(&claim).await;
         assert_eq!(nodes.kind(claim.identity.id()).await, None);
     }
-    let expired = nodes.claimed("lapsed").await;
+    let expired = nodes.claimed("expired").await;
     nodes.a.release_lease(expired.owner).await.expect("lease released");
-    existing_record(nodes.b.claim(duplicate(&expired)).await);
+    nodes.send_duplicate(&expired).await;
     assert_eq!(nodes.kind(expired.identity.id()).await, None);
 }
 
@@ -290,24 +266,23 @@ async fn only_running_and_completed_records_are_cached() {
 async fn resolve_invalidates_cache() {
     let nodes = Nodes::new().await;
     let claim = nodes.claimed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    nodes.send_duplicate(&claim).await;
     nodes.durable.release_lease(claim.owner).await.expect("lease released");
     let resolution = Resolution::Completed { response: samples::response("by hand"), token: samples::token() };
     assert_eq!(nodes.a.resolve(claim.identity.id(), resolution).await.expect("resolved"), ResolveResult::Done);
-    assert_eq!(existing_record(nodes.b.claim(duplicate(&claim)).await).response, Some(samples::response("by hand")));
+    assert_eq!(nodes.send_duplicate(&claim).await.response, Some(samples::response("by hand")));
 }
 
 #[tokio::test]
 async fn flush_falls_back_to_durable_tier() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::with_urls(&server.url(), &server.url()).await;
-    let (running, completed) = (nodes.claimed("running").await, nodes.completed("completed").await);
+    let nodes = Nodes::with_url(&server.url()).await;
+    let running = nodes.claimed("running").await;
+    let completed = nodes.completed("completed").await;
     for claim in [&running, &completed] {
-        existing_record(nodes.b.claim(duplicate(claim)).await);
+        nodes.send_duplicate(claim).await;
         server.command(&["FLUSHALL"]).expect("flushed");
-        let (hit_durable, found) = nodes.hits_durable(nodes.b.claim(duplicate(claim))).await;
-        existing_record(found);
-        assert!(hit_durable);
+        assert!(!nodes.is_cache_hit(claim).await);
     }
 }
 
@@ -315,14 +290,12 @@ async fn flush_falls_back_to_durable_tier() {
 #[tokio::test]
 async fn full_redis_still_serves_and_invalidates() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
-    let nodes = Nodes::with_urls(&server.url(), &server.url()).await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let nodes = Nodes::with_url(&server.url()).await;
+    let claim = nodes.cached("k").await;
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("set");
-    let other = nodes.completed("other").await;
-    existing_record(nodes.b.claim(duplicate(&other)).await);
+    let other = nodes.cached("other").await;
     assert_eq!(nodes.kind(other.identity.id()).await, None);
-    assert!(!nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await.0, "existing entries are still served");
+    assert!(nodes.is_cache_hit(&claim).await, "existing entries are still served");
     assert_eq!(nodes.a.purge(claim.identity.id()).await.expect("purged"), PurgeResult::Done);
     assert_eq!(granted(&nodes.b.claim(duplicate(&claim)).await), 1);
 }
@@ -331,19 +304,14 @@ async fn full_redis_still_serves_and_invalidates() {
 async fn hung_redis_is_bypassed_until_recovery() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
     let nodes = Nodes::with_prefix(&key_prefix(), [Timeouts::default(); 2], &server.url(), &server.url()).await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     server.pause(true).expect("paused");
     for _ in 0..100 {
-        existing_record(nodes.b.claim(duplicate(&claim)).await);
+        nodes.send_duplicate(&claim).await;
     }
     assert!(matches!(nodes.a.claim(duplicate(&claim)).await, Ok(ClaimResult::Exists(_))));
     server.pause(false).expect("resumed");
-    wait_until("Redis to recover", async || {
-        let (hit_durable, _) = nodes.hits_durable(nodes.b.claim(duplicate(&claim))).await;
-        (!hit_durable).then_some(())
-    })
-    .await;
+    wait_until("Redis to recover", async || nodes.is_cache_hit(&claim).await.then_some(())).await;
 }
 
 /// Two durable stores share one Redis.
@@ -353,7 +321,6 @@ async fn key_prefixes_are_isolated() {
     let other =
         Nodes::with_prefix(&format!("{}:more", nodes.prefix), [long_timeouts(); 2], &REDIS_7.url(), &REDIS_7.url())
             .await;
-    let claim = nodes.completed("k").await;
-    existing_record(nodes.b.claim(duplicate(&claim)).await);
+    let claim = nodes.cached("k").await;
     assert_eq!(granted(&other.b.claim(duplicate(&claim)).await), 1);
 }

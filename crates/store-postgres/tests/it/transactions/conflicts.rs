@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use oncekey_core::State;
-use oncekey_store::{BeginResult, ExpectedRecord, Store, TransactionAction, TransactionResult};
+use oncekey_store::{Store, TransactionAction, TransactionResult};
 use oncekey_store_postgres::{Isolation, TransactionOptions};
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 
-use super::{Driver, Harness, Target, TestTransaction, claim, describe, test_matrix, transactions};
+use super::{Driver, Harness, Target, TestTransaction, all_actions, assert_recorded, test_matrix, transactions};
+use crate::fixture::{StoreExt, retry_of};
 
 test_matrix! {
     ordinary_claim_never_waits_for_handler
@@ -21,37 +23,28 @@ test_matrix! {
 /// The rival claim is granted immediately, and the transaction detects it at commit.
 async fn ordinary_claim_never_waits_for_handler(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
-    let own = claim("order");
-    let (_, mut tx) = harness.open(&own).await;
-    tx.pay("order").await;
-    let rival = claim("order");
-    granted(&harness.store.claim(rival.clone()).await);
+    let own = claim_for("order");
+    let tx = harness.open_and_pay(&own).await;
+    let rival = harness.store.grant("order").await;
     let result = tx.commit().await;
-    assert!(
-        matches!(&result, Ok(TransactionResult::RecordExists(found)) if found.record.token == rival.token),
-        "{result:?}"
-    );
+    let Ok(TransactionResult::RecordExists(found)) = result else { panic!("{result:?}") };
+    assert_eq!(found.record.token, rival.token);
     assert_eq!((harness.rows().await, harness.state(&own).await), (0, Some(State::Processing)));
-    written(&harness.store.record_outcome(rival.identity.id(), rival.token, samples::completed("rival's")).await);
+    written(&harness.store.finish(&rival, samples::completed("rival's")).await);
 }
 
 /// Two callers retry the same failed record, and the rival claims it first.
 async fn concurrent_reclaim_prevents_commit(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
-    let first = claim("order");
-    granted(&harness.store.claim(first.clone()).await);
-    written(&harness.store.record_outcome(first.identity.id(), first.token, samples::failed()).await);
-    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    let retry = || samples::retry(&first.identity, samples::owner(), expected);
-    let (_, mut tx) = harness.open(&retry()).await;
-    tx.pay("order").await;
+    let first = harness.store.grant("order").await;
+    written(&harness.store.finish(&first, samples::failed()).await);
+    let retry = || retry_of(&first, State::Failed);
+    let tx = harness.open_and_pay(&retry()).await;
     let rival = retry();
     granted(&harness.store.claim(rival.clone()).await);
     let result = tx.commit().await;
-    assert!(
-        matches!(&result, Ok(TransactionResult::RecordExists(found)) if found.record.token == rival.token),
-        "{result:?}"
-    );
+    let Ok(TransactionResult::RecordExists(found)) = result else { panic!("{result:?}") };
+    assert_eq!(found.record.token, rival.token);
     assert_eq!(harness.rows().await, 0);
 }
 
@@ -68,14 +61,14 @@ async fn unrelated_requests_serialize(driver: Driver, target: Target) {
             let name =
                 harness.url.rsplit('/').next().expect("a database").split('?').next().expect("a name").to_owned();
             let sql = format!("ALTER DATABASE \"{name}\" SET default_transaction_isolation = serializable");
-            harness.db.client.batch_execute(&sql).await.expect("altered");
+            harness.db.execute(&sql).await;
             harness.transactions = transactions(driver, &harness.store, &harness.url, 5, TransactionOptions::default())
                 .await
                 .expect("transactions");
         }
         let mut pending = Vec::new();
         for n in 0..5 {
-            pending.push((n, harness.open(&claim(&format!("{by_default}-{n}"))).await.1));
+            pending.push((n, harness.open(&claim_for(&format!("{by_default}-{n}"))).await));
         }
         for (n, tx) in &mut pending {
             tx.pay(&format!("{by_default}-{n}")).await;
@@ -85,39 +78,27 @@ async fn unrelated_requests_serialize(driver: Driver, target: Target) {
             assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{by_default}-{n}: {result:?}");
         }
         // Duplicates and retries also work at this isolation level.
-        let result = harness.transactions.begin(claim(&format!("{by_default}-0"))).await;
-        assert!(matches!(result, Ok(BeginResult::Exists(_))), "{}", describe(&result));
-        let first = claim(&format!("{by_default}-failed"));
-        let (_, tx) = harness.open(&first).await;
-        assert!(matches!(
-            tx.finish(TransactionAction::Commit(samples::failed())).await,
-            Ok(TransactionResult::Recorded { .. })
-        ));
-        let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-        let (attempt, tx) = harness.open(&samples::retry(&first.identity, first.owner, expected)).await;
+        harness.existing(claim_for(&format!("{by_default}-0"))).await;
+        let first = claim_for(&format!("{by_default}-failed"));
+        let tx = harness.open(&first).await;
+        assert_recorded(&tx.finish(TransactionAction::Commit(samples::failed())).await);
+        let (attempt, tx) = harness.open_attempt(&retry_of(&first, State::Failed)).await;
         assert_eq!((attempt, tx.finish(TransactionAction::RollBack).await.is_ok()), (2, true));
     }
-    assert_eq!(
-        (harness.rows().await, harness.inconsistencies().await),
-        (if target == Target::Pooled { 5 } else { 10 }, 0)
-    );
+    assert_eq!(harness.rows().await, if target == Target::Pooled { 5 } else { 10 });
+    assert_eq!(harness.inconsistencies().await, 0);
 }
 
 /// Applies whether the handler ignores the failure, responds with a client error, or fails.
 async fn serialization_failure_is_retryable(driver: Driver, target: Target) {
     let options = TransactionOptions::default().with_isolation(Isolation::Serializable);
     let harness = Harness::with_options(driver, target, 5, options).await;
-    harness.db.client.batch_execute("INSERT INTO ledger VALUES ('seat', 1)").await.expect("a seat");
-    let actions = [
-        TransactionAction::Commit(samples::completed("done")),
-        TransactionAction::CommitRecord(samples::completed("taken")),
-        TransactionAction::RollBack,
-    ];
-    for (n, action) in actions.into_iter().enumerate() {
-        let claim = claim(&format!("statement-{n}"));
-        let (_, mut tx) = harness.open(&claim).await;
+    harness.db.execute("INSERT INTO ledger VALUES ('seat', 1)").await;
+    for (n, action) in all_actions().into_iter().enumerate() {
+        let claim = claim_for(&format!("statement-{n}"));
+        let mut tx = harness.open(&claim).await;
         tx.handle.run("SELECT * FROM ledger").await.expect("read succeeds");
-        harness.db.client.batch_execute("UPDATE ledger SET amount = amount + 1").await.expect("concurrent update");
+        harness.db.execute("UPDATE ledger SET amount = amount + 1").await;
         let code = tx.handle.run("UPDATE ledger SET amount = amount - 1").await.expect_err("rejected");
         assert_eq!(code, "40001");
         let result = tx.finish(action).await;
@@ -125,28 +106,28 @@ async fn serialization_failure_is_retryable(driver: Driver, target: Target) {
         assert_eq!(harness.state(&claim).await, None);
     }
     // Fail at commit: each transaction reads rows that the other writes.
-    let (one, two) = (claim("one"), claim("two"));
-    let ((_, mut first), (_, mut second)) = (harness.open(&one).await, harness.open(&two).await);
+    let [one, two] = ["one", "two"].map(claim_for);
+    let mut first = harness.open(&one).await;
+    let mut second = harness.open(&two).await;
     for tx in [&mut first, &mut second] {
         tx.handle.run("SELECT count(*) FROM ledger").await.expect("read succeeds");
     }
     first.pay("one").await;
     let paid = second.handle.run("INSERT INTO ledger (key) VALUES ('two')").await;
-    assert!(matches!(first.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&first.commit().await);
     let result = second.commit().await;
     assert!(matches!(result, Ok(TransactionResult::RetryableConflict)), "{paid:?}, {result:?}");
     assert_eq!((harness.state(&one).await, harness.state(&two).await), (Some(State::Completed), None));
     // The retry succeeds.
-    let (_, mut retry) = harness.open(&two).await;
-    retry.pay("two").await;
-    assert!(matches!(retry.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&harness.open_and_pay(&two).await.commit().await);
 }
 
 async fn deadlock_is_retryable(driver: Driver, target: Target) {
     let options = TransactionOptions::default().with_lock_timeout(Duration::from_mins(1));
     let harness = Harness::with_options(driver, target, 5, options).await;
-    harness.db.client.batch_execute("INSERT INTO ledger VALUES ('a', 0), ('b', 0)").await.expect("rows");
-    let ((_, mut first), (_, mut second)) = (harness.open(&claim("one")).await, harness.open(&claim("two")).await);
+    harness.db.execute("INSERT INTO ledger VALUES ('a', 0), ('b', 0)").await;
+    let mut first = harness.open(&claim_for("one")).await;
+    let mut second = harness.open(&claim_for("two")).await;
     let update = |row: &str| format!("UPDATE ledger SET amount = amount + 1 WHERE key = '{row}'");
     first.handle.run(&update("a")).await.expect("row locked");
     second.handle.run(&update("b")).await.expect("row locked");
@@ -156,7 +137,8 @@ async fn deadlock_is_retryable(driver: Driver, target: Target) {
     };
     let (one, two) = tokio::join!(update_and_commit(first, "b"), update_and_commit(second, "a"));
     let (won, lost) = if one.0.is_ok() { (one, two) } else { (two, one) };
-    assert!(matches!(won, (Ok(()), Ok(TransactionResult::Recorded { .. }))), "{won:?}");
+    assert_eq!(won.0, Ok(()));
+    assert_recorded(&won.1);
     assert_eq!(lost.0, Err("40P01".to_owned()));
     assert!(matches!(lost.1, Ok(TransactionResult::RetryableConflict)), "{lost:?}");
     assert_eq!(harness.db.count("SELECT sum(amount) FROM ledger").await, 2);
@@ -165,12 +147,12 @@ async fn deadlock_is_retryable(driver: Driver, target: Target) {
 async fn lock_wait_times_out(driver: Driver, target: Target) {
     let options = TransactionOptions::default().with_lock_timeout(Duration::from_millis(50));
     let harness = Harness::with_options(driver, target, 5, options).await;
-    harness.db.client.batch_execute("BEGIN; LOCK TABLE ledger").await.expect("a lock");
-    let claim = claim("order");
-    let (_, mut tx) = harness.open(&claim).await;
+    harness.db.execute("BEGIN; LOCK TABLE ledger").await;
+    let claim = claim_for("order");
+    let mut tx = harness.open(&claim).await;
     assert_eq!(tx.handle.run("INSERT INTO ledger VALUES ('order')").await, Err("55P03".to_owned()));
     let result = tx.finish(TransactionAction::RollBack).await;
     assert!(matches!(result, Ok(TransactionResult::RolledBack)), "{result:?}");
-    harness.db.client.batch_execute("ROLLBACK").await.expect("lock released");
+    harness.db.execute("ROLLBACK").await;
     assert_eq!(harness.state(&claim).await, None);
 }

@@ -3,24 +3,18 @@
 use axum_core::extract::FromRequestParts;
 use axum_core::response::IntoResponse;
 use http::{Request, StatusCode};
-use oncekey_store::{BeginResult, TransactionAction, TransactionHandle, TransactionResult};
+use oncekey_store::{TransactionAction, TransactionHandle};
 use oncekey_store_postgres::{NoTransactionError, PgTransaction, SqlxTransaction};
-use oncekey_store_test::samples;
+use oncekey_store_test::samples::claim_for;
+use oncekey_store_test::{expect_open, samples};
 use sqlx::Acquire;
 
-use super::{Driver, Harness, Target, claim, extensions};
-
-async fn begin(harness: &Harness, key: &str) -> Box<dyn oncekey_store::Transaction> {
-    match harness.transactions.begin(claim(key)).await {
-        Ok(BeginResult::Open { transaction, .. }) => transaction,
-        other => panic!("{}", super::describe(&other)),
-    }
-}
+use super::{Driver, Harness, Target, assert_recorded, extensions};
 
 #[tokio::test]
 async fn tokio_postgres_handle_mirrors_client() {
     let harness = Harness::new(Driver::TokioPostgres, Target::Postgres15).await;
-    let transaction = begin(&harness, "order").await;
+    let (_, transaction) = expect_open(harness.transactions.begin(claim_for("order")).await);
     let tx = PgTransaction::from_extensions(&extensions(&*transaction)).expect("a transaction");
     let insert = tx.prepare("INSERT INTO ledger (key, amount) VALUES ($1, $2)").await.expect("prepared");
     assert_eq!(tx.execute(&insert, &[&"order", &7]).await.expect("a row"), 1);
@@ -51,17 +45,14 @@ async fn tokio_postgres_handle_mirrors_client() {
     let dropped = tx.savepoint("last").await.expect("a savepoint");
     dropped.execute("DELETE FROM ledger", &[]).await.expect("deleted");
     drop(dropped);
-    assert!(matches!(
-        transaction.finish(TransactionAction::Commit(samples::completed("done"))).await,
-        Ok(TransactionResult::Recorded { .. })
-    ));
+    assert_recorded(&transaction.finish(TransactionAction::Commit(samples::completed("done"))).await);
     assert_eq!((harness.db.count("SELECT amount::bigint FROM ledger").await, harness.inconsistencies().await), (8, 0));
 }
 
 #[tokio::test]
 async fn sqlx_handle_derefs_to_executor() {
     let harness = Harness::new(Driver::Sqlx, Target::Postgres15).await;
-    let transaction = begin(&harness, "order").await;
+    let (_, transaction) = expect_open(harness.transactions.begin(claim_for("order")).await);
     let extensions = extensions(&*transaction);
     let mut tx = SqlxTransaction::from_extensions(&extensions).expect("a transaction");
     assert_eq!(
@@ -91,10 +82,7 @@ async fn sqlx_handle_derefs_to_executor() {
     sqlx::query("DELETE FROM ledger").execute(&mut *last).await.expect("deleted");
     drop(last);
     drop(tx);
-    assert!(matches!(
-        transaction.finish(TransactionAction::Commit(samples::completed("done"))).await,
-        Ok(TransactionResult::Recorded { .. })
-    ));
+    assert_recorded(&transaction.finish(TransactionAction::Commit(samples::completed("done"))).await);
     assert_eq!((harness.db.count("SELECT amount::bigint FROM ledger").await, harness.inconsistencies().await), (8, 0));
 }
 
@@ -108,7 +96,7 @@ async fn missing_transaction_returns_500() {
     assert_eq!(error.into_response().status(), StatusCode::INTERNAL_SERVER_ERROR);
 
     let harness = Harness::new(Driver::Sqlx, Target::Postgres15).await;
-    let transaction = begin(&harness, "order").await;
+    let (_, transaction) = expect_open(harness.transactions.begin(claim_for("order")).await);
     parts.extensions.insert(TransactionHandle(transaction.handle()));
     let error = PgTransaction::from_request_parts(&mut parts, &()).await.expect_err("wrong driver");
     assert_eq!(error, NoTransactionError::WrongDriver);

@@ -1,13 +1,15 @@
 //! Handler misuse must be detected or harmless.
 
 use oncekey_core::State;
-use oncekey_store::{BeginResult, ExpectedRecord, StoreError, TransactionAction, TransactionResult};
+use oncekey_store::{StoreError, TransactionAction, TransactionResult};
 use oncekey_store_postgres::TransactionOptions;
 use oncekey_store_test::samples;
+use oncekey_store_test::samples::claim_for;
 use sqlx::Acquire;
 use tokio::task::JoinSet;
 
-use super::{Driver, Handle, Harness, Target, claim, describe, extensions, test_matrix};
+use super::{Driver, Handle, Harness, Target, all_actions, assert_recorded, extensions, test_matrix};
+use crate::fixture::retry_of;
 
 test_matrix! {
     ignored_error_prevents_commit
@@ -23,39 +25,30 @@ test_matrix! {
 /// The handler's rows are gone, so its response must not be recorded.
 async fn ignored_error_prevents_commit(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
-    let claim = claim("order");
-    let (_, mut running) = harness.open(&claim).await;
-    running.pay("order").await;
-    running.handle.run("SELECT 1 / 0").await.expect_err("rejected");
-    let result = running.commit().await;
+    let claim = claim_for("order");
+    let mut tx = harness.open_and_pay(&claim).await;
+    tx.handle.run("SELECT 1 / 0").await.expect_err("rejected");
+    let result = tx.commit().await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     assert_eq!((harness.state(&claim).await, harness.rows().await), (None, 0));
-    // The connection is still usable.
-    let (_, running) = harness.open(&claim).await;
-    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    // The connection is still usable, and a transaction without statements commits.
+    let tx = harness.open(&claim).await;
+    assert_recorded(&tx.commit().await);
+    assert_eq!(harness.state(&claim).await, Some(State::Completed));
 }
 
 /// The handler's effects are unknown regardless of its response, so it must not run again.
 async fn manual_commit_or_rollback_marks_unknown(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
     for (n, sql) in ["COMMIT", "ROLLBACK", "COMMIT; BEGIN", "ROLLBACK; BEGIN"].into_iter().enumerate() {
-        for (m, action) in [
-            TransactionAction::Commit(samples::completed("done")),
-            TransactionAction::CommitRecord(samples::completed("declined")),
-            TransactionAction::RollBack,
-        ]
-        .into_iter()
-        .enumerate()
-        {
-            let own = claim(&format!("{n}-{m}"));
-            let (_, mut running) = harness.open(&own).await;
-            running.pay("order").await;
-            running.handle.run(sql).await.expect("statement succeeds");
-            let result = running.finish(action).await;
+        for (m, action) in all_actions().into_iter().enumerate() {
+            let own = claim_for(&format!("{n}-{m}"));
+            let mut tx = harness.open_and_pay(&own).await;
+            tx.handle.run(sql).await.expect("statement succeeds");
+            let result = tx.finish(action).await;
             assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{sql} {m}: {result:?}");
             assert_eq!(harness.state(&own).await, Some(State::Unknown), "{sql} {m}");
-            let result = harness.transactions.begin(claim(&format!("{n}-{m}"))).await;
-            assert!(matches!(result, Ok(BeginResult::Exists(_))), "{}", describe(&result));
+            harness.existing(claim_for(&format!("{n}-{m}"))).await;
         }
     }
 }
@@ -63,14 +56,13 @@ async fn manual_commit_or_rollback_marks_unknown(driver: Driver, target: Target)
 /// A leaked sqlx handle also prevents the commit. A leaked tokio-postgres handle does not.
 async fn leaked_handle_returns_errors(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
-    let own = claim("order");
-    let (_, mut running) = harness.open(&own).await;
-    running.pay("order").await;
-    let super::TestTransaction { transaction, mut handle } = running;
+    let own = claim_for("order");
+    let tx = harness.open_and_pay(&own).await;
+    let super::TestTransaction { transaction, mut handle } = tx;
     let extensions = extensions(&*transaction);
     let result = transaction.finish(TransactionAction::Commit(samples::completed("done"))).await;
     match handle {
-        Handle::TokioPostgres(_) => assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}"),
+        Handle::TokioPostgres(_) => assert_recorded(&result),
         Handle::Sqlx(_) => assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}"),
     }
     handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
@@ -80,9 +72,7 @@ async fn leaked_handle_returns_errors(driver: Driver, target: Target) {
     }
     assert_eq!(harness.inconsistencies().await, 0);
     drop(handle);
-    let (_, mut running) = harness.open(&claim("next")).await;
-    running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&harness.open_and_pay(&claim_for("next")).await.commit().await);
     assert_eq!(harness.inconsistencies().await, 0);
 }
 
@@ -93,14 +83,14 @@ async fn deallocate_causes_one_retry(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
     let prepares = driver == Driver::TokioPostgres && target != Target::Pooled;
     for runs_again in [prepares, false] {
-        let (_, mut running) = harness.open(&claim("order")).await;
-        if let (Handle::TokioPostgres(handle), true) = (&running.handle, runs_again) {
+        let mut tx = harness.open(&claim_for("order")).await;
+        if let (Handle::TokioPostgres(handle), true) = (&tx.handle, runs_again) {
             let count = "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '%INSERT INTO idempotency' || '_keys%'";
             assert_eq!(handle.query_one(count, &[]).await.expect("a count").get::<_, i64>(0), 1);
         }
-        running.pay("order").await;
-        running.handle.run("DEALLOCATE ALL").await.expect("statement succeeds");
-        match running.commit().await {
+        tx.pay("order").await;
+        tx.handle.run("DEALLOCATE ALL").await.expect("statement succeeds");
+        match tx.commit().await {
             Ok(TransactionResult::RetryableConflict) if runs_again => assert_eq!(harness.rows().await, 0),
             Ok(TransactionResult::Recorded { .. }) if !runs_again => break,
             result => panic!("{result:?}"),
@@ -112,28 +102,25 @@ async fn deallocate_causes_one_retry(driver: Driver, target: Target) {
 /// Multi-tenant applications commonly set a role and a search path.
 async fn handler_settings_do_not_affect_record(driver: Driver, target: Target) {
     let harness = Harness::new(driver, target).await;
-    let role = format!(
-        "tenant_{}",
-        harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
-    );
+    let database_id = harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await;
+    let role = format!("tenant_{database_id}");
     let sql = format!(
         "CREATE ROLE {role}; GRANT INSERT ON ledger TO {role}; CREATE SCHEMA elsewhere; \
                        CREATE TABLE elsewhere.idempotency_keys (id INT)"
     );
-    harness.db.client.batch_execute(&sql).await.expect("a role");
+    harness.db.execute(&sql).await;
     for (n, scope) in ["LOCAL", "SESSION"].into_iter().enumerate() {
         let key = format!("order-{n}");
-        let claim = claim(&key);
-        let (_, mut running) = harness.open(&claim).await;
+        let claim = claim_for(&key);
+        let mut tx = harness.open(&claim).await;
         let sql = format!("SET {scope} ROLE {role}; SET {scope} statement_timeout = '10min'");
-        running.handle.run(&sql).await.expect("set");
-        running.pay(&key).await;
-        running.handle.run(&format!("SET {scope} search_path = elsewhere")).await.expect("set");
-        let result = running.commit().await;
-        assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
+        tx.handle.run(&sql).await.expect("set");
+        tx.pay(&key).await;
+        tx.handle.run(&format!("SET {scope} search_path = elsewhere")).await.expect("set");
+        assert_recorded(&tx.commit().await);
         assert_eq!((harness.state(&claim).await, harness.inconsistencies().await), (Some(State::Completed), 0));
     }
-    harness.db.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
+    harness.db.execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
 }
 
 async fn marking_unknown_is_retried(driver: Driver, target: Target) {
@@ -142,12 +129,11 @@ async fn marking_unknown_is_retried(driver: Driver, target: Target) {
          CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS \
              $$ BEGIN IF nextval('tries') < 3 THEN RAISE 'not yet'; END IF; RETURN NEW; END $$; \
          CREATE TRIGGER refuse BEFORE INSERT ON idempotency_keys FOR EACH ROW EXECUTE FUNCTION refuse()";
-    harness.db.client.batch_execute(sql).await.expect("a trigger");
-    let own = claim("order");
-    let (_, mut running) = harness.open(&own).await;
-    running.pay("order").await;
-    running.handle.run("COMMIT").await.expect("statement succeeds");
-    let result = running.finish(TransactionAction::RollBack).await;
+    harness.db.execute(sql).await;
+    let own = claim_for("order");
+    let mut tx = harness.open_and_pay(&own).await;
+    tx.handle.run("COMMIT").await.expect("statement succeeds");
+    let result = tx.finish(TransactionAction::RollBack).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     assert_eq!((harness.state(&own).await, harness.rows().await), (Some(State::Unknown), 1));
 }
@@ -159,12 +145,12 @@ async fn commit_restores_synchronous_commit(driver: Driver, target: Target) {
              $$ BEGIN INSERT INTO seen VALUES (current_setting('synchronous_commit')); RETURN NULL; END $$; \
          CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON ledger DEFERRABLE INITIALLY DEFERRED \
              FOR EACH ROW EXECUTE FUNCTION note()";
-    harness.db.client.batch_execute(sql).await.expect("a trigger");
+    harness.db.execute(sql).await;
     for scope in ["LOCAL", "SESSION"] {
-        let (_, mut running) = harness.open(&claim(scope)).await;
-        running.handle.run(&format!("SET {scope} synchronous_commit = off")).await.expect("set");
-        running.pay(scope).await;
-        assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+        let mut tx = harness.open(&claim_for(scope)).await;
+        tx.handle.run(&format!("SET {scope} synchronous_commit = off")).await.expect("set");
+        tx.pay(scope).await;
+        assert_recorded(&tx.commit().await);
     }
     assert_eq!(harness.db.count("SELECT count(*) FROM seen WHERE said = 'on'").await, 2);
 }
@@ -175,17 +161,13 @@ async fn trigger_error_is_not_record_conflict(driver: Driver, target: Target) {
     let sql = "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN 1 / 0; END $$; \
          CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON ledger DEFERRABLE INITIALLY DEFERRED \
              FOR EACH ROW EXECUTE FUNCTION fail()";
-    harness.db.client.batch_execute(sql).await.expect("a trigger");
-    let first = claim("order");
-    let (_, running) = harness.open(&first).await;
-    assert!(matches!(
-        running.finish(TransactionAction::Commit(samples::failed())).await,
-        Ok(TransactionResult::Recorded { .. })
-    ));
-    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    let (attempt, mut running) = harness.open(&samples::retry(&first.identity, first.owner, expected)).await;
-    running.pay("order").await;
-    let result = running.commit().await;
+    harness.db.execute(sql).await;
+    let first = claim_for("order");
+    let tx = harness.open(&first).await;
+    assert_recorded(&tx.finish(TransactionAction::Commit(samples::failed())).await);
+    let (attempt, mut tx) = harness.open_attempt(&retry_of(&first, State::Failed)).await;
+    tx.pay("order").await;
+    let result = tx.commit().await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "attempt {attempt}: {result:?}");
     assert_eq!((harness.state(&first).await, harness.rows().await), (Some(State::Failed), 0));
 }
@@ -194,32 +176,23 @@ async fn trigger_error_is_not_record_conflict(driver: Driver, target: Target) {
 #[tokio::test]
 async fn leaked_savepoint_is_rolled_back() {
     let harness = Harness::with_options(Driver::Sqlx, Target::Postgres15, 1, TransactionOptions::default()).await;
-    for (n, action) in [
-        TransactionAction::Commit(samples::completed("done")),
-        TransactionAction::CommitRecord(samples::completed("declined")),
-        TransactionAction::RollBack,
-    ]
-    .into_iter()
-    .enumerate()
-    {
+    for (n, action) in all_actions().into_iter().enumerate() {
         let key = format!("order-{n}");
-        let (_, mut running) = harness.open(&claim(&key)).await;
-        let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
+        let mut tx = harness.open(&claim_for(&key)).await;
+        let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
         for _ in 0..2 {
-            let mut forgotten = tx.begin().await.expect("a savepoint");
+            let mut forgotten = handle.begin().await.expect("a savepoint");
             sqlx::query("INSERT INTO ledger VALUES ('forgotten')").execute(&mut *forgotten).await.expect("a row");
             std::mem::forget(forgotten);
         }
         let rolls_back = matches!(action, TransactionAction::RollBack);
-        let result = running.finish(action).await;
+        let result = tx.finish(action).await;
         let expected = if rolls_back { "RolledBack" } else { "Recorded" };
         assert!(format!("{result:?}").starts_with(&format!("Ok({expected}")), "{n}: {result:?}");
-        assert_eq!((harness.rows().await, harness.state(&claim(&key)).await.is_some()), (0, !rolls_back));
+        assert_eq!((harness.rows().await, harness.state(&claim_for(&key)).await.is_some()), (0, !rolls_back));
     }
     // The pool's only connection is still usable.
-    let (_, mut running) = harness.open(&claim("next")).await;
-    running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&harness.open_and_pay(&claim_for("next")).await.commit().await);
     assert_eq!(harness.rows().await, 1);
 }
 
@@ -232,41 +205,34 @@ async fn failed_savepoint_rolls_back_cleanly() {
         for continues in [true, false] {
             for rolls_back in [true, false] {
                 let key = format!("{fails}-{continues}-{rolls_back}");
-                let (_, mut running) = harness.open(&claim(&key)).await;
-                running.pay(&key).await;
+                let mut tx = harness.open_and_pay(&claim_for(&key)).await;
                 if fails {
-                    running.handle.run("SELECT 1 / 0").await.expect_err("rejected");
+                    tx.handle.run("SELECT 1 / 0").await.expect_err("rejected");
                 }
-                let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
+                let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
                 if fails {
-                    tx.begin().await.map(drop).expect_err("the transaction has failed");
+                    handle.begin().await.map(drop).expect_err("the transaction has failed");
                 } else {
                     // Cancel the call. It occasionally completes on the first poll, so repeat if needed.
-                    while futures_util::FutureExt::now_or_never(tx.begin()).is_some() {}
+                    while futures_util::FutureExt::now_or_never(handle.begin()).is_some() {}
                 }
                 if continues {
-                    running.handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
-                    let Handle::Sqlx(tx) = &mut running.handle else { panic!("sqlx") };
-                    tx.begin().await.map(drop).expect_err("transaction has ended");
+                    tx.handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
+                    let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
+                    handle.begin().await.map(drop).expect_err("transaction has ended");
                 }
-                let action = if rolls_back {
-                    TransactionAction::RollBack
-                } else {
-                    TransactionAction::Commit(samples::completed("done"))
-                };
-                let result = running.finish(action).await;
                 if rolls_back {
+                    let result = tx.finish(TransactionAction::RollBack).await;
                     assert!(matches!(result, Ok(TransactionResult::RolledBack)), "{key}: {result:?}");
                 } else {
+                    let result = tx.commit().await;
                     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{key}: {result:?}");
                 }
-                assert_eq!((harness.rows().await, harness.state(&claim(&key)).await), (0, None), "{key}");
+                assert_eq!((harness.rows().await, harness.state(&claim_for(&key)).await), (0, None), "{key}");
             }
         }
     }
-    let (_, mut running) = harness.open(&claim("next")).await;
-    running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&harness.open_and_pay(&claim_for("next")).await.commit().await);
     assert_eq!(harness.rows().await, 1);
 }
 
@@ -274,19 +240,15 @@ async fn failed_savepoint_rolls_back_cleanly() {
 async fn leaked_handle_does_not_hold_pool_slot() {
     let harness =
         Harness::with_options(Driver::TokioPostgres, Target::Postgres15, 1, TransactionOptions::default()).await;
-    let (_, running) = harness.open(&claim("order")).await;
-    let Handle::TokioPostgres(leaked) = &running.handle else { panic!("tokio-postgres") };
+    let tx = harness.open(&claim_for("order")).await;
+    let Handle::TokioPostgres(leaked) = &tx.handle else { panic!("tokio-postgres") };
     let (leaked, busy) = (leaked.clone(), leaked.clone());
     let mut sleeps = JoinSet::new();
     sleeps.spawn(async move { busy.batch_execute("SELECT pg_sleep(600)").await });
-    let count_sleeping =
-        "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)' AND datname = current_database()";
-    harness.db.wait_for_count(count_sleeping, 1).await;
-    let result = running.commit().await;
+    harness.db.wait_for_session("wait_event = 'PgSleep'").await;
+    let result = tx.commit().await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
     sleeps.join_next().await.expect("a task").expect("no panic").expect_err("its session was ended");
-    let (_, mut running) = harness.open(&claim("next")).await;
-    running.pay("next").await;
-    assert!(matches!(running.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&harness.open_and_pay(&claim_for("next")).await.commit().await);
     assert_eq!(leaked.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
 }

@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use deadpool_postgres::{Hook, HookError, Manager, Pool};
-use oncekey_store::{Store, StoreError, TransactionAction, TransactionResult};
+use oncekey_store::{Store, StoreError, TransactionAction};
 use oncekey_store_postgres::{PgTransactions, TransactionOptions};
+use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{START, samples};
 use oncekey_testkit::shared::POSTGRES_15;
 use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
-use super::{Driver, Harness, Target, claim, describe, retry_not_applied, test_matrix, transactions};
+use super::{Driver, Harness, Target, assert_recorded, describe, retry_not_applied, test_matrix, transactions};
 use crate::fixture::{clock, migrated, open};
 
 test_matrix! {
@@ -25,15 +26,15 @@ async fn pool_wait_times_out(driver: Driver, target: Target) {
     let mut harness = Harness::new(driver, target).await;
     harness.transactions =
         retry_not_applied(async || transactions(driver, &harness.store, &harness.url, 1, options.clone()).await).await;
-    let mut tx = harness.open_with_retry(&claim("one")).await;
-    let result = harness.transactions.begin(claim("two")).await;
+    let mut tx = harness.open_with_retry(&claim_for("one")).await;
+    let result = harness.transactions.begin(claim_for("two")).await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{}", describe(&result));
     tx.pay("one").await;
-    assert!(matches!(tx.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&tx.commit().await);
     // The connection may take a moment to return to the pool.
-    let mut tx = harness.open_with_retry(&claim("two")).await;
+    let mut tx = harness.open_with_retry(&claim_for("two")).await;
     tx.pay("two").await;
-    assert!(matches!(tx.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&tx.commit().await);
     assert_eq!(harness.inconsistencies().await, 0);
 }
 
@@ -41,27 +42,25 @@ async fn pool_wait_times_out(driver: Driver, target: Target) {
 async fn duplicates_do_not_exhaust_pool(driver: Driver, target: Target) {
     let options = TransactionOptions::default().with_acquire_timeout(Duration::from_mins(1));
     let harness = Arc::new(Harness::with_options(driver, target, 5, options).await);
-    let (_, mut slow) = harness.open(&claim("slow")).await;
-    slow.pay("slow").await;
+    let slow = harness.open_and_pay(&claim_for("slow")).await;
     let (mut duplicates, mut others) = (JoinSet::new(), JoinSet::new());
     for n in 0..500 {
         let transactions = Arc::clone(&harness.transactions);
-        duplicates.spawn(async move { describe(&transactions.begin(claim("slow")).await) });
+        duplicates.spawn(async move { describe(&transactions.begin(claim_for("slow")).await) });
         if n % 25 == 0 {
             let harness = Arc::clone(&harness);
             others.spawn(async move {
                 let key = format!("other-{n}");
-                let (_, mut tx) = harness.open(&claim(&key)).await;
-                tx.pay(&key).await;
+                let tx = harness.open_and_pay(&claim_for(&key)).await;
                 tx.commit().await
             });
         }
     }
     for result in others.join_all().await {
-        assert!(matches!(result, Ok(TransactionResult::Recorded { .. })), "{result:?}");
+        assert_recorded(&result);
     }
     assert!(duplicates.join_all().await.iter().all(|result| result == "busy"));
-    assert!(matches!(slow.commit().await, Ok(TransactionResult::Recorded { .. })));
+    assert_recorded(&slow.commit().await);
     assert_eq!((harness.rows().await, harness.inconsistencies().await), (21, 0));
 }
 
@@ -78,21 +77,14 @@ async fn misconfigured_pool_is_rejected(driver: Driver, target: Target) {
     assert!(open_error(&target.url(&other)).await.contains("different tables"));
     let empty = target.server().database().await.expect("a database");
     assert!(open_error(&target.url(&empty)).await.contains("cannot see oncekey's tables"));
-    let role = format!(
-        "bare_{}",
-        harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await
-    );
-    harness
-        .db
-        .client
-        .batch_execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT ON idempotency_nodes TO {role}"))
-        .await
-        .expect("a role");
+    let database_id = harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await;
+    let role = format!("bare_{database_id}");
+    harness.db.execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT ON idempotency_nodes TO {role}")).await;
     // PgBouncer is configured with only one user.
     if target != Target::Pooled {
         assert!(open_error(&harness.url.replace("postgres@", &format!("{role}@"))).await.contains("cannot write"));
     }
-    harness.db.client.batch_execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await.expect("dropped");
+    harness.db.execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
 }
 
 /// A sweep runs between inserting the marker and reading it.
@@ -121,13 +113,10 @@ async fn owned_pool_resets_session_state() {
     let harness = Harness { transactions: Arc::new(own), ..harness };
     let application_name = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()";
     for key in ["one", "two"] {
-        let (_, tx) = harness.open(&claim(key)).await;
+        let tx = harness.open(&claim_for(key)).await;
         let super::Handle::TokioPostgres(handle) = &tx.handle else { panic!("tokio-postgres") };
         assert_eq!(handle.query_one(application_name, &[]).await.expect("a name").get::<_, &str>(0), "oncekey");
         handle.batch_execute("SET application_name = 'dirty'; CREATE TEMP TABLE left_behind ()").await.expect("set");
-        assert!(matches!(
-            tx.finish(TransactionAction::Commit(samples::completed("done"))).await,
-            Ok(TransactionResult::Recorded { .. })
-        ));
+        assert_recorded(&tx.finish(TransactionAction::Commit(samples::completed("done"))).await);
     }
 }

@@ -39,7 +39,8 @@ impl Rows for Ledger {
 
 fn fixture(driver: Driver, target: Target) -> TransactionFixture {
     let database = TestDatabase::new(target.server());
-    let (url, direct) = (target.url(&database.name), target.server().url(&database.name));
+    let url = target.url(&database.name);
+    let direct = target.server().url(&database.name);
     let db = block_on(SqlClient::connect_to(&direct));
     block_on(db.client.batch_execute("CREATE TABLE ledger (key TEXT NOT NULL)")).expect("a table");
     let stores = Mutex::new(Vec::new());
@@ -49,8 +50,7 @@ fn fixture(driver: Driver, target: Target) -> TransactionFixture {
         stores.lock().push(block_on(transactions(driver, &store, &url, 5, options)).expect("transactions"));
         Arc::new(store)
     });
-    let mut stores = stores.into_inner();
-    let (other, transactions) = (stores.pop().expect("two"), stores.pop().expect("two"));
+    let Ok([transactions, other]) = <[_; 2]>::try_from(stores.into_inner()) else { panic!("expected two stores") };
     TransactionFixture { base, transactions, other, rows: Arc::new(Ledger { driver, db }) }
 }
 
