@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+use uuid::fmt::Hyphenated;
+use uuid::{Uuid, Variant};
+
 /// The key format that a route accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KeyFormat {
@@ -47,8 +50,10 @@ impl Key {
         let key = Self::from_decoded(&decoded)?;
         match format {
             KeyFormat::Any => Ok(key),
-            KeyFormat::Uuid => key.into_uuid(None),
-            KeyFormat::Uuid4 => key.into_uuid(Some(b'4')),
+            KeyFormat::Uuid => key.into_uuid(|_| true),
+            KeyFormat::Uuid4 => {
+                key.into_uuid(|uuid| uuid.get_version_num() == 4 && uuid.get_variant() == Variant::RFC4122)
+            }
         }
     }
 
@@ -71,16 +76,13 @@ impl Key {
         &self.0
     }
 
-    fn into_uuid(self, version: Option<u8>) -> Result<Self, KeyError> {
-        let bytes = self.0.as_bytes();
-        let hyphenated = bytes.len() == 36
-            && bytes.iter().enumerate().all(|(index, byte)| match index {
-                8 | 13 | 18 | 23 => *byte == b'-',
-                _ => byte.is_ascii_hexdigit(),
-            });
-        let variant_ok = || matches!(bytes[19].to_ascii_lowercase(), b'8' | b'9' | b'a' | b'b');
-        let version_ok = || version.is_none_or(|version| bytes[14] == version && variant_ok());
-        if hyphenated && version_ok() { Ok(Self(self.0.to_ascii_lowercase().into())) } else { Err(KeyError::NotUuid) }
+    fn into_uuid(self, is_allowed: fn(&Uuid) -> bool) -> Result<Self, KeyError> {
+        match Uuid::try_parse(&self.0) {
+            Ok(uuid) if self.0.len() == Hyphenated::LENGTH && is_allowed(&uuid) => {
+                Ok(Self(self.0.to_ascii_lowercase().into()))
+            }
+            _ => Err(KeyError::NotUuid),
+        }
     }
 }
 

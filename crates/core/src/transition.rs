@@ -22,19 +22,6 @@ pub enum Event {
     ResolveFailed,
 }
 
-impl Event {
-    /// All events.
-    pub const ALL: [Self; 7] = [
-        Self::Claim,
-        Self::Complete,
-        Self::Fail,
-        Self::MarkUnknown,
-        Self::ExpireClaim,
-        Self::ResolveCompleted,
-        Self::ResolveFailed,
-    ];
-}
-
 /// The reason an event was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransitionError {

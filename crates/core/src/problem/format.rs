@@ -31,11 +31,6 @@ impl Profile {
             Self::Stripe => "stripe",
         }
     }
-
-    /// Looks up a profile by name.
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|profile| profile.name() == name)
-    }
 }
 
 /// How a route formats its problems.

@@ -9,7 +9,8 @@ use oncekey_core::fingerprint::{Body, BodyTooLargeError, CanonicalRequest, Reque
 use proptest::prelude::*;
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
-use crate::fingerprint::{JSON, hash_body, hash_request, headers};
+use crate::fingerprint::{JSON, hash_body, hash_request};
+use crate::headers;
 
 /// `text()` compressed by independent encoders: Node's zlib for `br`, and the `zstd` command with a checksum.
 const BROTLI: &str = "1bc20100444f96aa3d2bb46a827d9a91c1069c70a01a59688bc259546bc35450b0b7ec4f7a76fe5feca227";
@@ -241,19 +242,9 @@ proptest! {
         codings in prop::collection::vec(prop::sample::select(vec!["gzip", "deflate", "br", "zstd"]), 1..4)
     ) {
         let sent = codings.iter().fold(body.clone(), |body, coding| encode(coding, &body));
-        let mut encoded_headers = headers(&[]);
-        encoded_headers.insert("content-encoding", codings.join(", ").parse().unwrap());
-        let decoded = Body::decode(&encoded_headers, &sent, 1 << 20).unwrap();
-        let operation = |headers, body| RequestParts {
-            method: &http::Method::POST, path: "/", query: None, headers, body,
-        };
-        let plain_headers = headers(&[]);
-        let plain = Body::decode(&plain_headers, &body, 1 << 20).unwrap();
         let recipe = Recipe::default();
-        prop_assert_eq!(
-            oncekey_core::Fingerprint::compute(&operation(&encoded_headers, &decoded), &recipe),
-            oncekey_core::Fingerprint::compute(&operation(&plain_headers, &plain), &recipe)
-        );
+        let encoded = hash_request(&[("content-encoding", &codings.join(", "))], &sent, &recipe);
+        prop_assert_eq!(encoded, hash_request(&[], &body, &recipe));
     }
 
     #[test]

@@ -5,7 +5,8 @@ use oncekey_core::Recipe;
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
 use proptest::prelude::*;
 
-use crate::fingerprint::{JSON, MAX_BODY, headers};
+use crate::fingerprint::{JSON, MAX_BODY};
+use crate::headers;
 
 type Request<'a> = (&'a str, &'a [(&'static str, &'a str)], &'a [u8]);
 

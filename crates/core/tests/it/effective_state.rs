@@ -173,9 +173,9 @@ fn retry_after_only_affects_unlisted_503() {
     let classes = |recording: &RecordingPolicy| {
         [true, false].map(|has_retry_after| recording.classify(StatusCode::SERVICE_UNAVAILABLE, has_retry_after))
     };
-    let mut server_errors = StatusSet::default();
-    server_errors.insert_class(5);
-    let (empty, all) = (StatusSet::default(), server_errors);
+    let mut all = StatusSet::default();
+    all.insert_class(5);
+    let empty = StatusSet::default();
     let recording = |retry: &StatusSet, unknown: &StatusSet| RecordingPolicy {
         retry_status: retry.clone(),
         unknown_status: unknown.clone(),

@@ -5,16 +5,7 @@ use oncekey_core::fingerprint::{Body, Pointer, RecipeError, RequestParts};
 use oncekey_core::{Fingerprint, Recipe};
 use proptest::prelude::*;
 
-pub(crate) fn headers(lines: &[(&'static str, &str)]) -> HeaderMap {
-    let line = |(name, value): &(&'static str, &str)| {
-        (HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap())
-    };
-    let mut headers = HeaderMap::new();
-    for (name, value) in lines.iter().map(line) {
-        headers.append(name, value);
-    }
-    headers
-}
+use crate::headers;
 
 pub(crate) const MAX_BODY: u64 = 1024 * 1024;
 

@@ -13,44 +13,42 @@ fn recipe(pointers: &[&str]) -> Recipe {
     Recipe::default().with_ignored(pointers.iter().map(|pointer| pointer.parse().unwrap()).collect())
 }
 
-#[track_caller]
-fn assert_match(pointers: &[&str], one: &str, other: &str, same: bool) {
+fn is_same(pointers: &[&str], one: &str, other: &str) -> bool {
     let recipe = recipe(pointers);
-    let equal = hash_request(&[JSON], one.as_bytes(), &recipe) == hash_request(&[JSON], other.as_bytes(), &recipe);
-    assert_eq!(equal, same, "{pointers:?}: {one} and {other}");
+    hash_request(&[JSON], one.as_bytes(), &recipe) == hash_request(&[JSON], other.as_bytes(), &recipe)
 }
 
 #[test]
 fn ignores_members_and_array_items() {
-    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2,"a":[3]}"#, true);
-    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2}"#, true);
-    assert_match(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":3}"#, false);
-    assert_match(&["/a"], r#"{"\u0061":1}"#, "{}", true);
-    assert_match(&["/a/b"], r#"{"a":{"b":1}}"#, r#"{"a":{}}"#, true);
-    assert_match(&["/a/b"], r#"{"a":{"b":1}}"#, "{}", false);
-    assert_match(&["/a~1b/m~0n"], r#"{"a/b":{"m~n":1}}"#, r#"{"a/b":{"m~n":2}}"#, true);
-    assert_match(&["/"], r#"{"":1,"a":1}"#, r#"{"a":1}"#, true);
-    assert_match(&["/1"], "[1,2,3]", "[1,9,3]", true);
-    assert_match(&["/0", "/1"], "[1,2,3]", "[8,9,3]", true);
-    assert_match(&["/0", "/1"], "[1,2,3]", "[8,9,4]", false);
-    assert_match(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":9},{"at":2}]}"#, true);
-    assert_match(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":1},{"at":9}]}"#, false);
-    assert_match(&["/0"], r#"{"0":1}"#, r#"{"0":2}"#, true);
+    assert!(is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2,"a":[3]}"#));
+    assert!(is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2}"#));
+    assert!(!is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":3}"#));
+    assert!(is_same(&["/a"], r#"{"\u0061":1}"#, "{}"));
+    assert!(is_same(&["/a/b"], r#"{"a":{"b":1}}"#, r#"{"a":{}}"#));
+    assert!(!is_same(&["/a/b"], r#"{"a":{"b":1}}"#, "{}"));
+    assert!(is_same(&["/a~1b/m~0n"], r#"{"a/b":{"m~n":1}}"#, r#"{"a/b":{"m~n":2}}"#));
+    assert!(is_same(&["/"], r#"{"":1,"a":1}"#, r#"{"a":1}"#));
+    assert!(is_same(&["/1"], "[1,2,3]", "[1,9,3]"));
+    assert!(is_same(&["/0", "/1"], "[1,2,3]", "[8,9,3]"));
+    assert!(!is_same(&["/0", "/1"], "[1,2,3]", "[8,9,4]"));
+    assert!(is_same(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":9},{"at":2}]}"#));
+    assert!(!is_same(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":1},{"at":9}]}"#));
+    assert!(is_same(&["/0"], r#"{"0":1}"#, r#"{"0":2}"#));
 }
 
 #[test]
 fn unmatched_pointer_has_no_effect() {
     for pointer in ["/x", "/a/x", "/a/0/0", "/b/00", "/b/+1", "/b/-", "/b/5", "/b/01", "/a/b/c"] {
-        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"s"}"#, true);
-        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,3],"a":"s"}"#, false);
-        assert_match(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"t"}"#, false);
-        assert_match(&[pointer], "1", "2", false);
+        assert!(is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"s"}"#), "{pointer}");
+        assert!(!is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,3],"a":"s"}"#), "{pointer}");
+        assert!(!is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"t"}"#), "{pointer}");
+        assert!(!is_same(&[pointer], "1", "2"), "{pointer}");
     }
 }
 
 #[test]
 fn nested_pointer_is_redundant() {
-    assert_match(&["/a", "/a/b"], r#"{"a":{"b":1,"c":2}}"#, r#"{"a":0}"#, true);
+    assert!(is_same(&["/a", "/a/b"], r#"{"a":{"b":1,"c":2}}"#, r#"{"a":0}"#));
 }
 
 /// An ignored value must be valid JSON so that the parser can find its end.
@@ -64,28 +62,28 @@ fn ignored_values_are_only_syntax_checked() {
         r#"["\udc00\ud800",{"\ud800":[1e-99999999999999999999]}]"#,
     ] {
         let body = |value: &str| format!(r#"{{"t": {value}, "a": 1}}"#);
-        assert_match(&["/t"], &body(unusual), r#"{"a":1}"#, true);
-        assert_match(&["/t"], &body(unusual), r#"{"a":2}"#, false);
-        assert_match(&["/other"], &body(unusual), &body(unusual).replace(' ', ""), false);
+        assert!(is_same(&["/t"], &body(unusual), r#"{"a":1}"#), "{unusual}");
+        assert!(!is_same(&["/t"], &body(unusual), r#"{"a":2}"#), "{unusual}");
+        assert!(!is_same(&["/other"], &body(unusual), &body(unusual).replace(' ', "")), "{unusual}");
         let inside = format!(r#"{{"a":1,"t":[0,{unusual}]}}"#);
-        assert_match(&["/t/1"], &inside, r#"{"a":1,"t":[0]}"#, true);
+        assert!(is_same(&["/t/1"], &inside, r#"{"a":1,"t":[0]}"#), "{unusual}");
         // The same value is still rejected outside the ignored member.
         let sibling = format!(r#"{{"t": 1, "b": {unusual}}}"#);
-        assert_match(&["/t"], &sibling, &sibling.replace(' ', ""), false);
+        assert!(!is_same(&["/t"], &sibling, &sibling.replace(' ', "")), "{unusual}");
     }
-    assert_match(&["/t"], r#"{"t":1,"t":2,"a":1}"#, r#"{"a":1}"#, true);
-    assert_match(&["/t/x"], r#"{"t":1, "t":2}"#, r#"{"t":1,"t":2}"#, false);
+    assert!(is_same(&["/t"], r#"{"t":1,"t":2,"a":1}"#, r#"{"a":1}"#));
+    assert!(!is_same(&["/t/x"], r#"{"t":1, "t":2}"#, r#"{"t":1,"t":2}"#));
     for broken in ["01", "nul", "[1,]", "{\"a\"}", "\"\\x\"", "\"\\u00g0\"", &"[".repeat(200), "\u{1}"] {
         let body = |space: &str| format!(r#"{{"t":{broken},{space}"a":1}}"#);
-        assert_match(&["/t"], &body(""), &body(" "), false);
+        assert!(!is_same(&["/t"], &body(""), &body(" ")), "{broken}");
     }
 }
 
 #[test]
 fn depth_limit_applies_to_ignored_values() {
     let body = |depth: usize| format!(r#"{{"t":{}{}}}"#, "[".repeat(depth), "]".repeat(depth));
-    assert_match(&["/t"], &body(127), "{}", true);
-    assert_match(&["/t"], &body(128), "{}", false);
+    assert!(is_same(&["/t"], &body(127), "{}"));
+    assert!(!is_same(&["/t"], &body(128), "{}"));
 }
 
 #[test]

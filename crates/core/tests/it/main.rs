@@ -18,3 +18,7 @@ mod response;
 mod scope;
 mod transition;
 mod vectors;
+
+fn headers(lines: &[(&str, &str)]) -> http::HeaderMap {
+    lines.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect()
+}

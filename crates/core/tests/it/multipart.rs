@@ -1,17 +1,12 @@
 //! Fingerprints of multipart forms.
 
-use oncekey_core::fingerprint::{Body, RequestParts};
 use oncekey_core::{Fingerprint, Recipe};
 use proptest::prelude::*;
 
-use crate::fingerprint::{MAX_BODY, headers};
+use crate::fingerprint::hash_request;
 
 fn hash_body(content_type: &str, body: &[u8]) -> Fingerprint {
-    let mut headers = headers(&[]);
-    headers.insert("content-type", content_type.parse().unwrap());
-    let body = &Body::decode(&headers, body, MAX_BODY).unwrap();
-    let operation = RequestParts { method: &http::Method::POST, path: "/", query: None, headers: &headers, body };
-    Fingerprint::compute(&operation, &Recipe::default())
+    hash_request(&[("content-type", content_type)], body, &Recipe::default())
 }
 
 /// Detects parsing by checking whether replacing the boundary `b` preserves the fingerprint.

@@ -9,8 +9,8 @@ fn body(problem: &Problem) -> Value {
     body_with(problem, &ProblemFormat::default())
 }
 
-fn body_with(problem: &Problem, style: &ProblemFormat) -> Value {
-    serde_json::from_slice(&problem.body(style)).unwrap()
+fn body_with(problem: &Problem, format: &ProblemFormat) -> Value {
+    serde_json::from_slice(&problem.body(format)).unwrap()
 }
 
 /// The problem table in `docs/protocol.md`. Statuses are for the `default`,
@@ -42,17 +42,15 @@ fn statuses_and_retry_advice_match_protocol() {
 #[test]
 fn body_status_follows_profile() {
     for profile in Profile::ALL {
-        let style = ProblemFormat::new(profile);
+        let format = ProblemFormat::new(profile);
         for code in Code::ALL {
-            assert_eq!(style.status(code), code.status(profile), "{code:?}");
-            if style.status(code) != StatusCode::ACCEPTED {
-                let status = body_with(&Problem::new(code), &style)["status"].as_u64();
+            assert_eq!(format.status(code), code.status(profile), "{code:?}");
+            if format.status(code) != StatusCode::ACCEPTED {
+                let status = body_with(&Problem::new(code), &format)["status"].as_u64();
                 assert_eq!(status, Some(u64::from(code.status(profile).as_u16())), "{code:?}");
             }
         }
-        assert_eq!(Profile::from_name(profile.name()), Some(profile));
     }
-    assert_eq!(Profile::from_name("strip"), None);
 }
 
 #[test]
@@ -83,8 +81,8 @@ fn omits_unset_members() {
 
 #[test]
 fn type_base_is_configurable() {
-    let style = ProblemFormat { type_base: "https://e.example/p/".to_owned(), ..ProblemFormat::default() };
-    assert_eq!(body_with(&Problem::new(Code::Overloaded), &style)["type"], "https://e.example/p/overloaded");
+    let format = ProblemFormat { type_base: "https://e.example/p/".to_owned(), ..ProblemFormat::default() };
+    assert_eq!(body_with(&Problem::new(Code::Overloaded), &format)["type"], "https://e.example/p/overloaded");
 }
 
 #[test]
@@ -99,9 +97,9 @@ fn in_progress_is_plain_json_only_for_202() {
     let problem = Problem::new(Code::InProgress).with_operation_id(id);
     let expected = json!({"detail": "Processing", "status": "processing", "operation_id": id.to_string()});
     let render = |in_progress: u16| {
-        let style =
+        let format =
             ProblemFormat { in_progress: StatusCode::from_u16(in_progress).unwrap(), ..ProblemFormat::default() };
-        (style.status(Code::InProgress).as_u16(), problem.media_type(&style), body_with(&problem, &style))
+        (format.status(Code::InProgress).as_u16(), problem.media_type(&format), body_with(&problem, &format))
     };
     assert_eq!(render(202), (202, "application/json", expected));
     for other in [409, 423, 425] {

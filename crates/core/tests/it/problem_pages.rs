@@ -73,17 +73,17 @@ fn examples_match_generated_problems() {
         let documented: Value = serde_json::from_str(body).unwrap_or_else(|error| panic!("{}: {error}", code.as_str()));
 
         // The default 202 is not a problem document, so the page shows the 409 used by other profiles.
-        let style = match code {
+        let format = match code {
             Code::InProgress => ProblemFormat { in_progress: StatusCode::CONFLICT, ..ProblemFormat::default() },
             _ => ProblemFormat::default(),
         };
-        assert!(head.starts_with(&format!("HTTP/1.1 {} ", style.status(code).as_u16())), "{head}");
+        assert!(head.starts_with(&format!("HTTP/1.1 {} ", format.status(code).as_u16())), "{head}");
         let mut problem = example_problem(code);
         assert_eq!(head.contains("\nRetry-After: "), problem.is_transient, "{head}");
         problem.operation_id = documented
             .get("operation_id")
             .map(|id| id.as_str().and_then(|id| id.parse::<RecordId>().ok()).expect("valid operation ID"));
-        let actual: Value = serde_json::from_slice(&problem.body(&style)).unwrap();
+        let actual: Value = serde_json::from_slice(&problem.body(&format)).unwrap();
         assert_eq!(documented, actual);
     }
 }

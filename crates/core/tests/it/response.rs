@@ -7,15 +7,7 @@ use oncekey_core::response::{DecodeError, RecordedBody, end_to_end_trailers, str
 use oncekey_core::{InvalidTraceContext, RecordedResponse, TraceContext};
 use proptest::prelude::*;
 
-fn headers(lines: &[(&str, &str)]) -> HeaderMap {
-    let line =
-        |(name, value): &(&str, &str)| (name.parse::<HeaderName>().unwrap(), HeaderValue::from_str(value).unwrap());
-    let mut headers = HeaderMap::new();
-    for (name, value) in lines.iter().map(line) {
-        headers.append(name, value);
-    }
-    headers
-}
+use crate::headers;
 
 fn forwarded(lines: &[(&str, &str)]) -> HeaderMap {
     let mut headers = headers(lines);
@@ -111,7 +103,7 @@ fn strips_headers_listed_in_connection() {
         ("X-One", "1"),
         ("X-Two", "2"),
         ("X-Three", "3"),
-        ("Close", "a field like any other, were it not named"),
+        ("Close", "1"),
     ];
     assert_eq!(forwarded(&lines), headers(&[("X-Three", "3")]));
     assert_eq!(recorded(&lines, &RecordingPolicy::default()), headers(&[("X-Three", "3")]));
@@ -150,10 +142,10 @@ fn strips_reserved_headers() {
         ("Oncekey-Outcome", "completed"),
         ("X-Key", "echo"),
         ("X-Key", "again"),
-        ("Idempotency-Key", "not the key field of this route"),
+        ("Idempotency-Key", "unrelated"),
     ]);
     strip_reserved(&mut upstream_headers, &HeaderName::from_static("x-key"));
-    assert_eq!(upstream_headers, headers(&[("Idempotency-Key", "not the key field of this route")]));
+    assert_eq!(upstream_headers, headers(&[("Idempotency-Key", "unrelated")]));
 }
 
 /// Heads are stored, so the format of each version must not change.

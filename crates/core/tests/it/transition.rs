@@ -2,9 +2,11 @@
 
 use Event::{Claim, Complete, ExpireClaim, Fail, MarkUnknown, ResolveCompleted, ResolveFailed};
 use State::{Completed, Failed, Processing, Unknown};
-use TransitionError::{AlreadyWritten, Fenced, InvalidState as WrongState};
+use TransitionError::{AlreadyWritten, Fenced, InvalidState};
 use oncekey_core::{Event, State, TransitionError, transition};
 use proptest::prelude::*;
+
+const EVENTS: [Event; 7] = [Claim, Complete, Fail, MarkUnknown, ExpireClaim, ResolveCompleted, ResolveFailed];
 
 type Row = (Option<State>, Event, Result<State, TransitionError>, Result<State, TransitionError>);
 
@@ -13,42 +15,42 @@ type Row = (Option<State>, Event, Result<State, TransitionError>, Result<State, 
 #[rustfmt::skip]
 const TABLE: [Row; 35] = [
     (None,             Claim,            Ok(Processing),      Ok(Processing)),
-    (None,             Complete,         Err(WrongState),     Err(WrongState)),
-    (None,             Fail,             Err(WrongState),     Err(WrongState)),
-    (None,             MarkUnknown,         Err(WrongState),     Err(WrongState)),
-    (None,             ExpireClaim,            Err(WrongState),     Err(WrongState)),
-    (None,             ResolveCompleted, Err(WrongState),     Err(WrongState)),
-    (None,             ResolveFailed,    Err(WrongState),     Err(WrongState)),
+    (None,             Complete,         Err(InvalidState),   Err(InvalidState)),
+    (None,             Fail,             Err(InvalidState),   Err(InvalidState)),
+    (None,             MarkUnknown,      Err(InvalidState),   Err(InvalidState)),
+    (None,             ExpireClaim,      Err(InvalidState),   Err(InvalidState)),
+    (None,             ResolveCompleted, Err(InvalidState),   Err(InvalidState)),
+    (None,             ResolveFailed,    Err(InvalidState),   Err(InvalidState)),
     // A claim can replace a `processing` record that expired without being marked unknown.
     (Some(Processing), Claim,            Ok(Processing),      Err(Fenced)),
     (Some(Processing), Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Processing), Fail,             Ok(Failed),          Err(Fenced)),
-    (Some(Processing), MarkUnknown,         Ok(Unknown),         Err(Fenced)),
-    (Some(Processing), ExpireClaim,            Ok(Unknown),         Err(Fenced)),
-    (Some(Processing), ResolveCompleted, Err(WrongState),     Err(Fenced)),
-    (Some(Processing), ResolveFailed,    Err(WrongState),     Err(Fenced)),
+    (Some(Processing), MarkUnknown,      Ok(Unknown),         Err(Fenced)),
+    (Some(Processing), ExpireClaim,      Ok(Unknown),         Err(Fenced)),
+    (Some(Processing), ResolveCompleted, Err(InvalidState),   Err(Fenced)),
+    (Some(Processing), ResolveFailed,    Err(InvalidState),   Err(Fenced)),
     // Only a claim on an expired record can replace `completed`.
     (Some(Completed),  Claim,            Ok(Processing),      Err(Fenced)),
     (Some(Completed),  Complete,         Err(AlreadyWritten), Err(Fenced)),
-    (Some(Completed),  Fail,             Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  MarkUnknown,         Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  ExpireClaim,            Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  ResolveCompleted, Err(WrongState),     Err(Fenced)),
-    (Some(Completed),  ResolveFailed,    Err(WrongState),     Err(Fenced)),
+    (Some(Completed),  Fail,             Err(InvalidState),   Err(Fenced)),
+    (Some(Completed),  MarkUnknown,      Err(InvalidState),   Err(Fenced)),
+    (Some(Completed),  ExpireClaim,      Err(InvalidState),   Err(Fenced)),
+    (Some(Completed),  ResolveCompleted, Err(InvalidState),   Err(Fenced)),
+    (Some(Completed),  ResolveFailed,    Err(InvalidState),   Err(Fenced)),
     (Some(Failed),     Claim,            Ok(Processing),      Err(Fenced)),
     // A late outcome overrides an operator's `failed` until a retry claims the record.
     (Some(Failed),     Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Failed),     Fail,             Err(AlreadyWritten), Err(Fenced)),
-    (Some(Failed),     MarkUnknown,         Err(WrongState),     Err(Fenced)),
-    (Some(Failed),     ExpireClaim,            Err(WrongState),     Err(Fenced)),
-    (Some(Failed),     ResolveCompleted, Err(WrongState),     Err(Fenced)),
-    (Some(Failed),     ResolveFailed,    Err(WrongState),     Err(Fenced)),
+    (Some(Failed),     MarkUnknown,      Err(InvalidState),   Err(Fenced)),
+    (Some(Failed),     ExpireClaim,      Err(InvalidState),   Err(Fenced)),
+    (Some(Failed),     ResolveCompleted, Err(InvalidState),   Err(Fenced)),
+    (Some(Failed),     ResolveFailed,    Err(InvalidState),   Err(Fenced)),
     (Some(Unknown),    Claim,            Ok(Processing),      Err(Fenced)),
     // A late outcome is accepted if the record has not been reclaimed.
     (Some(Unknown),    Complete,         Ok(Completed),       Err(Fenced)),
     (Some(Unknown),    Fail,             Ok(Failed),          Err(Fenced)),
-    (Some(Unknown),    MarkUnknown,         Err(AlreadyWritten), Err(Fenced)),
-    (Some(Unknown),    ExpireClaim,            Err(AlreadyWritten), Err(Fenced)),
+    (Some(Unknown),    MarkUnknown,      Err(AlreadyWritten), Err(Fenced)),
+    (Some(Unknown),    ExpireClaim,      Err(AlreadyWritten), Err(Fenced)),
     (Some(Unknown),    ResolveCompleted, Ok(Completed),       Err(Fenced)),
     (Some(Unknown),    ResolveFailed,    Ok(Failed),          Err(Fenced)),
 ];
@@ -65,7 +67,7 @@ fn transitions_match_table() {
 fn table_is_exhaustive() {
     let states = std::iter::once(None).chain(State::ALL.map(Some));
     for from in states {
-        for event in Event::ALL {
+        for event in EVENTS {
             let rows = TABLE.iter().filter(|row| row.0 == from && row.1 == event);
             assert_eq!(rows.count(), 1, "{from:?} {event:?}");
         }
@@ -106,7 +108,7 @@ fn stored() -> impl Strategy<Value = StoredRecord> {
 }
 
 fn write() -> impl Strategy<Value = Write> {
-    (prop::sample::select(Event::ALL.to_vec()), 0..3u8, prop::option::of(stored()))
+    (prop::sample::select(EVENTS.to_vec()), 0..3u8, prop::option::of(stored()))
         .prop_map(|(event, token, observed)| Write { event, token, observed })
 }
 
