@@ -50,7 +50,9 @@ impl ClaimPurpose {
 type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
 
 fn send(store: &StoreHandle, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
-    let (store, claim, purpose) = (store.clone(), claim.clone(), purpose.clone());
+    let store = store.clone();
+    let claim = claim.clone();
+    let purpose = purpose.clone();
     Box::pin(async move {
         match purpose {
             ClaimPurpose::Enqueue(request) => store.queue()?.enqueue(claim, request).await,

@@ -64,11 +64,10 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
         let records: Option<HashMap<_, _>> =
             records.map(|all| all.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect());
         for (id, reply) in batch.drain(..) {
-            let result = match &records {
+            let result = match records.as_ref().map(|records| records.get(&id)) {
+                Some(Some(snapshot)) => PollResult::Found(Box::new(snapshot.clone())),
+                Some(None) => PollResult::Missing,
                 None => PollResult::Unavailable,
-                Some(snapshot) => snapshot
-                    .get(&id)
-                    .map_or(PollResult::Missing, |snapshot| PollResult::Found(Box::new(snapshot.clone()))),
             };
             let _ = reply.send(result); // The receiver may be gone.
         }

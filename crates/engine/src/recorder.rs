@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metrics::{Counter, counter};
-use oncekey_core::{Event, RecordId, RecordedResponse, Token};
+use oncekey_core::{Event, RecordId, Token};
 use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle, WriteResult, fault};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -96,7 +96,7 @@ impl Recorder {
     /// the limit, the body is dropped. That is safe, because a retry gets `response-not-stored` and
     /// does not execute.
     pub(crate) fn reserve_bytes(&self, outcome: &mut Outcome) -> ByteReservation<'_> {
-        let bytes = outcome.response.as_deref().map_or(0, body_len);
+        let bytes = outcome.response.as_deref().and_then(|response| response.body.stored_bytes()).map_or(0, Bytes::len);
         let before = self.bytes.fetch_add(bytes, Ordering::AcqRel);
         if before + bytes <= self.max_bytes {
             return ByteReservation { recorder: self, bytes, stripped: false };
@@ -170,10 +170,6 @@ impl Drop for ByteReservation<'_> {
     }
 }
 
-fn body_len(response: &RecordedResponse) -> usize {
-    response.body.stored_bytes().map_or(0, Bytes::len)
-}
-
 /// Retries `write` until it succeeds. Returns `None` after `retry_for` or if the record is corrupt.
 async fn retry_write<T, F>(id: RecordId, retry_for: Duration, write: impl Fn() -> F) -> Option<T>
 where
@@ -191,17 +187,15 @@ where
             }
             Ok(Err(_)) if fault::broken("forget_outcomes") => return None,
             Ok(Err(error)) => tracing::warn!(operation = %id, %error, "failed to record outcome; retrying"),
-            Err(_) => {
-                tracing::error!(operation = %id, "outcome not recorded within record_retry; giving up");
-                return None;
-            }
+            Err(_) => break,
         }
         // `timeout_at` never fires if the store fails immediately.
         if Instant::now() + delay >= deadline {
-            tracing::error!(operation = %id, "outcome not recorded within record_retry; giving up");
-            return None;
+            break;
         }
         sleep(delay).await;
         delay = MAX_DELAY.min(delay * 2);
     }
+    tracing::error!(operation = %id, "outcome not recorded within record_retry; giving up");
+    None
 }

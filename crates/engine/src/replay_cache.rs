@@ -108,15 +108,14 @@ mod tests {
         for _ in 0..95 {
             headers.append("x-line", HeaderValue::from_static("a value of some fifty characters, as they are often"));
         }
-        let (status, body) = (StatusCode::OK, RecordedBody::Stored("".into()));
+        let status = StatusCode::OK;
+        let body = RecordedBody::Stored("".into());
         let response = Arc::new(RecordedResponse { status, headers, body, trailers: HeaderMap::new(), trace: None });
         let cache = ReplayCache::new(Duration::from_secs(1), 1024 * 1024);
         let lifetime = RecordLifetime { remaining: Duration::from_secs(9), read_at: Duration::ZERO };
-        for n in 0..1000_u16 {
-            let mut id = [0; 16];
-            id[..2].copy_from_slice(&n.to_be_bytes());
+        for n in 0..1000_u128 {
             let fingerprint = Fingerprint::from_parts([0; 32], Recipe::default());
-            cache.put(RecordId::from_bytes(id), fingerprint, Arc::clone(&response), lifetime);
+            cache.put(RecordId::from_bytes(n.to_be_bytes()), fingerprint, Arc::clone(&response), lifetime);
         }
         assert!(cache.records.len() <= 1024 * 1024 / (95 * 250), "{} records", cache.records.len());
     }

@@ -70,39 +70,30 @@ fn is_ahead(offset: i64, base: i64) -> bool {
 mod tests {
     use super::*;
 
-    const START: Timestamp = Timestamp::from_micros(1_000_000_000);
-
-    fn at(store: u64, elapsed: u64) -> (Timestamp, Duration) {
-        (START.after(Duration::from_secs(store)), Duration::from_secs(elapsed))
-    }
-
-    #[test]
-    fn synchronized_clock_is_trusted() {
+    /// Each reading is the store's time, the elapsed time (both in seconds) and whether it is trusted.
+    #[track_caller]
+    fn assert_readings(readings: &[(i64, u64, bool)]) {
         let time = StoreTime::default();
-        for (store, elapsed) in [(0, 0), (10, 10), (10_000, 9_950)] {
-            let (now, elapsed) = at(store, elapsed);
-            assert!(time.observe(now, elapsed));
-        }
-    }
-
-    #[test]
-    fn forward_jump_is_untrusted_until_reverted() {
-        let time = StoreTime::default();
-        let readings = [((0, 0), true), ((3600, 1), false), ((3700, 101), false), ((110, 110), true)];
-        for ((store, elapsed), trusted) in readings {
-            let (now, elapsed) = at(store, elapsed);
+        for &(store, elapsed, trusted) in readings {
+            let now = Timestamp::from_micros((1000 + store) * 1_000_000);
+            let elapsed = Duration::from_secs(elapsed);
             assert_eq!(time.would_trust(now, elapsed), trusted, "store {store}s");
             assert_eq!(time.observe(now, elapsed), trusted, "store {store}s");
         }
     }
 
     #[test]
+    fn synchronized_clock_is_trusted() {
+        assert_readings(&[(0, 0, true), (10, 10, true), (10_000, 9_950, true)]);
+    }
+
+    #[test]
+    fn forward_jump_is_untrusted_until_reverted() {
+        assert_readings(&[(0, 0, true), (3600, 1, false), (3700, 101, false), (110, 110, true)]);
+    }
+
+    #[test]
     fn backward_jump_moves_baseline() {
-        let time = StoreTime::default();
-        let readings = [((7200, 0), true), ((10, 10), true), ((7220, 20), false)];
-        for ((store, elapsed), trusted) in readings {
-            let (now, elapsed) = at(store, elapsed);
-            assert_eq!(time.observe(now, elapsed), trusted, "store {store}s");
-        }
+        assert_readings(&[(7200, 0, true), (10, 10, true), (7220, 20, false)]);
     }
 }

@@ -7,68 +7,61 @@ use oncekey_core::EffectiveState;
 use oncekey_core::policy::ResponseClass;
 use oncekey_store_test::{Op, advance_time};
 
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
+use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
 async fn ambiguous_result_is_unknown_and_not_retried() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Disconnect);
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (fixture, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::Disconnect).await;
     let waiter = spawn(&engine, upstream.call("k"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first, waiter]).await, ["unknown", "unknown"]);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(join_all(vec![first, waiter]).await, ["unknown", "unknown"]);
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
 }
 
 #[tokio::test(start_paused = true)]
 async fn ambiguous_response_is_delivered_once() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn timed_out_execution_is_marked_unknown() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Hang);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     advance_time(Duration::from_mins(10)).await;
     assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, oncekey_core::State::Unknown);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn panic_is_marked_unknown_before_reply() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Panic);
-    assert_eq!(describe(&engine.run(upstream.call("in-the-future")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("in-the-future")).await, "unknown");
     assert_eq!(fixture.state("in-the-future").await, EffectiveState::Unknown);
     let mut call = upstream.call("in-the-closure");
     call.handler = Arc::new(|_| panic!("test panic"));
-    assert_eq!(describe(&engine.run(call).await), "unknown");
+    assert_eq!(send(&engine, call).await, "unknown");
     assert_eq!(fixture.state("in-the-closure").await, EffectiveState::Unknown);
 }
 
 #[tokio::test(start_paused = true)]
 async fn cancellation_in_any_phase_does_not_stop_execution() {
     for phase in ["claiming", "claimed", "running", "recording"] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         let gate = match phase {
             "claiming" => fixture.store.hold_before(Op::Claim),
             "claimed" => fixture.store.hold_after(Op::Claim),
-            "running" => upstream.push_gated(Behavior::Respond(ResponseClass::Completed)),
+            "running" => upstream.push_gated(Behavior::COMPLETE),
             _ => fixture.store.hold_before(Op::RecordOutcome),
         };
         let first = spawn(&engine, upstream.call("k"));
@@ -78,8 +71,8 @@ async fn cancellation_in_any_phase_does_not_stop_execution() {
         first.abort();
         run_until_idle().await;
         gate.open();
-        assert_eq!(join_outcomes(vec![waiter]).await, ["waited run 1"], "{phase}");
-        assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1", "{phase}");
+        assert_eq!(join(waiter).await, "waited run 1", "{phase}");
+        assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1", "{phase}");
         assert_eq!(upstream.runs(), 1, "{phase}");
     }
 }

@@ -6,8 +6,8 @@ use oncekey_core::EffectiveState;
 use oncekey_engine::Settings;
 use oncekey_store_test::{Fault, Op, advance_time};
 
-use crate::fixture::{Fixture, describe, settings};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{join, run_until_idle, send, settings, setup, setup_with, spawn};
+use crate::upstream::Behavior;
 
 const TTL: Duration = Duration::from_hours(48);
 
@@ -17,61 +17,56 @@ fn without_sweeps() -> Settings {
 
 #[tokio::test(start_paused = true)]
 async fn expired_record_is_absent_before_sweep() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(without_sweeps()).await;
+    let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
     engine.run(upstream.call("k")).await;
     fixture.clock.advance(TTL.saturating_sub(Duration::from_micros(1)));
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     fixture.clock.advance(Duration::from_micros(1));
-    assert_eq!(describe(&engine.run(upstream.mismatched_call("k")).await), "first 2");
+    assert_eq!(send(&engine, upstream.mismatched_call("k")).await, "first 2");
     assert_eq!(upstream.attempts(), [1, 1], "an expired key starts at attempt 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn unknown_record_uses_unknown_ttl() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(without_sweeps()).await;
+    let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
     upstream.push(Behavior::Disconnect);
     engine.run(upstream.call("k")).await;
     fixture.clock.advance(TTL * 2);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     fixture.clock.advance(Duration::from_hours(30 * 24));
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn clock_jump_suspends_expiry_and_sweeping() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     engine.run(upstream.call("k")).await;
     fixture.clock.jump(TTL * 2);
     let sweeps = fixture.store.calls(Op::Sweep);
     advance_time(Duration::from_mins(3)).await;
     assert_eq!(fixture.store.calls(Op::Sweep), sweeps);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn delayed_store_response_does_not_disable_expiry() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(without_sweeps()).await;
+    let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
     engine.run(upstream.call("k")).await;
     // Pause the node after the store has responded.
     let gate = fixture.store.hold_after(Op::Claim);
-    let late = crate::fixture::spawn(&engine, upstream.call("k"));
+    let late = spawn(&engine, upstream.call("k"));
     gate.reached().await;
     fixture.clock.advance(Duration::from_mins(10));
     gate.open();
-    assert_eq!(crate::fixture::join_outcomes(vec![late]).await, ["replay run 1"]);
+    assert_eq!(join(late).await, "replay run 1");
     fixture.clock.advance(TTL);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn sweep_runs_in_batches_and_resumes_after_failure() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { sweep_batch: 2, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { sweep_batch: 2, ..settings() }).await;
     for key in ["a", "b", "c", "d", "e"] {
         engine.run(upstream.call(key)).await;
     }
@@ -87,10 +82,9 @@ async fn sweep_runs_in_batches_and_resumes_after_failure() {
 
 #[tokio::test(start_paused = true)]
 async fn heartbeats_keep_claims_valid() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Hang);
-    let _first = crate::fixture::spawn(&engine, upstream.call("k"));
+    let _first = spawn(&engine, upstream.call("k"));
     for _ in 0..50 {
         advance_time(Duration::from_secs(10)).await;
         fixture.clock.advance(Duration::from_secs(10));
@@ -101,14 +95,13 @@ async fn heartbeats_keep_claims_valid() {
 #[tokio::test(start_paused = true)]
 async fn lease_renewal_cost_is_independent_of_running_calls() {
     let writes = async |running: usize| {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node_with(without_sweeps()).await;
+        let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
         let mut calls = Vec::new();
         for number in 0..running {
             upstream.push(Behavior::Hang);
-            calls.push(crate::fixture::spawn(&engine, upstream.call(&format!("k-{number}"))));
+            calls.push(spawn(&engine, upstream.call(&format!("k-{number}"))));
         }
-        crate::fixture::run_until_idle().await;
+        run_until_idle().await;
         assert_eq!(upstream.runs() as usize, running);
         let count = || {
             [Op::Heartbeat, Op::Claim, Op::RecordOutcome, Op::Get, Op::GetMetadata].map(|op| fixture.store.calls(op))
@@ -125,11 +118,10 @@ async fn lease_renewal_cost_is_independent_of_running_calls() {
 
 #[tokio::test(start_paused = true)]
 async fn one_hung_heartbeat_does_not_expire_lease() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(without_sweeps()).await;
+    let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
     upstream.push(Behavior::Hang);
-    let _first = crate::fixture::spawn(&engine, upstream.call("k"));
-    crate::fixture::run_until_idle().await;
+    let _first = spawn(&engine, upstream.call("k"));
+    run_until_idle().await;
     fixture.store.hold_before(Op::Heartbeat);
     for _ in 0..8 {
         advance_time(Duration::from_secs(5)).await;

@@ -8,8 +8,23 @@ use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
 use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Jobs, Settings, SharedOutcome};
 use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
-use oncekey_store_test::{FaultyStore, START, advance_time, samples};
+use oncekey_store_test::{FaultyStore, Gate, START, advance_time, samples};
 use tokio::task::JoinHandle;
+
+use crate::upstream::{Behavior, Upstream};
+
+pub(crate) type RunningCall = JoinHandle<CallOutcome<u32>>;
+
+/// Starts a store, an upstream and a node without a replay cache.
+pub(crate) async fn setup() -> (Fixture, Arc<Upstream>, Engine<u32>) {
+    setup_with(settings()).await
+}
+
+pub(crate) async fn setup_with(settings: Settings) -> (Fixture, Arc<Upstream>, Engine<u32>) {
+    let fixture = Fixture::new();
+    let engine = fixture.node_with(settings).await;
+    (fixture, Upstream::new(), engine)
+}
 
 pub(crate) struct Fixture {
     pub(crate) clock: Arc<ManualClock>,
@@ -63,15 +78,15 @@ pub(crate) fn settings() -> Settings {
     Settings { cache_for: Duration::ZERO, ..Settings::default() }
 }
 
-/// A policy for real-time tests, whose waiters must not time out on a busy machine.
+/// A policy whose waiters outlast `upstream_timeout`.
 pub(crate) fn long_wait_policy() -> Policy {
-    let timing = Timing { wait: Duration::from_mins(1), ..Timing::default() };
+    let timing = Timing { wait: Duration::from_mins(30), ..Timing::default() };
     Policy { timing, ..Policy::default() }
 }
 
 /// Runs a call in its own task, as a connection would.
 #[expect(clippy::disallowed_methods, reason = "test tasks need no tracking")]
-pub(crate) fn spawn(engine: &Engine<u32>, call: Call<u32>) -> JoinHandle<CallOutcome<u32>> {
+pub(crate) fn spawn(engine: &Engine<u32>, call: Call<u32>) -> RunningCall {
     let engine = engine.clone();
     tokio::spawn(async move { engine.run(call).await })
 }
@@ -81,13 +96,31 @@ pub(crate) async fn run_until_idle() {
     advance_time(Duration::from_millis(1)).await;
 }
 
-/// Waits for the calls and describes their outcomes.
-pub(crate) async fn join_outcomes(calls: Vec<JoinHandle<CallOutcome<u32>>>) -> Vec<String> {
-    let mut outcomes = Vec::new();
-    for call in calls {
-        outcomes.push(describe(&call.await.expect("the call ends")));
-    }
-    outcomes
+/// Spawns a call and returns once the upstream has received it. The gate holds the execution.
+pub(crate) async fn start_gated(
+    engine: &Engine<u32>,
+    upstream: &Upstream,
+    call: Call<u32>,
+    behavior: Behavior,
+) -> (RunningCall, Gate) {
+    let gate = upstream.push_gated(behavior);
+    let call = spawn(engine, call);
+    gate.reached().await;
+    (call, gate)
+}
+
+/// Runs a call and describes its outcome.
+pub(crate) async fn send(engine: &Engine<u32>, call: Call<u32>) -> String {
+    describe(&engine.run(call).await)
+}
+
+/// Waits for a call and describes its outcome.
+pub(crate) async fn join(call: RunningCall) -> String {
+    describe(&call.await.expect("the call does not panic"))
+}
+
+pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
+    futures_util::future::join_all(calls.into_iter().map(join)).await
 }
 
 /// Summarizes an outcome for assertions.

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass};
-use oncekey_core::{EffectiveState, KeyError, Namespace, ScopeError};
+use oncekey_core::{KeyError, Namespace, ScopeError, State};
 use oncekey_engine::{Call, InvalidJobError, Job, JobError, Jobs, NotExecuted, Settings};
 use oncekey_store::Store;
 
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::fixture::{Fixture, join, run_until_idle, send, settings, setup_with, spawn};
 use crate::upstream::{Behavior, Upstream};
 
 const UNKNOWN: JobError = JobError::Unknown { recoverable: false };
@@ -38,7 +38,8 @@ async fn run(jobs: &Jobs, job: Job, runs: &Arc<AtomicU32>) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn job_runs_once_across_nodes() {
-    let (fixture, runs) = (Fixture::new(), Arc::default());
+    let fixture = Fixture::new();
+    let runs = Arc::default();
     let (one, other) = (fixture.jobs().await, fixture.jobs().await);
     assert_eq!(run(&one, invoice("m-1"), &runs).await, "run 1");
     assert_eq!(run(&one, invoice("m-1"), &runs).await, "replay run 1");
@@ -51,7 +52,8 @@ async fn job_runs_once_across_nodes() {
 
 #[tokio::test(start_paused = true)]
 async fn job_identity_and_input_are_checked() {
-    let (fixture, runs) = (Fixture::new(), Arc::default());
+    let fixture = Fixture::new();
+    let runs = Arc::default();
     let jobs = fixture.jobs().await;
     assert_eq!(run(&jobs, invoice("m"), &runs).await, "run 1");
     assert_eq!(run(&jobs, invoice("m").input("13 EUR"), &runs).await, JobError::Mismatch.to_string());
@@ -68,7 +70,8 @@ async fn job_identity_and_input_are_checked() {
 
 #[tokio::test(start_paused = true)]
 async fn job_error_is_unknown_unless_not_executed() {
-    let (fixture, runs) = (Fixture::new(), Arc::default());
+    let fixture = Fixture::new();
+    let runs = Arc::default();
     let jobs = fixture.jobs().await;
     let fails = |_| async { Err::<Bytes, _>(io::Error::other("connection reset")) };
     assert_eq!(jobs.run(invoice("m"), fails).await, Err(UNKNOWN));
@@ -83,7 +86,8 @@ async fn job_error_is_unknown_unless_not_executed() {
 
 #[tokio::test(start_paused = true)]
 async fn oversized_result_is_returned_but_not_stored() {
-    let (fixture, runs) = (Fixture::new(), Arc::default());
+    let fixture = Fixture::new();
+    let runs = Arc::default();
     let jobs = fixture.jobs().await;
     let recording = RecordingPolicy { max_response: 4, ..RecordingPolicy::default() };
     let policy = Arc::new(Policy { route: "send-invoice".into(), recording, ..Policy::default() });
@@ -94,7 +98,8 @@ async fn oversized_result_is_returned_but_not_stored() {
 
 #[tokio::test(start_paused = true)]
 async fn job_survives_cancellation_and_records_origin() {
-    let (fixture, runs) = (Fixture::new(), Arc::<AtomicU32>::default());
+    let fixture = Fixture::new();
+    let runs = Arc::<AtomicU32>::default();
     let jobs = fixture.jobs().await;
     let gate = Arc::new(tokio::sync::Notify::new());
     let handler_gate = Arc::clone(&gate);
@@ -116,15 +121,13 @@ async fn job_survives_cancellation_and_records_origin() {
     run_until_idle().await;
     assert_eq!(run(&jobs, invoice("m"), &runs).await, "replay attempt 1");
     let snapshot = fixture.store.get(jobs.operation_id(&invoice("m"))).await.unwrap().unwrap();
-    assert_eq!(
-        oncekey_core::effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, true),
-        EffectiveState::Completed
-    );
+    assert_eq!(snapshot.record.state, State::Completed);
 }
 
 #[tokio::test(start_paused = true)]
 async fn job_runs_again_after_its_ttl() {
-    let (fixture, runs) = (Fixture::new(), Arc::default());
+    let fixture = Fixture::new();
+    let runs = Arc::default();
     let jobs = fixture.jobs().await;
     for expected in ["run 1", "replay run 1", "run 2"] {
         assert_eq!(run(&jobs, invoice("m").ttl(Duration::from_secs(10)), &runs).await, expected);
@@ -134,21 +137,20 @@ async fn job_runs_again_after_its_ttl() {
 
 #[tokio::test(start_paused = true)]
 async fn jobs_share_the_engines_lease_permits_and_shutdown() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     let jobs = engine.jobs();
     let hangs = |_| std::future::pending::<io::Result<Bytes>>();
     assert_eq!(jobs.run(invoice("m"), hangs).await, Err(JobError::InProgress));
     let record = fixture.store.get(jobs.operation_id(&invoice("m"))).await.unwrap().unwrap().record;
     assert_eq!(record.owner, engine.owner());
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "overloaded");
+    assert_eq!(send(&engine, upstream.call("k")).await, "overloaded");
     assert_eq!(engine.shutdown(Duration::ZERO).await, 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn job_and_call_with_same_key_are_separate_operations() {
     let engine = Fixture::new().node().await;
-    assert_eq!(describe(&engine.run(Upstream::new().call("m")).await), "first 1");
+    assert_eq!(send(&engine, Upstream::new().call("m")).await, "first 1");
     assert_eq!(run(&engine.jobs(), invoice("m"), &Arc::default()).await, "run 1");
 }
 
@@ -159,7 +161,9 @@ async fn job_does_not_execute_while_a_call_holds_its_record() {
         (ResponseClass::Completed, "replay run 1".to_owned()),
         (ResponseClass::Failed, JobError::NotExecuted.to_string()),
     ] {
-        let (fixture, upstream, runs) = (Fixture::new(), Upstream::new(), Arc::default());
+        let fixture = Fixture::new();
+        let upstream = Upstream::new();
+        let runs = Arc::default();
         let engine = fixture.node().await;
         let jobs = engine.jobs();
         // Leave a failed record, from which the call copies the job's identity and fingerprint.
@@ -176,7 +180,7 @@ async fn job_does_not_execute_while_a_call_holds_its_record() {
             gate.open();
         });
         assert_eq!(outcome, expected);
-        assert_eq!(join_outcomes(vec![call]).await, ["first 1"]);
+        assert_eq!(join(call).await, "first 1");
         assert_eq!(runs.load(Ordering::SeqCst), 0);
     }
 }

@@ -6,17 +6,17 @@ use oncekey_engine::Settings;
 use oncekey_store::{Resolution, Store};
 use oncekey_store_test::{Fault, Log, Op, samples};
 
-use crate::fixture::{Fixture, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{setup_with, start_gated};
+use crate::upstream::Behavior;
 
-const KEY: &str = "key-that-no-line-may-hold";
-const SCOPE: &str = "scope-that-no-line-may-hold";
+const KEY: &str = "key-canary";
+const SCOPE: &str = "scope-canary";
 
 #[tokio::test(start_paused = true)]
 async fn logs_contain_no_keys_or_scopes() {
     let (log, _guard) = Log::capture();
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { record_retry: Duration::from_secs(1), ..Settings::default() }).await;
+    let (fixture, upstream, engine) =
+        setup_with(Settings { record_retry: Duration::from_secs(1), ..Settings::default() }).await;
     let call = |part: &str| {
         let mut call = upstream.call(&format!("{KEY}-{part}"));
         call.identity = samples::identity(SCOPE, &format!("{KEY}-{part}"));
@@ -28,16 +28,14 @@ async fn logs_contain_no_keys_or_scopes() {
         fixture.store.fail_next(Op::RecordOutcome, fault.clone());
         engine.run(call(&format!("record-{fault:?}"))).await;
     }
-    for (run, part) in [(Behavior::Disconnect, "lost"), (Behavior::Refuse, "refused")] {
-        upstream.push(run);
+    for (behavior, part) in [(Behavior::Disconnect, "lost"), (Behavior::Refuse, "refused")] {
+        upstream.push(behavior);
         engine.run(call(part)).await;
     }
-    let gate = upstream.push_gated(Behavior::Disconnect);
-    let fenced = spawn(&engine, call("fenced"));
-    gate.reached().await;
+    let (fenced, gate) = start_gated(&engine, &upstream, call("fenced"), Behavior::Disconnect).await;
     fixture.clock.advance(Duration::from_secs(631));
     let resolution = Resolution::Completed { response: samples::response("theirs"), token: samples::token() };
-    fixture.store.resolve(call("fenced").identity.id(), resolution).await.expect("resolved");
+    fixture.store.resolve(call("fenced").identity.id(), resolution).await.expect("the store responds");
     gate.open();
     fenced.await.expect("the call finishes");
     engine.shutdown(Duration::ZERO).await;

@@ -2,35 +2,30 @@
 
 use std::sync::Arc;
 
-use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Fingerprint, Recipe};
 use oncekey_engine::{Call, Settings};
 use oncekey_store_test::{Fault, Op};
 
-use crate::fixture::{Fixture, describe, join_outcomes, long_wait_policy, run_until_idle, spawn};
+use crate::fixture::{Fixture, join, join_all, long_wait_policy, run_until_idle, send, setup, spawn, start_gated};
 use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_immediately_during_execution() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (_, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let other = spawn(&engine, upstream.mismatched_call("k"));
     run_until_idle().await;
     assert!(other.is_finished());
-    assert_eq!(join_outcomes(vec![other]).await, ["mismatch"]);
+    assert_eq!(join(other).await, "mismatch");
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_once_claim_is_granted() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let (claim_gate, gate) =
-        (fixture.store.hold_before(Op::Claim), upstream.push_gated(Behavior::Respond(ResponseClass::Completed)));
+    let (fixture, upstream, engine) = setup().await;
+    let claim_gate = fixture.store.hold_before(Op::Claim);
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     let first = spawn(&engine, upstream.call("k"));
     claim_gate.reached().await;
     let other = spawn(&engine, upstream.mismatched_call("k"));
@@ -40,37 +35,37 @@ async fn mismatch_is_rejected_once_claim_is_granted() {
     gate.reached().await;
     run_until_idle().await;
     assert!(other.is_finished());
-    assert_eq!(join_outcomes(vec![other]).await, ["mismatch"]);
+    assert_eq!(join(other).await, "mismatch");
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn different_request_executes_after_failed_claim() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
     let calls = vec![spawn(&engine, upstream.call("k")), spawn(&engine, upstream.mismatched_call("k"))];
-    assert_eq!(join_outcomes(calls).await, ["store unavailable", "first 1"]);
+    assert_eq!(join_all(calls).await, ["store unavailable", "first 1"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_in_every_state() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     for cache_for in [std::time::Duration::ZERO, Settings::default().cache_for] {
         let engine = fixture.node_with(Settings { cache_for, ..Settings::default() }).await;
         let cases = [
-            ("completed", Behavior::Respond(ResponseClass::Completed)),
-            ("failed", Behavior::Respond(ResponseClass::Failed)),
+            ("completed", Behavior::COMPLETE),
+            ("failed", Behavior::FAIL),
             ("refused", Behavior::Refuse),
             ("unknown", Behavior::Disconnect),
         ];
-        for (state, run) in cases {
+        for (state, behavior) in cases {
             let key = format!("{state}-{}", cache_for.as_secs());
-            upstream.push(run);
+            upstream.push(behavior);
             engine.run(upstream.call(&key)).await;
             let runs = upstream.runs();
-            assert_eq!(describe(&engine.run(upstream.mismatched_call(&key)).await), "mismatch", "{key}");
+            assert_eq!(send(&engine, upstream.mismatched_call(&key)).await, "mismatch", "{key}");
             assert_eq!(upstream.runs(), runs, "{key}");
         }
     }
@@ -92,19 +87,17 @@ fn call_with_new_recipe(upstream: &Arc<Upstream>, header: u8) -> Call<u32> {
 
 #[tokio::test(start_paused = true)]
 async fn retry_is_compared_under_record_recipe() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     engine.run(upstream.call("k")).await;
-    assert_eq!(describe(&engine.run(call_with_new_recipe(&upstream, 7)).await), "replay run 1");
+    assert_eq!(send(&engine, call_with_new_recipe(&upstream, 7)).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_retries_are_compared_under_record_recipe() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    upstream.push(Behavior::Respond(ResponseClass::Failed));
+    let (_, upstream, engine) = setup().await;
+    upstream.push(Behavior::FAIL);
     engine.run(upstream.call("k")).await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     let leader = spawn(&engine, call_with_new_recipe(&upstream, 7));
     let early = spawn(&engine, call_with_new_recipe(&upstream, 8));
     gate.reached().await;
@@ -112,17 +105,15 @@ async fn concurrent_retries_are_compared_under_record_recipe() {
     let other = spawn(&engine, upstream.mismatched_call("k"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![leader, early, late]).await, ["first 2", "replay run 2", "waited run 2"]);
-    assert_eq!(join_outcomes(vec![other]).await, ["mismatch"]);
+    assert_eq!(join_all(vec![leader, early, late]).await, ["first 2", "replay run 2", "waited run 2"]);
+    assert_eq!(join(other).await, "mismatch");
     assert_eq!(upstream.runs(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn mismatched_leader_does_not_reject_matching_calls() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let settings = Settings { cache_for: std::time::Duration::ZERO, ..Settings::default() };
-    let engine = fixture.node_with(settings).await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    let (_, upstream, engine) = setup().await;
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     for _ in 0..2_000 {
         let call = |mut call: Call<u32>| {
             call.policy = Arc::new(long_wait_policy());
@@ -131,8 +122,8 @@ async fn mismatched_leader_does_not_reject_matching_calls() {
         let others = [call(upstream.mismatched_call("k")), call(upstream.mismatched_call("k"))];
         let matching = [call(upstream.call("k")), call(upstream.call("k"))];
         // An early call may join the first flight just before it ends and count as a waiter.
-        let matching = join_outcomes(matching.into()).await;
+        let matching = join_all(matching.into()).await;
         assert!(matching.iter().all(|outcome| ["replay run 1", "waited run 1"].contains(&&**outcome)), "{matching:?}");
-        assert_eq!(join_outcomes(others.into()).await, ["mismatch", "mismatch"]);
+        assert_eq!(join_all(others.into()).await, ["mismatch", "mismatch"]);
     }
 }

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::ResponseClass;
 use oncekey_store::Store;
 use oncekey_store_test::{Fault, Gate, Op, advance_time};
 use tokio::time::Instant;
 
 use crate::broken_store::{BrokenStore, StoreBug};
-use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::fixture::{
+    Fixture, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+};
 use crate::upstream::{Behavior, Upstream};
 
 /// One node with a call held at `gate`, and a second idle node.
@@ -17,35 +18,33 @@ struct TwoNodes {
     fixture: Fixture,
     upstream: Arc<Upstream>,
     gate: Gate,
-    first: tokio::task::JoinHandle<oncekey_engine::CallOutcome<u32>>,
+    first: RunningCall,
     other: oncekey_engine::Engine<u32>,
 }
 
-async fn two_nodes(run: Behavior) -> TwoNodes {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let (node, other) = (fixture.node().await, fixture.node().await);
-    let gate = upstream.push_gated(run);
-    let first = spawn(&node, upstream.call("k"));
-    gate.reached().await;
+async fn two_nodes(behavior: Behavior) -> TwoNodes {
+    let (fixture, upstream, node) = setup().await;
+    let other = fixture.node().await;
+    let (first, gate) = start_gated(&node, &upstream, upstream.call("k"), behavior).await;
     TwoNodes { fixture, upstream, gate, first, other }
 }
 
 #[tokio::test(start_paused = true)]
 async fn remote_duplicate_waits_for_replay() {
-    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::COMPLETE).await;
     let waiters: Vec<_> = (0..10).map(|_| spawn(&other, upstream.call("k"))).collect();
     run_until_idle().await;
     assert!(waiters.iter().all(|waiter| !waiter.is_finished()));
     gate.open();
-    assert_eq!(count(&join_outcomes(waiters).await, "waited run 1"), 10);
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(count(&join_all(waiters).await, "waited run 1"), 10);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn remote_duplicate_times_out_after_wait() {
-    let TwoNodes { fixture, upstream, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    let TwoNodes { fixture, upstream, first, other, .. } = two_nodes(Behavior::COMPLETE).await;
     let started = Instant::now();
-    assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&other, upstream.call("k")).await, "in progress");
     let waited = started.elapsed();
     assert!(Duration::from_secs(1) <= waited && waited < Duration::from_millis(1100), "{waited:?}");
     run_until_idle().await;
@@ -57,21 +56,21 @@ async fn remote_duplicate_times_out_after_wait() {
 
 #[tokio::test(start_paused = true)]
 async fn remote_mismatch_is_rejected() {
-    let TwoNodes { upstream, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    let TwoNodes { upstream, other, .. } = two_nodes(Behavior::COMPLETE).await;
     let same = spawn(&other, upstream.call("k"));
     run_until_idle().await;
-    assert_eq!(describe(&other.run(upstream.mismatched_call("k")).await), "mismatch");
+    assert_eq!(send(&other, upstream.mismatched_call("k")).await, "mismatch");
     assert!(!same.is_finished());
 }
 
 #[tokio::test(start_paused = true)]
 async fn remote_waiters_share_failed_response() {
-    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Failed)).await;
+    let TwoNodes { upstream, gate, first, other, .. } = two_nodes(Behavior::FAIL).await;
     let waiters: Vec<_> = (0..5).map(|_| spawn(&other, upstream.call("k"))).collect();
     run_until_idle().await;
     gate.open();
-    assert_eq!(count(&join_outcomes(waiters).await, "waited run 1"), 5);
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(count(&join_all(waiters).await, "waited run 1"), 5);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!(upstream.runs(), 1);
 }
 
@@ -81,9 +80,9 @@ async fn remote_waiter_takes_over_when_nothing_was_sent() {
     let waiters: Vec<_> = (0..5).map(|_| spawn(&other, upstream.call("k"))).collect();
     run_until_idle().await;
     gate.open();
-    let outcomes = join_outcomes(waiters).await;
+    let outcomes = join_all(waiters).await;
     assert_eq!((count(&outcomes, "first 2"), count(&outcomes, "waited run 2")), (1, 4));
-    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
+    assert_eq!(join(first).await, "not executed");
     assert_eq!(upstream.attempts(), [1, 2]);
 }
 
@@ -97,12 +96,13 @@ async fn remote_waiter_replaces_cancelled_leader() {
     leader.abort();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first, waiter]).await, ["not executed", "first 2"]);
+    assert_eq!(join_all(vec![first, waiter]).await, ["not executed", "first 2"]);
 }
 
 /// Expires the owner's lease while a duplicate waits on another node.
 async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> (String, u32) {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let dying = fixture.store_handle();
     dying.fail_always(Op::RecordOutcome, Fault::NotApplied);
     let node = fixture.node_on(dying.clone(), settings()).await;
@@ -114,7 +114,7 @@ async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Stor
     let waiter = spawn(&other, upstream.call("k"));
     run_until_idle().await;
     fixture.clock.advance(Duration::from_secs(31));
-    let outcome = join_outcomes(vec![waiter]).await.remove(0);
+    let outcome = join(waiter).await;
     (outcome, upstream.runs())
 }
 
@@ -132,20 +132,20 @@ async fn control_store_ignoring_leases_hides_dead_owner() {
 #[tokio::test(start_paused = true)]
 async fn store_outage_does_not_extend_wait() {
     for fault in [Fault::NotApplied, Fault::HeldBefore(Gate::default())] {
-        let TwoNodes { fixture, upstream, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+        let TwoNodes { fixture, upstream, other, .. } = two_nodes(Behavior::COMPLETE).await;
         fixture.store.fail_always(Op::GetMetadata, fault);
-        assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
+        assert_eq!(send(&other, upstream.call("k")).await, "in progress");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn poller_recovers_from_hung_query() {
-    let TwoNodes { fixture, upstream, gate, other, .. } = two_nodes(Behavior::Respond(ResponseClass::Completed)).await;
+    let TwoNodes { fixture, upstream, gate, other, .. } = two_nodes(Behavior::COMPLETE).await;
     fixture.store.hold_before(Op::GetMetadata);
-    assert_eq!(describe(&other.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&other, upstream.call("k")).await, "in progress");
     advance_time(Duration::from_secs(10)).await;
     let waiter = spawn(&other, upstream.call("k"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![waiter]).await, ["waited run 1"]);
+    assert_eq!(join(waiter).await, "waited run 1");
 }

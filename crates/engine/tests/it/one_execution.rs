@@ -2,24 +2,25 @@
 
 use std::sync::Arc;
 
-use oncekey_core::policy::{Policy, ResponseClass};
+use oncekey_core::policy::Policy;
 use oncekey_store::Store;
 
 use crate::broken_store::{BrokenStore, StoreBug};
-use crate::fixture::{Fixture, count, join_outcomes, long_wait_policy, run_until_idle, settings, spawn};
+use crate::fixture::{
+    Fixture, count, join, join_all, long_wait_policy, run_until_idle, settings, setup, spawn, start_gated,
+};
 use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
 async fn five_hundred_duplicates_execute_once() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (_, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     let policy = Policy { max_waiters: 500, ..Policy::default() };
     let calls = (0..500).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
     gate.reached().await;
     run_until_idle().await;
     gate.open();
-    let outcomes = join_outcomes(calls).await;
+    let outcomes = join_all(calls).await;
     assert_eq!(upstream.runs(), 1);
     assert_eq!(count(&outcomes, "first 1"), 1);
     assert_eq!(count(&outcomes, "waited run 1"), 499);
@@ -39,7 +40,7 @@ async fn rounds(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<(u
         let call = |index: usize| {
             spawn(&nodes[index % 2], upstream.call_with_policy(&format!("key-{round}"), long_wait_policy()))
         };
-        let outcomes = join_outcomes((0..32).map(call).collect()).await;
+        let outcomes = join_all((0..32).map(call).collect()).await;
         let firsts = count(&outcomes, "first 1");
         let replays = count(&outcomes, "waited run 1") + count(&outcomes, "replay run 1");
         rounds.push((upstream.runs(), if firsts + replays == 32 { firsts } else { usize::MAX }));
@@ -62,15 +63,12 @@ async fn control_store_granting_all_claims_executes_twice() {
 
 #[tokio::test(start_paused = true)]
 async fn keys_and_scopes_are_independent() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let slow = spawn(&engine, upstream.call("slow"));
-    gate.reached().await;
+    let (_, upstream, engine) = setup().await;
+    let (slow, gate) = start_gated(&engine, &upstream, upstream.call("slow"), Behavior::COMPLETE).await;
     let mut same_key = upstream.call("slow");
     same_key.identity = oncekey_store_test::samples::identity("acc-2", "slow");
     let others = vec![spawn(&engine, upstream.call("fast")), spawn(&engine, same_key)];
-    assert_eq!(join_outcomes(others).await, ["first 2", "first 3"]);
+    assert_eq!(join_all(others).await, ["first 2", "first 3"]);
     gate.open();
-    assert_eq!(join_outcomes(vec![slow]).await, ["first 1"]);
+    assert_eq!(join(slow).await, "first 1");
 }

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass};
-use oncekey_core::response::RecordedBody;
-use oncekey_core::{EffectiveState, RecordedResponse, State};
+use oncekey_core::{EffectiveState, State};
 use oncekey_engine::{Call, Engine, Probe, ProbeResult};
-use oncekey_store_test::{Fault, Gate, Op};
+use oncekey_store_test::{Fault, Gate, Op, samples};
 use parking_lot::Mutex;
 
-use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{
+    Fixture, RunningCall, count, describe, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+};
+use crate::upstream::{Behavior, Upstream, mismatched};
 
 const SETTLE: Duration = Duration::from_mins(10);
 const PAST_LEASE: Duration = Duration::from_secs(31);
@@ -60,14 +60,8 @@ impl MockProbe {
     }
 }
 
-fn found(body: &'static str) -> ProbeResult {
-    let body = RecordedBody::Stored(body.into());
-    ProbeResult::Completed(Arc::new(RecordedResponse::new(
-        StatusCode::OK,
-        &HeaderMap::new(),
-        body,
-        &Policy::default().recording,
-    )))
+fn found() -> ProbeResult {
+    ProbeResult::Completed(samples::response("found"))
 }
 
 fn inconclusive() -> ProbeResult {
@@ -83,8 +77,7 @@ struct Harness {
 
 impl Harness {
     async fn new() -> Self {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         upstream.push(Behavior::Disconnect);
         let harness = Self { fixture, upstream, engine };
         assert_eq!(harness.retry(&MockProbe::new([])).await, "unknown for now");
@@ -101,20 +94,20 @@ impl Harness {
     }
 
     async fn retry(&self, mock: &Arc<MockProbe>) -> String {
-        describe(&self.engine.run(self.call(mock)).await)
+        send(&self.engine, self.call(mock)).await
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn probed_outcome_is_recorded_and_replayed() {
     let harness = Harness::new().await;
-    let mock = MockProbe::new([found("it is there")]);
+    let mock = MockProbe::new([found()]);
     for _ in 0..3 {
-        assert_eq!(harness.retry(&mock).await, "replay it is there");
+        assert_eq!(harness.retry(&mock).await, "replay found");
     }
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
     let record = harness.fixture.snapshot("k").await.expect("a record").record;
-    assert_eq!((record.state, record.attempts, record.response_status), (State::Completed, 1, Some(200)));
+    assert_eq!((record.state, record.attempts, record.response_status), (State::Completed, 1, Some(201)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -153,16 +146,16 @@ async fn settle_time_is_checked_before_probe() {
     gate.reached().await;
     harness.fixture.clock.advance(Duration::from_secs(2));
     gate.open();
-    assert_eq!(join_outcomes(vec![retry]).await, ["unknown for now"]);
+    assert_eq!(join(retry).await, "unknown for now");
     assert_eq!(harness.upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn inconclusive_probe_is_repeated() {
     let harness = Harness::new().await;
-    let mock = MockProbe::new([inconclusive(), inconclusive(), found("it is there")]);
+    let mock = MockProbe::new([inconclusive(), inconclusive(), found()]);
     harness.fixture.clock.advance(SETTLE);
-    for expected in ["unknown for now", "unknown for now", "replay it is there"] {
+    for expected in ["unknown for now", "unknown for now", "replay found"] {
         assert_eq!(harness.retry(&mock).await, expected);
     }
     assert_eq!((mock.calls(), harness.upstream.runs()), (3, 1));
@@ -172,16 +165,15 @@ async fn inconclusive_probe_is_repeated() {
 async fn concurrent_retries_share_one_probe() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
-    let gate = mock.push_gated(found("it is there"));
+    let gate = mock.push_gated(found());
     let mut calls = vec![spawn(&harness.engine, harness.call(&mock))];
     gate.reached().await;
     calls.extend((0..5).map(|_| spawn(&harness.engine, harness.call(&mock))));
     run_until_idle().await;
     // Mismatches are detected while the probe runs.
-    let other = Call { probe: Some(mock.probe()), ..harness.upstream.mismatched_call("k") };
-    assert_eq!(describe(&harness.engine.run(other).await), "mismatch");
+    assert_eq!(send(&harness.engine, mismatched(harness.call(&mock))).await, "mismatch");
     gate.open();
-    assert_eq!(count(&join_outcomes(calls).await, "replay it is there"), 6);
+    assert_eq!(count(&join_all(calls).await, "replay found"), 6);
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
 }
 
@@ -189,16 +181,15 @@ async fn concurrent_retries_share_one_probe() {
 async fn mismatch_does_not_probe() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
-    let other = Call { probe: Some(mock.probe()), ..harness.upstream.mismatched_call("k") };
-    assert_eq!(describe(&harness.engine.run(other).await), "mismatch");
+    assert_eq!(send(&harness.engine, mismatched(harness.call(&mock))).await, "mismatch");
     assert_eq!(mock.calls(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn finished_record_does_not_probe() {
     for class in [ResponseClass::Completed, ResponseClass::Failed] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let harness = Harness { engine: fixture.node().await, fixture, upstream };
+        let (fixture, upstream, engine) = setup().await;
+        let harness = Harness { fixture, upstream, engine };
         let mock = MockProbe::new([]);
         harness.upstream.push(Behavior::Respond(class));
         assert_eq!(harness.retry(&mock).await, "first 1");
@@ -210,24 +201,24 @@ async fn finished_record_does_not_probe() {
 #[tokio::test(start_paused = true)]
 async fn exhausted_attempts_probe_but_do_not_execute() {
     let harness = Harness::new().await;
-    let mock = MockProbe::new([ProbeResult::Absent, found("it is there")]);
+    let mock = MockProbe::new([ProbeResult::Absent, found()]);
     let exhausted = || Policy { max_attempts: 1, ..Policy::default() };
     harness.fixture.clock.advance(SETTLE);
     let retry = || harness.engine.run(harness.call_with_policy(&mock, exhausted()));
     assert_eq!(describe(&retry().await), "unknown for now");
-    assert_eq!(describe(&retry().await), "replay it is there");
+    assert_eq!(describe(&retry().await), "replay found");
     assert_eq!(harness.upstream.runs(), 1);
 }
 
 /// Stops an owner's heartbeats during execution, which makes its record effectively unknown.
-async fn stalled_owner() -> (Harness, Gate, tokio::task::JoinHandle<oncekey_engine::CallOutcome<u32>>) {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+async fn stalled_owner() -> (Harness, Gate, RunningCall) {
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let node_store = fixture.store_handle();
     let owner = fixture.node_on(node_store.clone(), settings()).await;
     let harness = Harness { engine: fixture.node().await, fixture, upstream };
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&owner, harness.call(&MockProbe::new([])));
-    gate.reached().await;
+    let (first, gate) =
+        start_gated(&owner, &harness.upstream, harness.call(&MockProbe::new([])), Behavior::COMPLETE).await;
     node_store.fail_always(Op::Heartbeat, Fault::NotApplied);
     harness.fixture.clock.advance(PAST_LEASE);
     (harness, gate, first)
@@ -241,46 +232,34 @@ async fn inconclusive_probe_does_not_fence_owner() {
         assert_eq!(harness.retry(&mock).await, "unknown for now");
     }
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!(harness.retry(&mock).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn owner_outcome_during_probe_wins() {
-    let (harness, gate, first) = stalled_owner().await;
-    let mock = MockProbe::new([]);
-    let probe_gate = mock.push_gated(found("it is there"));
-    let retry = spawn(&harness.engine, harness.call(&mock));
-    probe_gate.reached().await;
-    gate.open();
-    run_until_idle().await;
-    probe_gate.open();
-    assert_eq!(join_outcomes(vec![first, retry]).await, ["first 1", "replay run 1"]);
-    assert_eq!(harness.retry(&mock).await, "replay run 1");
-    assert_eq!(harness.upstream.runs(), 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn owner_outcome_prevents_takeover_after_404() {
-    let (harness, gate, first) = stalled_owner().await;
-    harness.fixture.clock.advance(SETTLE);
-    let mock = MockProbe::new([]);
-    let probe_gate = mock.push_gated(ProbeResult::Absent);
-    let retry = spawn(&harness.engine, harness.call(&mock));
-    probe_gate.reached().await;
-    gate.open();
-    run_until_idle().await;
-    probe_gate.open();
-    assert_eq!(join_outcomes(vec![first, retry]).await, ["first 1", "replay run 1"]);
-    assert_eq!(harness.upstream.runs(), 1);
+    for (elapsed, result) in [(Duration::ZERO, found()), (SETTLE, ProbeResult::Absent)] {
+        let (harness, gate, first) = stalled_owner().await;
+        harness.fixture.clock.advance(elapsed);
+        let mock = MockProbe::new([]);
+        let probe_gate = mock.push_gated(result);
+        let retry = spawn(&harness.engine, harness.call(&mock));
+        probe_gate.reached().await;
+        gate.open();
+        run_until_idle().await;
+        probe_gate.open();
+        assert_eq!(join_all(vec![first, retry]).await, ["first 1", "replay run 1"]);
+        assert_eq!(harness.retry(&mock).await, "replay run 1");
+        assert_eq!(harness.upstream.runs(), 1);
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn fenced_owner_gets_probed_outcome() {
     let (harness, gate, first) = stalled_owner().await;
-    assert_eq!(harness.retry(&MockProbe::new([found("it is there")])).await, "replay it is there");
+    assert_eq!(harness.retry(&MockProbe::new([found()])).await, "replay found");
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["waited it is there"]);
+    assert_eq!(join(first).await, "waited found");
 }
 
 #[tokio::test(start_paused = true)]
@@ -295,7 +274,7 @@ async fn absent_probes_on_two_nodes_execute_once() {
         gate.reached().await;
     }
     gates.iter().for_each(Gate::open);
-    let mut outcomes = join_outcomes(calls).await;
+    let mut outcomes = join_all(calls).await;
     outcomes.sort_unstable();
     assert_eq!(outcomes[0], "first 2");
     assert!(outcomes[1].ends_with("run 2"), "{outcomes:?}");
@@ -308,14 +287,15 @@ async fn first_write_wins_between_conflicting_probes() {
     harness.fixture.clock.advance(SETTLE);
     let other = harness.fixture.node().await;
     let (local, remote) = (MockProbe::new([]), MockProbe::new([]));
-    let (early, late) = (local.push_gated(found("it is there")), remote.push_gated(ProbeResult::Absent));
+    let early = local.push_gated(found());
+    let late = remote.push_gated(ProbeResult::Absent);
     let calls = [spawn(&harness.engine, harness.call(&local)), spawn(&other, harness.call(&remote))];
     early.reached().await;
     late.reached().await;
     early.open();
     run_until_idle().await;
     late.open();
-    assert_eq!(join_outcomes(calls.into()).await, ["replay it is there", "replay it is there"]);
+    assert_eq!(join_all(calls.into()).await, ["replay found", "replay found"]);
     assert_eq!(harness.upstream.runs(), 1);
 }
 
@@ -324,9 +304,9 @@ async fn ambiguous_probe_write_is_retried() {
     for fault in [Fault::ReplyLost, Fault::RequestLost] {
         let harness = Harness::new().await;
         harness.fixture.store.fail_next(Op::Resolve, fault);
-        let mock = MockProbe::new([found("it is there")]);
-        assert_eq!(harness.retry(&mock).await, "replay it is there");
-        assert_eq!(harness.retry(&mock).await, "replay it is there");
+        let mock = MockProbe::new([found()]);
+        assert_eq!(harness.retry(&mock).await, "replay found");
+        assert_eq!(harness.retry(&mock).await, "replay found");
         assert_eq!(mock.calls(), 1);
     }
 }
@@ -335,10 +315,10 @@ async fn ambiguous_probe_write_is_retried() {
 async fn unrecorded_probe_outcome_is_not_returned() {
     let harness = Harness::new().await;
     harness.fixture.store.fail_next(Op::Resolve, Fault::NotApplied);
-    let mock = MockProbe::new([found("it is there"), found("it is there")]);
+    let mock = MockProbe::new([found(), found()]);
     assert_eq!(harness.retry(&mock).await, "store unavailable");
     assert_eq!(harness.fixture.state("k").await, EffectiveState::Unknown);
-    assert_eq!(harness.retry(&mock).await, "replay it is there");
+    assert_eq!(harness.retry(&mock).await, "replay found");
 }
 
 /// The record has expired by the store's clock but not by this node's.
@@ -346,7 +326,7 @@ async fn unrecorded_probe_outcome_is_not_returned() {
 async fn record_expired_by_clock_jump_is_probed_once() {
     let harness = Harness::new().await;
     harness.fixture.clock.jump(Duration::from_hours(31 * 24));
-    let mock = MockProbe::new([found("it is there"), found("it is there")]);
+    let mock = MockProbe::new([found(), found()]);
     assert_eq!(harness.retry(&mock).await, "unknown for now");
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
 }
@@ -356,8 +336,8 @@ async fn probe_panic_affects_only_its_caller() {
     let harness = Harness::new().await;
     let panics = Probe::new(|_| Box::pin(async { panic!("test panic") }));
     let call = Call { probe: Some(panics), ..harness.call(&MockProbe::new([])) };
-    assert_eq!(describe(&harness.engine.run(call).await), "unknown for now");
-    assert_eq!(harness.retry(&MockProbe::new([found("it is there")])).await, "replay it is there");
+    assert_eq!(send(&harness.engine, call).await, "unknown for now");
+    assert_eq!(harness.retry(&MockProbe::new([found()])).await, "replay found");
 }
 
 #[tokio::test(start_paused = true)]
@@ -365,7 +345,7 @@ async fn missing_probe_holds_record() {
     let harness = Harness::new().await;
     harness.fixture.clock.advance(SETTLE);
     let call = Call { probe: None, ..harness.call(&MockProbe::new([])) };
-    assert_eq!(describe(&harness.engine.run(call).await), "unknown");
+    assert_eq!(send(&harness.engine, call).await, "unknown");
     assert_eq!(harness.upstream.runs(), 1);
 }
 
@@ -377,5 +357,5 @@ async fn shutdown_cancels_probe() {
     let retry = spawn(&harness.engine, harness.call(&mock));
     gate.reached().await;
     harness.engine.shutdown(Duration::ZERO).await;
-    assert_eq!(join_outcomes(vec![retry]).await, ["unknown for now"]);
+    assert_eq!(join(retry).await, "unknown for now");
 }

@@ -4,14 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use oncekey_core::policy::{OnUnknown, Policy, ResponseClass};
+use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
 use oncekey_engine::{Call, Engine, ExecutionMode, Probe, ProbeResult, Settings};
 use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
-use oncekey_store_test::{Fault, Gate, Op, ScriptedTransactions, advance_time, granted, samples};
+use oncekey_store_test::{Fault, Op, ScriptedTransactions, advance_time, granted, samples};
 
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{
+    Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
+};
+use crate::upstream::{Behavior, Upstream, mismatched};
 
 fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call<u32> {
     let request = QueuedRequest(Bytes::copy_from_slice(key.as_bytes()));
@@ -38,6 +40,10 @@ fn spawn_workers_with(
     );
 }
 
+fn fixed_probe(result: ProbeResult) -> Probe {
+    Probe::new(move |_| Box::pin(std::future::ready(result.clone())))
+}
+
 impl Fixture {
     /// Advances all clocks until the record has the effective `state`.
     async fn advance_until(&self, key: &str, state: EffectiveState) -> Duration {
@@ -58,61 +64,48 @@ impl Fixture {
 
 #[tokio::test(start_paused = true)]
 async fn queued_operation_executes_once_and_replays() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted");
+    let (fixture, upstream, engine) = setup().await;
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted");
     assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Queued));
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted before");
-    assert_eq!(
-        describe(&engine.run(upstream.call("k")).await),
-        "accepted before",
-        "an immediate call is also accepted"
-    );
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
+    assert_eq!(send(&engine, upstream.call("k")).await, "accepted before", "an immediate call is also accepted");
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k", EffectiveState::Completed).await;
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "replay run 1");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "replay run 1");
     assert_eq!(upstream.attempts(), [1]);
-    assert_eq!(
-        fixture.store.reserve_due(10, Duration::ZERO).await.expect("the store responds").len(),
-        0,
-        "the request is deleted"
-    );
+    assert!(fixture.store.reserve_due(10, Duration::ZERO).await.unwrap().is_empty(), "the request is deleted");
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_immediate_duplicates_wait_for_worker() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (fixture, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     engine.run(enqueue_call(&upstream, "k")).await;
     spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted before");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
     let remote = fixture.node().await;
-    assert_eq!(describe(&remote.run(enqueue_call(&upstream, "k")).await), "accepted before");
-    let waiter = spawn(&engine, upstream.call_with_policy("k", crate::fixture::long_wait_policy()));
+    assert_eq!(send(&remote, enqueue_call(&upstream, "k")).await, "accepted before");
+    let waiter = spawn(&engine, upstream.call_with_policy("k", long_wait_policy()));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![waiter]).await, ["waited run 1"]);
+    assert_eq!(join(waiter).await, "waited run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_while_queued() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     engine.run(enqueue_call(&upstream, "k")).await;
-    let other = || crate::upstream::fingerprint(2);
-    let call = Call { fingerprint: other(), refingerprint: Arc::new(move |_| other()), ..enqueue_call(&upstream, "k") };
-    assert_eq!(describe(&engine.run(call).await), "mismatch");
+    let call = mismatched(enqueue_call(&upstream, "k"));
+    assert_eq!(send(&engine, call).await, "mismatch");
 }
 
 #[tokio::test(start_paused = true)]
 async fn retryable_response_is_retried_up_to_max_attempts() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     for _ in 0..3 {
-        upstream.push(Behavior::Respond(ResponseClass::Failed));
+        upstream.push(Behavior::FAIL);
     }
     engine.run(enqueue_call(&upstream, "k")).await;
     spawn_workers(&engine, &upstream, Policy { max_attempts: 3, ..Policy::default() });
@@ -121,15 +114,14 @@ async fn retryable_response_is_retried_up_to_max_attempts() {
     assert_eq!(upstream.attempts(), [1, 2, 3]);
     let snapshot = fixture.snapshot("k").await.expect("a record");
     assert_eq!(snapshot.response.map(|response| response.status.as_u16()), Some(201), "the last response is stored");
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted", "enqueued again");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted", "enqueued again");
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn unreachable_upstream_uses_no_attempts() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     for _ in 0..20 {
         upstream.push(Behavior::Refuse);
     }
@@ -141,25 +133,17 @@ async fn unreachable_upstream_uses_no_attempts() {
 
 #[tokio::test(start_paused = true)]
 async fn operation_of_dead_worker_follows_policy() {
-    let probe = |result: ProbeResult| Some(Probe::new(move |_| Box::pin(std::future::ready(result.clone()))));
     let settle = Duration::from_mins(1);
     let completed = ProbeResult::Completed(samples::response("found"));
     for (on_unknown, probe, final_state, runs) in [
         (OnUnknown::Hold, None, EffectiveState::Unknown, 0),
         (OnUnknown::Retry, None, EffectiveState::Completed, 1),
-        (OnUnknown::Probe { settle }, probe(completed), EffectiveState::Completed, 0),
-        (OnUnknown::Probe { settle }, probe(ProbeResult::Absent), EffectiveState::Completed, 1),
+        (OnUnknown::Probe { settle }, Some(fixed_probe(completed)), EffectiveState::Completed, 0),
+        (OnUnknown::Probe { settle }, Some(fixed_probe(ProbeResult::Absent)), EffectiveState::Completed, 1),
     ] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         engine.run(enqueue_call(&upstream, "k")).await;
-        let reserved = fixture
-            .store
-            .reserve_due(1, Duration::from_secs(30))
-            .await
-            .expect("the store responds")
-            .pop()
-            .expect("a queued operation");
+        let reserved = fixture.store.reserve_due(1, Duration::from_secs(30)).await.unwrap().remove(0);
         let replaces =
             ExpectedRecord { token: reserved.snapshot.record.token, state: State::Processing, expired: false };
         let dead = samples::retry(&samples::identity("acc-1", "k"), samples::owner(), replaces);
@@ -178,35 +162,37 @@ async fn operation_of_dead_worker_follows_policy() {
 
 #[tokio::test(start_paused = true)]
 async fn unknown_outcome_discards_queued_request() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
     engine.run(enqueue_call(&upstream, "k")).await;
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k", EffectiveState::Unknown).await;
     run_until_idle().await;
     assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0);
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "unknown");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "unknown");
 }
 
 #[tokio::test(start_paused = true)]
 async fn enqueue_on_unknown_record_follows_policy() {
-    let probe = |result: ProbeResult| Some(Probe::new(move |_| Box::pin(std::future::ready(result.clone()))));
     let settle = Duration::ZERO;
     for (on_unknown, probe, expected, runs) in [
         (OnUnknown::Hold, None, "unknown", 1),
         (OnUnknown::Retry, None, "accepted", 2),
-        (OnUnknown::Probe { settle }, probe(ProbeResult::Completed(samples::response("found"))), "replay found", 1),
-        (OnUnknown::Probe { settle }, probe(ProbeResult::Absent), "accepted", 2),
+        (
+            OnUnknown::Probe { settle },
+            Some(fixed_probe(ProbeResult::Completed(samples::response("found")))),
+            "replay found",
+            1,
+        ),
+        (OnUnknown::Probe { settle }, Some(fixed_probe(ProbeResult::Absent)), "accepted", 2),
     ] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         let policy = Policy { on_unknown, ..Policy::default() };
         upstream.push(Behavior::Disconnect);
         engine.run(Call { probe: None, ..upstream.call_with_policy("k", policy.clone()) }).await;
         fixture.advance(Duration::from_secs(1)).await;
         let retry = Call { policy: Arc::new(policy.clone()), probe: probe.clone(), ..enqueue_call(&upstream, "k") };
-        assert_eq!(describe(&engine.run(retry).await), expected, "{on_unknown:?}");
+        assert_eq!(send(&engine, retry).await, expected, "{on_unknown:?}");
         spawn_workers(&engine, &upstream, policy);
         fixture.advance(Duration::from_mins(5)).await;
         assert_eq!(upstream.runs(), runs, "{on_unknown:?}");
@@ -216,9 +202,8 @@ async fn enqueue_on_unknown_record_follows_policy() {
 /// A route's recipe can change while its operations are queued or running.
 #[tokio::test(start_paused = true)]
 async fn queued_operation_retains_recipe() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (fixture, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     engine.run(enqueue_call(&upstream, "k")).await;
     // After a reload, the same request matches only under the old recipe.
     let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("a recipe");
@@ -226,10 +211,10 @@ async fn queued_operation_retains_recipe() {
         move |call: Call<u32>| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
     spawn_workers_with(&engine, &upstream, reloaded.clone());
     gate.reached().await;
-    assert_eq!(describe(&engine.run(reloaded(enqueue_call(&upstream, "k"))).await), "accepted before");
+    assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "accepted before");
     gate.open();
     fixture.advance_until("k", EffectiveState::Completed).await;
-    assert_eq!(describe(&engine.run(reloaded(enqueue_call(&upstream, "k"))).await), "replay run 1");
+    assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "replay run 1");
 }
 
 /// Claims are recovered by their token, and an unused reservation expires.
@@ -244,10 +229,9 @@ async fn lost_store_responses_lose_no_operations() {
         (Op::RecordOutcome, Fault::ReplyLost),
         (Op::RecordOutcome, Fault::NotApplied),
     ] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         fixture.store.fail_next(op, fault.clone());
-        assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted", "{op:?} {fault:?}");
+        assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted", "{op:?} {fault:?}");
         spawn_workers(&engine, &upstream, Policy::default());
         fixture.advance_until("k", EffectiveState::Completed).await;
         assert_eq!(upstream.runs(), 1, "{op:?} {fault:?}");
@@ -257,13 +241,14 @@ async fn lost_store_responses_lose_no_operations() {
 /// The first client got a 503, but a retry was told that the operation is accepted.
 #[tokio::test(start_paused = true)]
 async fn timed_out_enqueue_still_executes_if_applied() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let node_store = fixture.store_handle();
     let slow = fixture.node_on(node_store.clone(), settings()).await;
     let gate = node_store.hold_after(Op::Enqueue);
-    assert_eq!(describe(&slow.run(enqueue_call(&upstream, "k")).await), "store unavailable");
+    assert_eq!(send(&slow, enqueue_call(&upstream, "k")).await, "store unavailable");
     let engine = fixture.node().await;
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "accepted before");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
     gate.open();
     run_until_idle().await;
     spawn_workers(&engine, &upstream, Policy::default());
@@ -274,8 +259,7 @@ async fn timed_out_enqueue_still_executes_if_applied() {
 /// Nothing ran under the abandoned claim, so the operation must not fail.
 #[tokio::test(start_paused = true)]
 async fn abandoned_worker_claim_is_requeued() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     engine.run(enqueue_call(&upstream, "k")).await;
     let gate = fixture.store.hold_after(Op::Claim);
     spawn_workers(&engine, &upstream, Policy::default());
@@ -289,41 +273,32 @@ async fn abandoned_worker_claim_is_requeued() {
 /// Failing open could execute the operation now and again in a worker.
 #[tokio::test(start_paused = true)]
 async fn enqueue_never_fails_open() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_records_per_scope: Some(10), ..settings() }).await;
-    let open = Gate::default();
-    open.open();
+    let (fixture, upstream, engine) = setup_with(Settings { max_records_per_scope: Some(10), ..settings() }).await;
     for op in [Op::CountScope, Op::Enqueue] {
         fixture.store.fail_next(op, Fault::NotApplied);
-        let call = Call { mode: enqueue_call(&upstream, "k").mode, ..upstream.fail_open_call("k", &open) };
-        assert_eq!(describe(&engine.run(call).await), "store unavailable", "{op:?}");
+        let call = Call { mode: enqueue_call(&upstream, "k").mode, ..upstream.fail_open_call("k") };
+        assert_eq!(send(&engine, call).await, "store unavailable", "{op:?}");
     }
     assert_eq!(upstream.runs(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn failed_enqueue_is_not_accepted() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_next(Op::Enqueue, Fault::NotApplied);
-    assert_eq!(describe(&engine.run(enqueue_call(&upstream, "k")).await), "store unavailable");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "store unavailable");
     assert_eq!(fixture.state("k").await, EffectiveState::Absent);
 }
 
 #[tokio::test(start_paused = true)]
 async fn transactional_operation_stays_queued_until_commit() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-    for run in [Behavior::Respond(ResponseClass::Failed), Behavior::Refuse, Behavior::Panic] {
-        upstream.push(run);
+    for behavior in [Behavior::FAIL, Behavior::Refuse, Behavior::Panic] {
+        upstream.push(behavior);
     }
     engine.run(enqueue_call(&upstream, "k")).await;
-    let worker_transactions = transactions.clone();
-    spawn_workers_with(&engine, &upstream, move |call| Call {
-        transactions: Some(worker_transactions.clone()),
-        ..call
-    });
+    spawn_workers_with(&engine, &upstream, move |call| Call { transactions: Some(transactions.clone()), ..call });
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
     assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0);
@@ -331,18 +306,13 @@ async fn transactional_operation_stays_queued_until_commit() {
 
 #[tokio::test(start_paused = true)]
 async fn draining_node_starts_no_operations() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { lease: Duration::from_secs(5), ..settings() }).await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (fixture, upstream, engine) = setup_with(Settings { lease: Duration::from_secs(5), ..settings() }).await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     engine.run(enqueue_call(&upstream, "a")).await;
     spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
-    let shutdown = {
-        let engine = engine.clone();
-        async move { engine.shutdown(Duration::from_mins(1)).await }
-    };
     let other = fixture.node().await;
-    let (aborted, ()) = tokio::join!(shutdown, async {
+    let (aborted, ()) = tokio::join!(engine.shutdown(Duration::from_mins(1)), async {
         run_until_idle().await;
         other.run(enqueue_call(&upstream, "b")).await;
         fixture.advance(Duration::from_secs(3)).await;
@@ -357,15 +327,12 @@ async fn draining_node_starts_no_operations() {
 
 #[tokio::test(start_paused = true)]
 async fn early_response_is_followed_by_recorded_outcome() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Continue);
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
-    assert_eq!(join_outcomes(vec![first]).await, ["started 1"]);
+    let (fixture, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::Continue).await;
+    assert_eq!(join(first).await, "started 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Processing);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     gate.open();
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }

@@ -9,8 +9,10 @@ use oncekey_engine::Call;
 use oncekey_store::{Clock, PurgeResult, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Gate, Op, advance_time};
 
-use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{
+    Fixture, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+};
+use crate::upstream::{Behavior, Upstream, mismatched, open_gate};
 
 const PAST_LEASE: Duration = Duration::from_secs(31);
 
@@ -24,72 +26,68 @@ fn call(upstream: &Arc<Upstream>) -> Call<u32> {
 
 #[tokio::test(start_paused = true)]
 async fn retry_executes_after_unknown_outcome() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    for run in [Behavior::Disconnect, Behavior::Panic, Behavior::Disconnect] {
-        upstream.push(run);
-        assert_eq!(describe(&engine.run(call(&upstream)).await), "unknown for now");
+    let (fixture, upstream, engine) = setup().await;
+    for behavior in [Behavior::Disconnect, Behavior::Panic, Behavior::Disconnect] {
+        upstream.push(behavior);
+        assert_eq!(send(&engine, call(&upstream)).await, "unknown for now");
         run_until_idle().await; // A panic is marked unknown in the background.
         assert_eq!(fixture.state("k").await, EffectiveState::Unknown);
     }
-    assert_eq!(describe(&engine.run(call(&upstream)).await), "first 4");
-    assert_eq!(describe(&engine.run(call(&upstream)).await), "replay run 4");
+    assert_eq!(send(&engine, call(&upstream)).await, "first 4");
+    assert_eq!(send(&engine, call(&upstream)).await, "replay run 4");
     assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn control_hold_policy_never_reexecutes() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn retry_executes_after_ambiguous_response() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(describe(&engine.run(call(&upstream)).await), "first 1");
-    assert_eq!(describe(&engine.run(call(&upstream)).await), "first 2");
+    assert_eq!(send(&engine, call(&upstream)).await, "first 1");
+    assert_eq!(send(&engine, call(&upstream)).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn waiters_do_not_take_over_unknown_record() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let (engine, other) = (fixture.node().await, fixture.node().await);
+    let (fixture, upstream, engine) = setup().await;
+    let other = fixture.node().await;
     let gate = upstream.push_gated(Behavior::Disconnect);
     let mut calls = vec![spawn(&engine, call(&upstream))];
     gate.reached().await;
     calls.extend([&engine, &engine, &other, &other].map(|node| spawn(node, call(&upstream))));
     run_until_idle().await;
     gate.open();
-    assert_eq!(count(&join_outcomes(calls).await, "unknown for now"), 5);
+    assert_eq!(count(&join_all(calls).await, "unknown for now"), 5);
     assert_eq!(upstream.runs(), 1);
-    assert_eq!(describe(&other.run(call(&upstream)).await), "first 2");
+    assert_eq!(send(&other, call(&upstream)).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_does_not_take_over() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
     engine.run(call(&upstream)).await;
-    let other = Call { policy: Arc::new(policy()), ..upstream.mismatched_call("k") };
-    assert_eq!(describe(&engine.run(other).await), "mismatch");
+    let other = mismatched(call(&upstream));
+    assert_eq!(send(&engine, other).await, "mismatch");
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
 }
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_retries_take_over_once() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let (engine, other) = (fixture.node().await, fixture.node().await);
+    let (fixture, upstream, engine) = setup().await;
+    let other = fixture.node().await;
     upstream.push(Behavior::Disconnect);
     engine.run(call(&upstream)).await;
     let nodes = [&engine, &other].into_iter().cycle().take(20);
-    let outcomes = join_outcomes(nodes.map(|node| spawn(node, call(&upstream))).collect()).await;
+    let outcomes = join_all(nodes.map(|node| spawn(node, call(&upstream))).collect()).await;
     assert_eq!(count(&outcomes, "first 2"), 1, "{outcomes:?}");
     assert_eq!(count(&outcomes, "waited run 2") + count(&outcomes, "replay run 2"), 19, "{outcomes:?}");
     assert_eq!(upstream.attempts(), [1, 2]);
@@ -97,13 +95,12 @@ async fn concurrent_retries_take_over_once() {
 
 #[tokio::test(start_paused = true)]
 async fn exhausted_attempts_hold_record() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (_, upstream, engine) = setup().await;
     let call = || upstream.call_with_policy("k", Policy { max_attempts: 3, ..policy() });
     let mut outcomes = Vec::new();
     for _ in 0..5 {
         upstream.push(Behavior::Disconnect);
-        outcomes.push(describe(&engine.run(call()).await));
+        outcomes.push(send(&engine, call()).await);
     }
     assert_eq!(outcomes, ["unknown for now", "unknown for now", "unknown", "unknown", "unknown"]);
     assert_eq!(upstream.attempts(), [1, 2, 3]);
@@ -114,18 +111,17 @@ struct StalledOwner {
     fixture: Fixture,
     upstream: Arc<Upstream>,
     gate: Gate,
-    first: tokio::task::JoinHandle<oncekey_engine::CallOutcome<u32>>,
+    first: RunningCall,
     rival: oncekey_engine::Engine<u32>,
 }
 
 async fn stalled_owner() -> StalledOwner {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let node_store = fixture.store_handle();
     let owner = fixture.node_on(node_store.clone(), settings()).await;
     let rival = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&owner, call(&upstream));
-    gate.reached().await;
+    let (first, gate) = start_gated(&owner, &upstream, call(&upstream), Behavior::COMPLETE).await;
     node_store.fail_always(Op::Heartbeat, Fault::NotApplied);
     fixture.clock.advance(PAST_LEASE);
     StalledOwner { fixture, upstream, gate, first, rival }
@@ -134,10 +130,10 @@ async fn stalled_owner() -> StalledOwner {
 #[tokio::test(start_paused = true)]
 async fn takeover_fences_late_outcome() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
-    assert_eq!(describe(&rival.run(call(&upstream)).await), "first 2");
+    assert_eq!(send(&rival, call(&upstream)).await, "first 2");
     gate.open();
     // The fenced owner's caller gets the recorded response too.
-    assert_eq!(join_outcomes(vec![first]).await, ["waited run 2"]);
+    assert_eq!(join(first).await, "waited run 2");
     assert_eq!(upstream.attempts(), [1, 2]);
     let record = fixture.snapshot("k").await.expect("a record").record;
     assert_eq!((record.state, record.attempts), (State::Completed, 2));
@@ -146,28 +142,26 @@ async fn takeover_fences_late_outcome() {
 #[tokio::test(start_paused = true)]
 async fn fenced_owner_reports_in_progress_during_takeover() {
     let StalledOwner { upstream, gate, first, rival, .. } = stalled_owner().await;
-    let second = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let takeover = spawn(&rival, call(&upstream));
-    second.reached().await;
+    let (takeover, second) = start_gated(&rival, &upstream, call(&upstream), Behavior::COMPLETE).await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["in progress"]);
+    assert_eq!(join(first).await, "in progress");
     second.open();
-    assert_eq!(join_outcomes(vec![takeover]).await, ["first 2"]);
+    assert_eq!(join(takeover).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn fenced_owner_reports_failed_or_unknown_takeover() {
-    for (run, expected) in [
-        (Behavior::Respond(ResponseClass::Failed), "waited run 2"),
+    for (behavior, expected) in [
+        (Behavior::FAIL, "waited run 2"),
         (Behavior::Refuse, "in progress"),
         (Behavior::Disconnect, "unknown for now"),
         (Behavior::Respond(ResponseClass::Unknown), "unknown for now"),
     ] {
         let StalledOwner { upstream, gate, first, rival, .. } = stalled_owner().await;
-        upstream.push(run);
+        upstream.push(behavior);
         rival.run(call(&upstream)).await;
         gate.open();
-        assert_eq!(join_outcomes(vec![first]).await, [expected]);
+        assert_eq!(join(first).await, expected);
     }
 }
 
@@ -176,84 +170,78 @@ async fn fenced_owner_never_gets_response_of_different_request() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     let id = fixture.snapshot("k").await.expect("a record").record.identity.id();
     assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
-    assert_eq!(describe(&rival.run(upstream.mismatched_call("k")).await), "first 2");
+    assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "first 2");
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn late_outcome_is_recorded_before_takeover() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
-    fixture.store.sweep(fixture.clock.now(), 10).await.expect("swept");
+    fixture.store.sweep(fixture.clock.now(), 10).await.expect("the store responds");
     assert_eq!(fixture.snapshot("k").await.map(|snapshot| snapshot.record.state), Some(State::Unknown));
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
-    assert_eq!(describe(&rival.run(call(&upstream)).await), "replay run 1");
+    assert_eq!(join(first).await, "first 1");
+    assert_eq!(send(&rival, call(&upstream)).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn outcome_between_read_and_takeover_wins() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     // Let the rival see the expired claim, then hold the claim that would replace it.
-    let open = Gate::default();
-    open.open();
-    fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open));
+    fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open_gate()));
     let second = fixture.store.hold_before(Op::Claim);
     let retry = spawn(&rival, call(&upstream));
     second.reached().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     second.open();
-    assert_eq!(join_outcomes(vec![retry]).await, ["replay run 1"]);
+    assert_eq!(join(retry).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn live_owner_is_not_taken_over_before_deadline() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let timing = Timing { upstream_timeout: Duration::from_hours(2), ..Timing::default() };
     let call = || upstream.call_with_policy("k", Policy { timing, ..policy() });
     let (owner, rival) = (fixture.node().await, fixture.node().await);
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&owner, call());
-    gate.reached().await;
+    let (first, gate) = start_gated(&owner, &upstream, call(), Behavior::COMPLETE).await;
     for _ in 0..60 {
         fixture.clock.advance(Duration::from_secs(29));
         advance_time(Duration::from_secs(11)).await; // Allow one heartbeat.
-        assert_eq!(describe(&rival.run(call()).await), "in progress");
+        assert_eq!(send(&rival, call()).await, "in progress");
     }
     gate.open();
     run_until_idle().await;
-    assert_eq!(join_outcomes(vec![first]).await, ["in progress"]); // `answer_timeout` has elapsed.
-    assert_eq!(describe(&rival.run(call()).await), "replay run 1");
+    assert_eq!(join(first).await, "in progress"); // `answer_timeout` has elapsed.
+    assert_eq!(send(&rival, call()).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn clock_jump_does_not_allow_takeover() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let (owner, rival) = (fixture.node().await, fixture.node().await);
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&owner, call(&upstream));
-    gate.reached().await;
+    let (fixture, upstream, owner) = setup().await;
+    let rival = fixture.node().await;
+    let (first, gate) = start_gated(&owner, &upstream, call(&upstream), Behavior::COMPLETE).await;
     fixture.clock.jump(Duration::from_hours(1));
-    assert_eq!(describe(&rival.run(call(&upstream)).await), "unknown for now");
+    assert_eq!(send(&rival, call(&upstream)).await, "unknown for now");
     assert_eq!(upstream.runs(), 1);
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
 }
 
 /// An owner that is paused between its claim and the check before its first byte.
 async fn run_with_pause(during_pause: impl AsyncFnOnce(&Fixture, &Arc<Upstream>)) -> (Fixture, Arc<Upstream>, String) {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let owner = fixture.node().await;
+    let (fixture, upstream, owner) = setup().await;
     let gate = fixture.store.hold_after(Op::Claim);
     let first = spawn(&owner, call(&upstream));
     gate.reached().await;
     fixture.clock.advance(PAST_LEASE);
     during_pause(&fixture, &upstream).await;
     gate.open();
-    let outcome = join_outcomes(vec![first]).await.remove(0);
+    let outcome = join(first).await;
     (fixture, upstream, outcome)
 }
 
@@ -261,7 +249,7 @@ async fn run_with_pause(during_pause: impl AsyncFnOnce(&Fixture, &Arc<Upstream>)
 async fn replaced_owner_sends_nothing() {
     let (_, upstream, outcome) = run_with_pause(async |fixture, upstream| {
         let rival = fixture.node().await;
-        assert_eq!(describe(&rival.run(call(upstream)).await), "first 1");
+        assert_eq!(send(&rival, call(upstream)).await, "first 1");
     })
     .await;
     assert_eq!((outcome.as_str(), upstream.runs()), ("waited run 1", 1));
@@ -272,7 +260,7 @@ async fn control_unchecked_owner_executes_after_takeover() {
     let (_, upstream, _) = run_with_pause(async |fixture, upstream| {
         upstream.send_unchecked();
         let rival = fixture.node().await;
-        assert_eq!(describe(&rival.run(call(upstream)).await), "first 1");
+        assert_eq!(send(&rival, call(upstream)).await, "first 1");
     })
     .await;
     assert_eq!(upstream.runs(), 2);
@@ -297,16 +285,13 @@ async fn failed_lease_renewal_sends_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn failed_takeover_never_fails_open() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
     engine.run(call(&upstream)).await;
-    let open = Gate::default();
-    open.open();
-    fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open));
+    fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open_gate()));
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
     let fail_open: oncekey_engine::FailOpenHandler<u32> = Arc::new(|| panic!("must not fail open"));
     let call = Call { fail_open: Some(fail_open), ..call(&upstream) };
-    assert_eq!(describe(&engine.run(call).await), "store unavailable");
+    assert_eq!(send(&engine, call).await, "store unavailable");
     assert_eq!(upstream.runs(), 1);
 }

@@ -2,51 +2,48 @@
 
 use std::time::Duration;
 
-use oncekey_core::policy::ResponseClass;
 use oncekey_core::{EffectiveState, State};
 use oncekey_engine::Settings;
 use oncekey_store_test::{Fault, Gate, Op, advance_time};
 
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::fixture::{Fixture, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
 use crate::upstream::{Behavior, Upstream};
 
 const DRAIN: Duration = Duration::from_secs(70);
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_drains_running_executions() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (fixture, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let (aborted, ()) = tokio::join!(engine.shutdown(DRAIN), async {
         advance_time(Duration::from_secs(30)).await;
         gate.open();
     });
     assert_eq!(aborted, 0);
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }
 
 #[tokio::test(start_paused = true)]
 async fn drain_timeout_marks_executions_unknown() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let (engine, other) = (fixture.node().await, fixture.node().await);
+    let (fixture, upstream, engine) = setup().await;
+    let other = fixture.node().await;
     upstream.push(Behavior::Hang);
     upstream.push(Behavior::Stream(Gate::default()));
     let hanging = spawn(&engine, upstream.call("k"));
     run_until_idle().await;
     let streaming = spawn(&engine, upstream.call("streamed"));
-    assert_eq!(join_outcomes(vec![streaming]).await, ["first 2"]);
+    assert_eq!(join(streaming).await, "first 2");
     assert_eq!(engine.shutdown(Duration::from_secs(1)).await, 1, "the stream is recorded already");
-    assert_eq!(join_outcomes(vec![hanging]).await, ["unknown"]);
+    assert_eq!(join(hanging).await, "unknown");
     assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, State::Unknown);
-    assert_eq!(describe(&other.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&other, upstream.call("k")).await, "unknown");
 }
 
 #[tokio::test(start_paused = true)]
 async fn released_lease_leaves_unrecorded_outcome_unknown() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let store = fixture.store_handle();
     let engine = fixture.node_on(store.clone(), settings()).await;
     upstream.push(Behavior::Hang);
@@ -63,22 +60,20 @@ async fn released_lease_leaves_unrecorded_outcome_unknown() {
 
 #[tokio::test(start_paused = true)]
 async fn drain_timeout_rejects_calls_awaiting_permit() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     upstream.push(Behavior::Hang);
     let hanging = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
     let queued = spawn(&engine, upstream.call("b"));
     run_until_idle().await;
     assert_eq!(engine.shutdown(Duration::from_secs(1)).await, 1);
-    assert_eq!(join_outcomes(vec![hanging, queued]).await, ["unknown", "overloaded"]);
+    assert_eq!(join_all(vec![hanging, queued]).await, ["unknown", "overloaded"]);
     assert_eq!((upstream.runs(), fixture.state("b").await), (1, EffectiveState::Absent));
 }
 
 #[tokio::test(start_paused = true)]
 async fn claim_granted_after_abort_is_released() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     let gate = fixture.store.hold_after(Op::Claim);
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
@@ -86,14 +81,13 @@ async fn claim_granted_after_abort_is_released() {
         advance_time(Duration::from_secs(2)).await;
         gate.open();
     });
-    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
+    assert_eq!(join(first).await, "not executed");
     assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
 }
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_flushes_replay_counts() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     for _ in 0..3 {
         engine.run(upstream.call("k")).await;
     }

@@ -3,13 +3,12 @@
 use oncekey_core::EffectiveState;
 use oncekey_store_test::{Gate, Op};
 
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, spawn};
-use crate::upstream::{Behavior, Upstream};
+use crate::fixture::{join, run_until_idle, send, setup, spawn};
+use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
 async fn stream_is_recorded_before_response_starts() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     let rest = Gate::default();
     upstream.push(Behavior::Stream(rest.clone()));
     let recording = fixture.store.hold_before(Op::RecordOutcome);
@@ -18,10 +17,10 @@ async fn stream_is_recorded_before_response_starts() {
     run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
     assert_eq!(upstream.finished(), 0, "the stream is still open");
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay not stored");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay not stored");
     rest.open();
     run_until_idle().await;
     assert_eq!((upstream.runs(), upstream.finished()), (1, 1));
@@ -29,8 +28,7 @@ async fn stream_is_recorded_before_response_starts() {
 
 #[tokio::test(start_paused = true)]
 async fn stream_is_drained_after_caller_disconnects() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     let rest = Gate::default();
     upstream.push(Behavior::Stream(rest.clone()));
     let recording = fixture.store.hold_before(Op::RecordOutcome);

@@ -12,11 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::EffectiveState;
-use oncekey_core::policy::{Policy, ResponseClass, Timing};
+use oncekey_core::policy::ResponseClass;
 use oncekey_engine::{Call, Engine};
 use oncekey_store_test::{FinishFault, Gate, ScriptedTransactions, advance_time};
 
-use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, spawn};
+use crate::fixture::{
+    Fixture, RunningCall, count, join, join_all, long_wait_policy, run_until_idle, send, setup, spawn, start_gated,
+};
 use crate::upstream::{Behavior, Upstream};
 
 /// A node in transactional mode.
@@ -29,10 +31,9 @@ struct Harness {
 
 impl Harness {
     async fn new() -> Self {
-        let fixture = Fixture::new();
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-        Self { fixture, engine, upstream: Upstream::new(), transactions }
+        Self { fixture, engine, upstream, transactions }
     }
 
     fn call(&self) -> Call<u32> {
@@ -40,7 +41,16 @@ impl Harness {
     }
 
     async fn run(&self) -> String {
-        describe(&self.engine.run(self.call()).await)
+        send(&self.engine, self.call()).await
+    }
+
+    async fn start_gated(&self, behavior: Behavior) -> (RunningCall, Gate) {
+        start_gated(&self.engine, &self.upstream, self.call(), behavior).await
+    }
+
+    async fn assert_nothing_committed(&self) {
+        assert!(self.fixture.snapshot("k").await.is_none());
+        assert_eq!(self.rows(), [""; 0]);
     }
 
     fn rows(&self) -> Vec<String> {
@@ -51,20 +61,12 @@ impl Harness {
 #[tokio::test(start_paused = true)]
 async fn rows_and_record_commit_atomically() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
-    assert_eq!(
-        (harness.fixture.state("k").await, harness.rows().len()),
-        (EffectiveState::Absent, 0),
-        "nothing is committed"
-    );
+    let (first, gate) = harness.start_gated(Behavior::COMPLETE).await;
+    harness.assert_nothing_committed().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
-    assert_eq!(
-        (harness.fixture.state("k").await, harness.rows()),
-        (EffectiveState::Completed, vec!["row 1".to_owned()])
-    );
+    assert_eq!(join(first).await, "first 1");
+    assert_eq!(harness.fixture.state("k").await, EffectiveState::Completed);
+    assert_eq!(harness.rows(), ["row 1"]);
     assert_eq!((harness.run().await, harness.upstream.runs()), ("replay run 1".to_owned(), 1));
     assert_eq!(harness.transactions.open_count(), 0);
 }
@@ -83,7 +85,7 @@ async fn retryable_response_rolls_back_everything() {
         let harness = Harness::new().await;
         harness.upstream.push(Behavior::Respond(class));
         assert_eq!(harness.run().await, "first 1");
-        assert_eq!((harness.fixture.snapshot("k").await.is_none(), harness.rows().len()), (true, 0));
+        harness.assert_nothing_committed().await;
         assert_eq!(harness.run().await, "first 2");
         assert_eq!((harness.rows(), harness.upstream.attempts()), (vec!["row 2".to_owned()], vec![1, 1]));
     }
@@ -92,50 +94,39 @@ async fn retryable_response_rolls_back_everything() {
 #[tokio::test(start_paused = true)]
 async fn waiters_share_rolled_back_response() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Failed));
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (first, gate) = harness.start_gated(Behavior::FAIL).await;
     let others = (0..3).map(|_| spawn(&harness.engine, harness.call())).collect();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
-    assert_eq!(join_outcomes(others).await, ["waited run 1"; 3]);
+    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join_all(others).await, ["waited run 1"; 3]);
     assert_eq!(harness.upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn handler_failure_is_not_executed() {
-    for run in [Behavior::Panic, Behavior::Disconnect, Behavior::Hang] {
+    for behavior in [Behavior::Panic, Behavior::Disconnect, Behavior::Hang] {
         let harness = Harness::new().await;
-        let gate = harness.upstream.push_gated(run);
-        let first = spawn(&harness.engine, harness.call());
-        gate.reached().await;
+        let (first, gate) = harness.start_gated(behavior).await;
         advance_time(Duration::from_secs(9 * 60 + 59)).await;
         let other = spawn(&harness.engine, Call { policy: Arc::new(long_wait_policy()), ..harness.call() });
         run_until_idle().await;
         gate.open();
         // The first caller has reached `answer_timeout`.
-        assert_eq!(join_outcomes(vec![first, other]).await, ["in progress", "not executed"]);
-        assert_eq!((harness.fixture.snapshot("k").await.is_none(), harness.rows().len()), (true, 0));
+        assert_eq!(join_all(vec![first, other]).await, ["in progress", "not executed"]);
+        harness.assert_nothing_committed().await;
         assert_eq!(harness.run().await, "first 2", "a retry runs");
     }
-}
-
-fn long_wait_policy() -> Policy {
-    let timing = Timing { wait: Duration::from_mins(30), ..Timing::default() };
-    Policy { timing, ..Policy::default() }
 }
 
 #[tokio::test(start_paused = true)]
 async fn waiter_takes_over_when_nothing_was_executed() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Refuse);
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (first, gate) = harness.start_gated(Behavior::Refuse).await;
     let other = spawn(&harness.engine, harness.call());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first, other]).await, ["not executed", "first 2"]);
+    assert_eq!(join_all(vec![first, other]).await, ["not executed", "first 2"]);
     assert_eq!(harness.rows(), ["row 2"]);
 }
 
@@ -147,7 +138,7 @@ async fn commit_precedes_response_and_survives_disconnect() {
     let mut first = spawn(&harness.engine, harness.call());
     gate.reached().await;
     let early = tokio::time::timeout(Duration::from_secs(30), &mut first).await;
-    assert!(early.is_err(), "responded before the commit, {early:?}", early = early.is_ok());
+    assert!(early.is_err(), "responded before the commit");
     first.abort();
     run_until_idle().await;
     gate.open();
@@ -158,13 +149,13 @@ async fn commit_precedes_response_and_survives_disconnect() {
 #[tokio::test(start_paused = true)]
 async fn five_hundred_duplicates_hold_one_transaction() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let gate = harness.upstream.push_gated(Behavior::COMPLETE);
     let calls: Vec<_> = (0..500).map(|_| spawn(&harness.engine, harness.call())).collect();
     gate.reached().await;
     run_until_idle().await;
     assert_eq!((harness.transactions.open_count(), harness.transactions.total_opened()), (1, 1));
     gate.open();
-    let outcomes = join_outcomes(calls).await;
+    let outcomes = join_all(calls).await;
     assert_eq!((count(&outcomes, "first 1"), count(&outcomes, "waited run 1")), (1, 64));
     assert_eq!(count(&outcomes, "in progress"), 435, "over max_waiters");
     assert_eq!((harness.transactions.total_opened(), harness.rows().len(), harness.upstream.runs()), (1, 1, 1));
@@ -173,24 +164,20 @@ async fn five_hundred_duplicates_hold_one_transaction() {
 #[tokio::test(start_paused = true)]
 async fn open_transaction_outlives_lease() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (first, gate) = harness.start_gated(Behavior::COMPLETE).await;
     harness.fixture.clock.advance(Duration::from_mins(20));
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Completed, 1));
 }
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_rolls_back_open_transaction() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (first, _gate) = harness.start_gated(Behavior::COMPLETE).await;
     assert_eq!(harness.engine.shutdown(Duration::from_secs(1)).await, 0, "nothing becomes unknown");
-    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
-    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+    assert_eq!(join(first).await, "not executed");
+    harness.assert_nothing_committed().await;
     assert_eq!((harness.transactions.open_count(), harness.upstream.finished()), (0, 0));
 }
 
@@ -205,7 +192,7 @@ async fn stream_starts_after_commit_and_is_recorded_without_body() {
     run_until_idle().await;
     assert!(!first.is_finished(), "the response must wait for the commit");
     commit.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!((harness.rows().len(), harness.upstream.finished()), (1, 0), "committed while the stream is open");
     rest.open();
     run_until_idle().await;

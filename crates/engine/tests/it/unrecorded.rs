@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::ResponseClass;
 use oncekey_core::{EffectiveState, State};
 use oncekey_engine::Settings;
 use oncekey_store::{Resolution, Store};
@@ -11,70 +10,67 @@ use oncekey_store_test::{Fault, Op, advance_time, samples};
 use tokio::time::Instant;
 
 use crate::broken_store::{BrokenStore, StoreBug};
-use crate::fixture::{Fixture, describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::fixture::{Fixture, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
 use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
 async fn outcome_is_recorded_before_response() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     let recording = fixture.store.hold_before(Op::RecordOutcome);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }
 
 #[tokio::test(start_paused = true)]
 async fn control_store_dropping_outcomes_leaves_record_incomplete() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let engine =
         fixture.node_on(Arc::new(BrokenStore(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     assert_ne!(fixture.state("k").await, EffectiveState::Completed);
 }
 
 #[tokio::test(start_paused = true)]
 async fn failed_write_responds_after_timeout_and_retries() {
     for fault in [Fault::NotApplied, Fault::RequestLost, Fault::Misconfigured] {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let engine = fixture.node().await;
+        let (fixture, upstream, engine) = setup().await;
         fixture.store.fail_always(Op::RecordOutcome, fault);
         let started = Instant::now();
-        assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+        assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
         assert_eq!(started.elapsed().as_secs(), 5);
-        assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress", "a retry doesn't run it again");
+        assert_eq!(send(&engine, upstream.call("k")).await, "in progress", "a retry doesn't run it again");
         fixture.store.heal(Op::RecordOutcome);
         advance_time(Duration::from_secs(2)).await;
-        assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+        assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
         assert_eq!(upstream.runs(), 1);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn hung_write_responds_and_retries() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
+    let (fixture, upstream, engine) = setup().await;
     fixture.store.hold_before(Op::RecordOutcome);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn outcome_over_byte_limit_is_recorded_without_body() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
+    let (fixture, upstream, engine) =
+        setup_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
     fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
     let calls = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
-    assert_eq!(join_outcomes(calls).await, ["first 1", "first 2"]);
+    assert_eq!(join_all(calls).await, ["first 1", "first 2"]);
     fixture.store.heal(Op::RecordOutcome);
     advance_time(Duration::from_secs(2)).await;
-    let mut outcomes =
-        [describe(&engine.run(upstream.call("a")).await), describe(&engine.run(upstream.call("b")).await)];
+    let mut outcomes = [send(&engine, upstream.call("a")).await, send(&engine, upstream.call("b")).await];
     outcomes.sort();
     assert!(outcomes[0] == "replay not stored" && outcomes[1].starts_with("replay run"), "{outcomes:?}");
     assert_eq!(upstream.runs(), 2);
@@ -82,48 +78,45 @@ async fn outcome_over_byte_limit_is_recorded_without_body() {
 
 #[tokio::test(start_paused = true)]
 async fn stripped_retry_preserves_already_written_body() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
     fixture.store.hold_after(Op::RecordOutcome);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn abandoned_outcome_becomes_unknown() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
     fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     advance_time(Duration::from_secs(70)).await;
     let tries = fixture.store.calls(Op::RecordOutcome);
     advance_time(Duration::from_secs(70)).await;
     assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry");
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     fixture.clock.advance(Duration::from_secs(631));
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "unknown");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }
 
 /// Resolves an expired claim while it is still executing. Returns the outcomes of the caller and of a retry.
 async fn resolve_during_execution(bug: Option<StoreBug>) -> [String; 2] {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
     let store: Arc<dyn Store> = match bug {
         Some(bug) => Arc::new(BrokenStore(fixture.store.clone(), bug)),
         None => fixture.store.clone(),
     };
     let engine = fixture.node_on(store, settings()).await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     fixture.clock.advance(Duration::from_secs(631));
     let id = samples::identity("acc-1", "k").id();
     let resolution = Resolution::Completed { response: samples::response("the operator's"), token: samples::token() };
-    fixture.store.resolve(id, resolution).await.expect("resolved");
+    fixture.store.resolve(id, resolution).await.expect("the store responds");
     gate.open();
-    let first = join_outcomes(vec![first]).await.remove(0);
-    [first, describe(&engine.run(upstream.call("k")).await)]
+    let first = join(first).await;
+    [first, send(&engine, upstream.call("k")).await]
 }
 
 #[tokio::test(start_paused = true)]
@@ -141,15 +134,12 @@ async fn control_store_ignoring_tokens_skips_fencing() {
 
 #[tokio::test(start_paused = true)]
 async fn late_outcome_is_recorded_without_takeover() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (fixture, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     fixture.clock.advance(Duration::from_secs(631));
-    fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.expect("swept");
+    fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.expect("the store responds");
     assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, State::Unknown);
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(join(first).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }

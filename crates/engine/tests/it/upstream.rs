@@ -5,11 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use futures_util::FutureExt;
-use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
-use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, Recipe, RecordedResponse};
+use oncekey_core::{Fingerprint, Recipe};
 use oncekey_engine::{Attempt, Call, ExecutionMode, ExecutionResult, FailOpenResult, Handler, NotExecuted};
 use oncekey_store_test::{Gate, RowBuffer, ScriptedTransactions, samples};
 use parking_lot::Mutex;
@@ -35,6 +33,11 @@ pub(crate) enum Behavior {
     DeferPanic,
 }
 
+impl Behavior {
+    pub(crate) const COMPLETE: Self = Self::Respond(ResponseClass::Completed);
+    pub(crate) const FAIL: Self = Self::Respond(ResponseClass::Failed);
+}
+
 /// Completes immediately unless scripted otherwise. The original response is the run number.
 #[derive(Default)]
 pub(crate) struct Upstream {
@@ -51,16 +54,14 @@ impl Upstream {
     }
 
     /// Appends a behavior to the script.
-    pub(crate) fn push(&self, run: Behavior) {
-        let open = Gate::default();
-        open.open();
-        self.script.lock().push_back((open, run));
+    pub(crate) fn push(&self, behavior: Behavior) {
+        self.push_gated(behavior).open();
     }
 
     /// Like [`Upstream::push`], but the started execution waits at the returned gate.
-    pub(crate) fn push_gated(&self, run: Behavior) -> Gate {
+    pub(crate) fn push_gated(&self, behavior: Behavior) -> Gate {
         let gate = Gate::default();
-        self.script.lock().push_back((gate.clone(), run));
+        self.script.lock().push_back((gate.clone(), behavior));
         gate
     }
 
@@ -117,8 +118,12 @@ impl Upstream {
         Call { transactions: Some(transactions.clone()), ..self.call(key) }
     }
 
+    pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str) -> Call<u32> {
+        self.gated_fail_open_call(key, &open_gate())
+    }
+
     /// Returns a call that fails open. `gate` holds its response.
-    pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call<u32> {
+    pub(crate) fn gated_fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call<u32> {
         let (upstream, gate) = (Arc::clone(self), gate.clone());
         let handler = move || {
             let (upstream, gate) = (Arc::clone(&upstream), gate.clone());
@@ -133,19 +138,11 @@ impl Upstream {
     }
 
     pub(crate) fn mismatched_call(self: &Arc<Self>, key: &str) -> Call<u32> {
-        Call {
-            fingerprint: fingerprint(2),
-            refingerprint: Arc::new(|recipe: &Recipe| Fingerprint::from_parts([2; 32], recipe.clone())),
-            ..self.call(key)
-        }
+        mismatched(self.call(key))
     }
 
     async fn run(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<u32> {
-        let (gate, run) = self.script.lock().pop_front().unwrap_or_else(|| {
-            let open = Gate::default();
-            open.open();
-            (open, Behavior::Respond(ResponseClass::Completed))
-        });
+        let (gate, behavior) = self.script.lock().pop_front().unwrap_or_else(|| (open_gate(), Behavior::COMPLETE));
         if !self.unchecked.load(Ordering::SeqCst)
             && let Err(proof) = attempt.begin().await
         {
@@ -155,12 +152,12 @@ impl Upstream {
         self.attempts.lock().push(attempt.number);
         if let Some(transaction) = &attempt.transaction {
             let buffer = transaction.0.downcast_ref::<RowBuffer>().expect("a scripted transaction");
-            if !matches!(run, Behavior::Defer(_) | Behavior::DeferPanic) {
+            if !matches!(behavior, Behavior::Defer(_) | Behavior::DeferPanic) {
                 buffer.write(format!("row {number}"));
             }
         }
-        let response = response_for(number);
-        if let Behavior::Continue = run {
+        let response = Arc::unwrap_or_clone(samples::with_body(format!("run {number}").into()));
+        if let Behavior::Continue = behavior {
             let rest = Box::pin(async move {
                 gate.pass().await;
                 ExecutionResult::Responded { first: number, response, class: ResponseClass::Completed }
@@ -168,7 +165,7 @@ impl Upstream {
             return ExecutionResult::Continuing { first: number, rest };
         }
         gate.pass().await;
-        let result = match run {
+        let result = match behavior {
             Behavior::Respond(class) => ExecutionResult::Responded { first: number, response, class },
             Behavior::Refuse => ExecutionResult::NotExecuted(NotExecuted::because("connection refused")),
             Behavior::Disconnect => ExecutionResult::Ambiguous("the connection was lost".to_owned()),
@@ -197,13 +194,14 @@ pub(crate) fn fingerprint(byte: u8) -> Fingerprint {
     Fingerprint::from_parts([byte; 32], Recipe::default())
 }
 
-fn response_for(run: u32) -> RecordedResponse {
-    let body = RecordedBody::Stored(format!("run {run}").into());
-    RecordedResponse {
-        status: StatusCode::CREATED,
-        headers: HeaderMap::new(),
-        body,
-        trailers: HeaderMap::new(),
-        trace: None,
-    }
+/// Turns a call into a different request with the same key.
+pub(crate) fn mismatched(call: Call<u32>) -> Call<u32> {
+    let refingerprint = Arc::new(|recipe: &Recipe| Fingerprint::from_parts([2; 32], recipe.clone()));
+    Call { fingerprint: fingerprint(2), refingerprint, ..call }
+}
+
+pub(crate) fn open_gate() -> Gate {
+    let gate = Gate::default();
+    gate.open();
+    gate
 }

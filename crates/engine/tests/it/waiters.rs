@@ -3,60 +3,41 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::{Policy, ResponseClass, Timing};
+use oncekey_core::policy::{Policy, Timing};
 use oncekey_engine::Settings;
 use oncekey_store_test::advance_time;
 use tokio::time::Instant;
 
-use crate::fixture::{Fixture, count, describe, join_outcomes, run_until_idle, settings, spawn};
-use crate::upstream::{Behavior, Upstream};
-
-#[tokio::test(start_paused = true)]
-async fn duplicate_is_woken_by_outcome() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
-    let duplicate = spawn(&engine, upstream.call("k"));
-    run_until_idle().await;
-    assert!(!duplicate.is_finished());
-    gate.open();
-    assert_eq!(join_outcomes(vec![first, duplicate]).await, ["first 1", "waited run 1"]);
-}
+use crate::fixture::{count, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
+use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
 async fn duplicate_times_out_after_wait() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&engine, upstream.call("k"));
-    gate.reached().await;
+    let (_, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let started = Instant::now();
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     assert_eq!(started.elapsed().as_secs(), 1);
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(join(first).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn execution_continues_after_answer_timeout() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "in progress");
+    let (_, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     gate.open();
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("k")).await), "replay run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn per_key_waiter_limit_is_enforced() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (_, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     let policy = Policy { max_waiters: 3, ..Policy::default() };
     let call = || spawn(&engine, upstream.call_with_policy("k", policy.clone()));
     let first = call();
@@ -65,43 +46,39 @@ async fn per_key_waiter_limit_is_enforced() {
     run_until_idle().await;
     assert_eq!(waiters.iter().filter(|call| call.is_finished()).count(), 2);
     gate.open();
-    let outcomes = join_outcomes(waiters).await;
+    let outcomes = join_all(waiters).await;
     assert_eq!((count(&outcomes, "waited run 1"), count(&outcomes, "in progress")), (3, 2));
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn global_waiter_limit_excludes_cancelled_waiters() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_waiters_all: 2, ..settings() }).await;
-    let gates = [
-        upstream.push_gated(Behavior::Respond(ResponseClass::Completed)),
-        upstream.push_gated(Behavior::Respond(ResponseClass::Completed)),
-    ];
+    let (_, upstream, engine) = setup_with(Settings { max_waiters_all: 2, ..settings() }).await;
+    let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let firsts = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
     run_until_idle().await;
     let leaving = spawn(&engine, upstream.call("a"));
     let staying = spawn(&engine, upstream.call("b"));
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("a")).await), "in progress");
+    assert_eq!(send(&engine, upstream.call("a")).await, "in progress");
     leaving.abort();
     run_until_idle().await;
     let late = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
     assert!(!late.is_finished(), "the cancelled waiter frees its slot");
     gates.iter().for_each(oncekey_store_test::Gate::open);
-    assert_eq!(join_outcomes(firsts).await, ["first 1", "first 2"]);
-    assert_eq!(join_outcomes(vec![staying, late]).await, ["waited run 2", "waited run 1"]);
+    assert_eq!(join_all(firsts).await, ["first 1", "first 2"]);
+    assert_eq!(join_all(vec![staying, late]).await, ["waited run 2", "waited run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_running_leader_holds_body() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node().await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
+    let (fixture, upstream, engine) = setup().await;
+    let gate = upstream.push_gated(Behavior::COMPLETE);
     let body = Arc::new([0u8; 16]);
     let with_body = || {
-        let (body, handler) = (Arc::clone(&body), upstream.handler());
+        let body = Arc::clone(&body);
+        let handler = upstream.handler();
         let mut call = upstream.call("k");
         call.handler = Arc::new(move |attempt| {
             let _ = &body;
@@ -119,35 +96,31 @@ async fn only_running_leader_holds_body() {
     recording.reached().await;
     assert_eq!(Arc::strong_count(&body), 1, "recording needs no body");
     recording.open();
-    assert_eq!(count(&join_outcomes(waiters).await, "waited run 1"), 10);
-    assert_eq!(join_outcomes(vec![first]).await, ["first 1"]);
+    assert_eq!(count(&join_all(waiters).await, "waited run 1"), 10);
+    assert_eq!(join(first).await, "first 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn call_without_permit_is_overloaded() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let running = spawn(&engine, upstream.call("a"));
-    gate.reached().await;
+    let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
     let timing = Timing { answer_timeout: Duration::from_secs(3), ..Timing::default() };
     let policy = Policy { timing, ..Policy::default() };
-    assert_eq!(describe(&engine.run(upstream.call_with_policy("b", policy)).await), "overloaded");
+    assert_eq!(send(&engine, upstream.call_with_policy("b", policy)).await, "overloaded");
     assert!(fixture.snapshot("b").await.is_none());
     gate.open();
-    assert_eq!(join_outcomes(vec![running]).await, ["first 1"]);
-    assert_eq!(describe(&engine.run(upstream.call("b")).await), "first 2");
+    assert_eq!(join(running).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("b")).await, "first 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn limits_can_change_during_execution() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
     let narrow = Settings { max_inflight: 1, max_waiters_all: 0, ..settings() };
-    let engine = fixture.node_with(narrow).await;
-    let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::Respond(ResponseClass::Completed)));
+    let (fixture, upstream, engine) = setup_with(narrow).await;
+    let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let a = spawn(&engine, upstream.call("a"));
     gates[0].reached().await;
-    assert_eq!(describe(&engine.run(upstream.call("a")).await), "in progress", "no waiters are allowed");
+    assert_eq!(send(&engine, upstream.call("a")).await, "in progress", "no waiters are allowed");
     let b = spawn(&engine, upstream.call("b"));
     run_until_idle().await;
     assert!(fixture.snapshot("b").await.is_none(), "there is only one permit");
@@ -156,24 +129,23 @@ async fn limits_can_change_during_execution() {
     gates[1].reached().await;
     let waiter = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
-    assert_eq!(describe(&engine.run(upstream.call("a")).await), "in progress", "the waiter limit is reached");
+    assert_eq!(send(&engine, upstream.call("a")).await, "in progress", "the waiter limit is reached");
 
     // Both executions and the waiter continue, but one permit is discarded on release.
     engine.reconfigure(&Settings { max_inflight: 1, ..narrow });
     let c = spawn(&engine, upstream.call("c"));
     gates[0].open();
-    assert_eq!(join_outcomes(vec![a, waiter]).await, ["first 1", "waited run 1"]);
+    assert_eq!(join_all(vec![a, waiter]).await, ["first 1", "waited run 1"]);
     run_until_idle().await;
     assert!(fixture.snapshot("c").await.is_none(), "b holds the only permit");
     gates[1].open();
-    assert_eq!(join_outcomes(vec![b, c]).await, ["first 2", "first 3"]);
+    assert_eq!(join_all(vec![b, c]).await, ["first 2", "first 3"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn new_sweep_interval_applies_immediately() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
     let slow = Settings { sweep_every: Duration::from_hours(24), ..settings() };
-    let engine = fixture.node_with(slow).await;
+    let (fixture, upstream, engine) = setup_with(slow).await;
     run_until_idle().await;
     let timing = Timing { ttl: Duration::from_secs(1), ..Timing::default() };
     let policy = Policy { timing, ..Policy::default() };
@@ -188,33 +160,27 @@ async fn new_sweep_interval_applies_immediately() {
 
 #[tokio::test(start_paused = true)]
 async fn one_permit_serves_many_keys_and_handover() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
-    let gate = upstream.push_gated(Behavior::Refuse);
-    let first = spawn(&engine, upstream.call("a"));
-    gate.reached().await;
+    let (_, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::Refuse).await;
     let waiter = spawn(&engine, upstream.call("a"));
     let others: Vec<_> = ["b", "c", "d"].map(|key| spawn(&engine, upstream.call(key))).into();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["not executed"]);
-    assert_eq!(join_outcomes(others).await, ["first 2", "first 3", "first 4"]);
-    assert_eq!(join_outcomes(vec![waiter]).await, ["first 5"]);
+    assert_eq!(join(first).await, "not executed");
+    assert_eq!(join_all(others).await, ["first 2", "first 3", "first 4"]);
+    assert_eq!(join(waiter).await, "first 5");
 }
 
 #[tokio::test(start_paused = true)]
 async fn existing_record_is_served_without_execution_permit() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let engine = fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     engine.run(upstream.call("done")).await;
-    let gate = upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let running = spawn(&engine, upstream.call("a"));
-    gate.reached().await;
+    let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
     let (replay, mismatch) = (spawn(&engine, upstream.call("done")), spawn(&engine, upstream.mismatched_call("done")));
     run_until_idle().await;
     assert!(replay.is_finished() && mismatch.is_finished(), "must not wait for the permit");
-    assert_eq!(join_outcomes(vec![replay]).await, ["replay run 1"]);
-    assert_eq!(join_outcomes(vec![mismatch]).await, ["mismatch"]);
+    assert_eq!(join(replay).await, "replay run 1");
+    assert_eq!(join(mismatch).await, "mismatch");
     gate.open();
-    assert_eq!(join_outcomes(vec![running]).await, ["first 2"]);
+    assert_eq!(join(running).await, "first 2");
 }

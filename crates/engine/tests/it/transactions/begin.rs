@@ -7,44 +7,40 @@ use oncekey_core::EffectiveState;
 use oncekey_core::policy::ResponseClass;
 use oncekey_engine::{Call, Engine, Settings};
 use oncekey_store_test::{BeginFault, Gate, advance_time};
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::Harness;
-use crate::fixture::{describe, join_outcomes, run_until_idle, settings, spawn};
+use crate::fixture::{RunningCall, describe, join, join_all, run_until_idle, send, settings, spawn, start_gated};
 use crate::upstream::Behavior;
 
 /// A transaction that is open on another node.
 struct RemoteTransaction {
     harness: Harness,
     gate: Gate,
-    running: JoinHandle<oncekey_engine::CallOutcome<u32>>,
+    running: RunningCall,
     local: Engine<u32>,
 }
 
-async fn remote_transaction(run: Behavior) -> RemoteTransaction {
+async fn remote_transaction(behavior: Behavior) -> RemoteTransaction {
     let harness = Harness::new().await;
     let local = harness.fixture.node().await;
-    let gate = harness.upstream.push_gated(run);
-    let running = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (running, gate) = harness.start_gated(behavior).await;
     RemoteTransaction { harness, gate, running, local }
 }
 
 #[tokio::test(start_paused = true)]
 async fn remote_duplicate_waits_without_transaction() {
-    let RemoteTransaction { harness, gate, running, local } =
-        remote_transaction(Behavior::Respond(ResponseClass::Completed)).await;
+    let RemoteTransaction { harness, gate, running, local } = remote_transaction(Behavior::COMPLETE).await;
     let started = Instant::now();
     let duplicates = (0..5).map(|_| spawn(&local, harness.call())).collect();
     run_until_idle().await;
     assert_eq!((harness.transactions.open_count(), harness.transactions.max_open()), (1, 1));
-    assert_eq!(join_outcomes(duplicates).await, ["in progress"; 5]);
+    assert_eq!(join_all(duplicates).await, ["in progress"; 5]);
     assert_eq!(started.elapsed().as_secs(), 1, "after `wait`");
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![running]).await, ["first 1"]);
-    assert_eq!(describe(&local.run(harness.call()).await), "replay run 1");
+    assert_eq!(join(running).await, "first 1");
+    assert_eq!(send(&local, harness.call()).await, "replay run 1");
     assert_eq!(harness.upstream.runs(), 1);
 }
 
@@ -58,51 +54,48 @@ async fn remote_duplicate_replays_on_commit_and_executes_on_rollback() {
         let duplicates: Vec<_> = (0..2).map(|_| spawn(&local, harness.call())).collect();
         run_until_idle().await;
         gate.open();
-        assert_eq!(join_outcomes(vec![running]).await, ["first 1"]);
-        assert_eq!(join_outcomes(duplicates).await, expected);
+        assert_eq!(join(running).await, "first 1");
+        assert_eq!(join_all(duplicates).await, expected);
         assert_eq!(harness.rows(), rows);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn remote_mismatch_waits_for_commit() {
-    let RemoteTransaction { harness, gate, running, local } =
-        remote_transaction(Behavior::Respond(ResponseClass::Completed)).await;
+    let RemoteTransaction { harness, gate, running, local } = remote_transaction(Behavior::COMPLETE).await;
     let mismatched = || Call { transactions: harness.call().transactions, ..harness.upstream.mismatched_call("k") };
-    assert_eq!(describe(&harness.engine.run(mismatched()).await), "mismatch", "the owner knows the fingerprint");
-    assert_eq!(describe(&local.run(mismatched()).await), "in progress");
+    assert_eq!(send(&harness.engine, mismatched()).await, "mismatch", "the owner knows the fingerprint");
+    assert_eq!(send(&local, mismatched()).await, "in progress");
     let waiter = spawn(&local, mismatched());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![running, waiter]).await, ["first 1", "mismatch"]);
+    assert_eq!(join_all(vec![running, waiter]).await, ["first 1", "mismatch"]);
     assert_eq!(harness.upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn busy_polling_stops_without_waiters() {
-    let RemoteTransaction { harness, gate, running, local } =
-        remote_transaction(Behavior::Respond(ResponseClass::Completed)).await;
+    let RemoteTransaction { harness, gate, running, local } = remote_transaction(Behavior::COMPLETE).await;
     let duplicate = spawn(&local, harness.call());
     run_until_idle().await;
     duplicate.abort();
     advance_time(Duration::from_secs(2)).await;
     assert_eq!(local.shutdown(Duration::from_secs(1)).await, 0, "nothing is still running");
     gate.open();
-    assert_eq!(join_outcomes(vec![running]).await, ["first 1"]);
+    assert_eq!(join(running).await, "first 1");
     assert_eq!((harness.transactions.total_opened(), harness.upstream.runs()), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
 async fn busy_wait_holds_no_permit() {
-    let RemoteTransaction { harness, gate, running, .. } =
-        remote_transaction(Behavior::Respond(ResponseClass::Completed)).await;
+    let RemoteTransaction { harness, gate, running, .. } = remote_transaction(Behavior::COMPLETE).await;
     let local = harness.fixture.node_with(Settings { max_inflight: 1, ..settings() }).await;
     let duplicate = spawn(&local, harness.call());
     run_until_idle().await;
     let other = local.run(harness.upstream.transactional_call("other", &harness.transactions)).await;
     assert_eq!(describe(&other), "first 2");
     gate.open();
-    assert_eq!(join_outcomes(vec![running, duplicate]).await, ["first 1", "replay run 1"]);
+    assert_eq!(join_all(vec![running, duplicate]).await, ["first 1", "replay run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,9 +103,9 @@ async fn failed_begin_executes_nothing() {
     for (fault, expected) in [(BeginFault::NotApplied, "store unavailable"), (BeginFault::Corrupt, "unreadable")] {
         let harness = Harness::new().await;
         harness.transactions.fail_begin(fault);
-        let fail_open = harness.upstream.fail_open_call("k", &Gate::default()).fail_open;
+        let fail_open = harness.upstream.fail_open_call("k").fail_open;
         let call = Call { fail_open, ..harness.call() };
-        assert_eq!(describe(&harness.engine.run(call).await), expected, "must not fail open");
+        assert_eq!(send(&harness.engine, call).await, expected, "must not fail open");
         assert_eq!(harness.upstream.runs(), 0);
         assert_eq!(harness.run().await, "first 1");
     }
@@ -134,14 +127,14 @@ async fn hung_begin_times_out() {
 /// Such records remain when a route is switched to transactional mode.
 #[tokio::test(start_paused = true)]
 async fn non_transactional_records_follow_normal_rules() {
-    for (run, retry, attempts) in [
-        (Behavior::Respond(ResponseClass::Completed), "replay run 1", vec![1]),
-        (Behavior::Respond(ResponseClass::Failed), "first 2", vec![1, 2]),
+    for (behavior, retry, attempts) in [
+        (Behavior::COMPLETE, "replay run 1", vec![1]),
+        (Behavior::FAIL, "first 2", vec![1, 2]),
         (Behavior::Refuse, "first 2", vec![1, 2]),
         (Behavior::Disconnect, "unknown", vec![1]),
     ] {
         let harness = Harness::new().await;
-        harness.upstream.push(run);
+        harness.upstream.push(behavior);
         harness.engine.run(harness.upstream.call("k")).await;
         assert_eq!((&harness.run().await[..], harness.upstream.attempts()), (retry, attempts));
     }
@@ -150,10 +143,10 @@ async fn non_transactional_records_follow_normal_rules() {
 #[tokio::test(start_paused = true)]
 async fn rollback_leaves_failed_record_unchanged() {
     let harness = Harness::new().await;
-    harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+    harness.upstream.push(Behavior::FAIL);
     harness.engine.run(harness.upstream.call("k")).await;
-    for (run, expected) in [(Behavior::Respond(ResponseClass::Failed), "first 2"), (Behavior::Panic, "not executed")] {
-        harness.upstream.push(run);
+    for (behavior, expected) in [(Behavior::FAIL, "first 2"), (Behavior::Panic, "not executed")] {
+        harness.upstream.push(behavior);
         assert_eq!(harness.run().await, expected);
         assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Failed, 0));
     }
@@ -165,23 +158,21 @@ async fn rollback_leaves_failed_record_unchanged() {
 async fn duplicate_waits_for_non_transactional_execution() {
     let harness = Harness::new().await;
     let local = harness.fixture.node().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let running = spawn(&harness.engine, harness.upstream.call("k"));
-    gate.reached().await;
+    let (running, gate) =
+        start_gated(&harness.engine, &harness.upstream, harness.upstream.call("k"), Behavior::COMPLETE).await;
     let duplicate = spawn(&local, harness.call());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_outcomes(vec![running, duplicate]).await, ["first 1", "waited run 1"]);
+    assert_eq!(join_all(vec![running, duplicate]).await, ["first 1", "waited run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_committed_records_count_towards_quota() {
     let harness = Harness::new().await;
     let engine = harness.fixture.node_with(Settings { max_records_per_scope: Some(2), ..settings() }).await;
-    let run =
-        async |key: &str| describe(&engine.run(harness.upstream.transactional_call(key, &harness.transactions)).await);
+    let run = async |key: &str| send(&engine, harness.upstream.transactional_call(key, &harness.transactions)).await;
     for key in ["a", "b", "c"] {
-        harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+        harness.upstream.push(Behavior::FAIL);
         assert!(run(key).await.starts_with("first"));
     }
     assert_eq!((run("a").await, run("b").await), ("first 4".to_owned(), "first 5".to_owned()));

@@ -5,7 +5,7 @@ use oncekey_core::policy::ResponseClass;
 use oncekey_store_test::FinishFault;
 
 use super::Harness;
-use crate::fixture::describe;
+use crate::fixture::send;
 use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
@@ -28,7 +28,7 @@ async fn deferred_panic_rolls_back() {
     let harness = Harness::new().await;
     harness.upstream.push(Behavior::DeferPanic);
     assert_eq!(harness.run().await, "not executed");
-    assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+    harness.assert_nothing_committed().await;
     assert_eq!(harness.run().await, "first 2");
 }
 
@@ -53,6 +53,6 @@ async fn deferred_response_requires_successful_commit() {
 async fn deferring_without_transaction_is_unknown() {
     let harness = Harness::new().await;
     harness.upstream.push(Behavior::Defer(ResponseClass::Completed));
-    assert_eq!(describe(&harness.engine.run(harness.upstream.call("k")).await), "unknown");
+    assert_eq!(send(&harness.engine, harness.upstream.call("k")).await, "unknown");
     assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Unknown, 0));
 }

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
 use oncekey_core::policy::ResponseClass;
 use oncekey_store::Store;
 use oncekey_store_test::{FinishFault, Gate, advance_time, samples};
 use tokio::time::Instant;
 
 use super::Harness;
-use crate::fixture::{join_outcomes, run_until_idle, spawn};
+use crate::fixture::{join, join_all, long_wait_policy, run_until_idle, spawn};
 use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
@@ -38,7 +37,7 @@ async fn exhausted_conflict_retries_never_report_success() {
             harness.upstream.push(Behavior::Respond(class));
         }
         assert_eq!(harness.run().await, expected);
-        assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+        harness.assert_nothing_committed().await;
         assert_eq!(harness.run().await, "first 12", "a retry runs");
     }
 }
@@ -52,7 +51,7 @@ async fn failed_commit_is_reported_and_retryable() {
             harness.transactions.fail_finish(fault.clone());
             harness.upstream.push(Behavior::Respond(class));
             assert_eq!(harness.run().await, expected);
-            assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Absent, 0));
+            harness.assert_nothing_committed().await;
             assert_eq!(harness.run().await, "first 2");
         }
     }
@@ -78,9 +77,8 @@ async fn hung_commit_is_unknown() {
     let first = spawn(&harness.engine, harness.call());
     gate.reached().await;
     advance_time(Duration::from_mins(9)).await;
-    let waiter =
-        spawn(&harness.engine, oncekey_engine::Call { policy: super::long_wait_policy().into(), ..harness.call() });
-    assert_eq!(join_outcomes(vec![first, waiter]).await, ["in progress", "unknown for now"]);
+    let waiter = spawn(&harness.engine, oncekey_engine::Call { policy: long_wait_policy().into(), ..harness.call() });
+    assert_eq!(join_all(vec![first, waiter]).await, ["in progress", "unknown for now"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -88,7 +86,7 @@ async fn failed_rollback_counts_as_rollback() {
     for fault in [FinishFault::NotApplied, FinishFault::RolledBack] {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(fault);
-        harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+        harness.upstream.push(Behavior::FAIL);
         assert_eq!((harness.run().await, harness.rows().len()), ("first 1".to_owned(), 0));
         assert_eq!(harness.run().await, "first 2");
     }
@@ -98,16 +96,14 @@ async fn failed_rollback_counts_as_rollback() {
 /// so no waiter may take over.
 #[tokio::test(start_paused = true)]
 async fn ambiguous_rollback_is_unknown() {
-    for run in [Behavior::Respond(ResponseClass::Failed), Behavior::Disconnect, Behavior::Panic, Behavior::Refuse] {
+    for behavior in [Behavior::FAIL, Behavior::Disconnect, Behavior::Panic, Behavior::Refuse] {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(FinishFault::RequestLost);
-        let gate = harness.upstream.push_gated(run);
-        let first = spawn(&harness.engine, harness.call());
-        gate.reached().await;
+        let (first, gate) = harness.start_gated(behavior).await;
         let other = spawn(&harness.engine, harness.call());
         run_until_idle().await;
         gate.open();
-        assert_eq!(join_outcomes(vec![first, other]).await, ["unknown for now"; 2]);
+        assert_eq!(join_all(vec![first, other]).await, ["unknown for now"; 2]);
         assert_eq!(harness.upstream.runs(), 1);
     }
 }
@@ -117,7 +113,7 @@ async fn ambiguous_rollback_is_unknown() {
 async fn hung_rollback_waits_for_store_timeout() {
     let harness = Harness::new().await;
     harness.transactions.fail_finish(FinishFault::Held(Gate::default()));
-    harness.upstream.push(Behavior::Respond(ResponseClass::Failed));
+    harness.upstream.push(Behavior::FAIL);
     let started = Instant::now();
     assert_eq!((harness.run().await, started.elapsed().as_secs()), ("first 1".to_owned(), 5));
 }
@@ -126,20 +122,16 @@ async fn hung_rollback_waits_for_store_timeout() {
 #[tokio::test(start_paused = true)]
 async fn concurrently_committed_record_is_replayed() {
     let harness = Harness::new().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let first = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (first, gate) = harness.start_gated(Behavior::COMPLETE).await;
     let mut claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
     claim.fingerprint = crate::upstream::fingerprint(1);
-    harness.fixture.store.claim(claim.clone()).await.expect("granted");
-    harness
-        .fixture
-        .store
+    let store = &harness.fixture.store;
+    store.claim(claim.clone()).await.expect("the store responds");
+    store
         .record_outcome(claim.identity.id(), claim.token, samples::completed("theirs"))
         .await
-        .expect("recorded");
+        .expect("the store responds");
     gate.open();
-    assert_eq!(join_outcomes(vec![first]).await, ["replay theirs"]);
+    assert_eq!(join(first).await, "replay theirs");
     assert_eq!((harness.rows().len(), harness.upstream.runs()), (0, 1));
-    run_until_idle().await;
 }

@@ -16,7 +16,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, Registry};
 
 use super::Harness;
-use crate::fixture::{join_outcomes, run_until_idle, spawn};
+use crate::fixture::{join, run_until_idle, spawn};
 use crate::upstream::Behavior;
 
 /// Collects the name, event and outcome of each span as it closes.
@@ -72,13 +72,10 @@ impl SpanCollector {
 #[tokio::test(start_paused = true)]
 async fn spans_report_claim_execute_and_record() {
     let (collector, _guard) = SpanCollector::install();
-    for (run, spans) in [
-        (
-            Behavior::Respond(ResponseClass::Completed),
-            ["claim granted", "execute completed", "record complete written"],
-        ),
+    for (behavior, spans) in [
+        (Behavior::COMPLETE, ["claim granted", "execute completed", "record complete written"]),
         (Behavior::Respond(ResponseClass::Declined), ["claim granted", "execute declined", "record complete written"]),
-        (Behavior::Respond(ResponseClass::Failed), ["claim granted", "execute failed", "record roll_back rolled_back"]),
+        (Behavior::FAIL, ["claim granted", "execute failed", "record roll_back rolled_back"]),
         // A rolled-back execution is never unknown.
         (Behavior::Disconnect, ["claim granted", "execute not_executed", "record roll_back rolled_back"]),
         (Behavior::Refuse, ["claim granted", "execute not_executed", "record roll_back rolled_back"]),
@@ -87,7 +84,7 @@ async fn spans_report_claim_execute_and_record() {
         (Behavior::Defer(ResponseClass::Failed), ["claim granted", "execute failed", "record roll_back rolled_back"]),
     ] {
         let harness = Harness::new().await;
-        harness.upstream.push(run);
+        harness.upstream.push(behavior);
         harness.run().await;
         assert_eq!(collector.take(), spans);
     }
@@ -135,23 +132,21 @@ async fn busy_wait_produces_one_span() {
     ] {
         let harness = Harness::new().await;
         let local = harness.fixture.node().await;
-        let gate = harness.upstream.push_gated(Behavior::Respond(class));
-        let running = spawn(&harness.engine, harness.call());
-        gate.reached().await;
-        let (wait_timer, slow) =
-            (Arc::new(Stopwatch::default()), harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed)));
+        let (running, gate) = harness.start_gated(Behavior::Respond(class)).await;
+        let wait_timer = Arc::new(Stopwatch::default());
+        let slow = harness.upstream.push_gated(Behavior::COMPLETE);
         let duplicate = spawn(&local, Call { wait_timer: Arc::clone(&wait_timer), ..harness.call() });
         advance_time(Duration::from_millis(700)).await;
         assert_eq!(collector.take(), ["claim granted", "claim busy"]);
         assert!(wait_timer.elapsed() >= Duration::from_millis(699), "waited only {:?}", wait_timer.elapsed());
         gate.open();
-        join_outcomes(vec![running]).await;
+        join(running).await;
         advance_time(Duration::from_millis(250)).await;
         let spent = wait_timer.elapsed();
         advance_time(Duration::from_secs(5)).await;
         assert_eq!(wait_timer.elapsed(), spent, "execution must not count as waiting");
         slow.open();
-        join_outcomes(vec![duplicate]).await;
+        join(duplicate).await;
         run_until_idle().await;
         assert_eq!(collector.take(), spans);
     }
@@ -162,15 +157,13 @@ async fn wait_span_reports_timeout() {
     let (collector, _guard) = SpanCollector::install();
     let harness = Harness::new().await;
     let local = harness.fixture.node().await;
-    let gate = harness.upstream.push_gated(Behavior::Respond(ResponseClass::Completed));
-    let running = spawn(&harness.engine, harness.call());
-    gate.reached().await;
+    let (running, gate) = harness.start_gated(Behavior::COMPLETE).await;
     let wait_timer = Arc::new(Stopwatch::default());
     let duplicate = spawn(&local, Call { wait_timer: Arc::clone(&wait_timer), ..harness.call() });
-    assert_eq!(join_outcomes(vec![duplicate]).await, ["in progress"]);
+    assert_eq!(join(duplicate).await, "in progress");
     run_until_idle().await;
     assert_eq!(collector.take(), ["claim granted", "claim busy", "wait in_progress"]);
     assert_eq!(wait_timer.elapsed().as_secs(), 1, "`wait`");
     gate.open();
-    join_outcomes(vec![running]).await;
+    join(running).await;
 }
