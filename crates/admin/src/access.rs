@@ -169,10 +169,7 @@ pub(crate) async fn authorize(State(admin): State<Arc<AdminState>>, mut request:
             next.run(request).await
         }
         Err(error) if error.status == StatusCode::UNAUTHORIZED => {
-            let mut response = error.into_response();
-            let challenge = HeaderValue::from_static("Bearer realm=\"oncekey admin\"");
-            response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
-            response
+            ([(WWW_AUTHENTICATE, "Bearer realm=\"oncekey admin\"")], error).into_response()
         }
         Err(error) => error.into_response(),
     }

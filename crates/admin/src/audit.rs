@@ -3,22 +3,22 @@
 use std::fmt;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
-use axum::response::Response;
 use oncekey_store::{AuditChange, AuditEntry, AuditFilter, Cursor};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::options::AdminState;
 use crate::query;
-use crate::records::{QueryParams, query_pairs};
-use crate::response::{ApiError, json};
+use crate::records::QueryParams;
+use crate::response::{ApiError, ApiResult};
 use crate::schema::{AuditAction, AuditSource, RecordState};
 
 const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
 
 /// An audit log entry. Fields that do not apply are null, such as the record fields of a sweep.
-#[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, ToSchema)]
 pub struct AuditView {
     /// The time of the action, from the store's clock.
     #[schema(format = DateTime)]
@@ -91,27 +91,16 @@ impl AuditView {
         let operator = entry.operator;
         let base = Self {
             at: entry.at.to_string(),
-            action: "sweep",
-            id: None,
-            namespace: None,
-            scope: None,
-            scope_source: None,
-            key: None,
-            route: None,
-            before: None,
-            after: None,
-            response_status: None,
-            deleted: None,
-            marked_unknown: None,
             operator: operator.name,
             via: operator.via,
             address: operator.address,
             reason: operator.reason,
             call_id: operator.call_id,
+            ..Self::default()
         };
         match entry.change {
             AuditChange::Sweep { deleted, marked_unknown } => {
-                Self { deleted: Some(deleted), marked_unknown: Some(marked_unknown), ..base }
+                Self { action: "sweep", deleted: Some(deleted), marked_unknown: Some(marked_unknown), ..base }
             }
             AuditChange::Record { subject, before, after, response_status } => Self {
                 action: if after.is_some() { "resolve" } else { "purge" },
@@ -154,14 +143,12 @@ pub struct AuditListView {
     ),
     responses((status = 200, description = "A page of the audit log.", body = AuditListView)),
 )]
-pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
-    let (filter, cursor, limit) = parse(query_pairs(query)?)?;
+pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> ApiResult<AuditListView> {
+    let (filter, cursor, limit) = parse(query?.0)?;
     let page = admin.call_store(admin.store().audit_log(&filter, cursor, limit)).await?;
     let entries = page.entries.into_iter().map(AuditView::new).collect();
-    Ok(json(&AuditListView {
-        entries,
-        next: page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor)),
-    }))
+    let next = page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor));
+    Ok(Json(AuditListView { entries, next }))
 }
 
 /// Distinguishes audit cursors from record cursors.

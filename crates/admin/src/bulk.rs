@@ -7,24 +7,23 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, State};
-use axum::response::Response;
-use oncekey_core::RecordId;
-use oncekey_store::{ActionResult, Filter, Operator};
+use oncekey_store::{ActionResult, Filter, MAX_ADMIN_BATCH, Operator};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
 use crate::access::Caller;
-use crate::changes::{RecordAction, batches, find_matches};
+use crate::changes::{Matches, RecordAction, find_matches};
 use crate::options::AdminState;
 use crate::query::FilterJson;
-use crate::records::{body_error, operator};
+use crate::records::operator;
 use crate::resolution::{ResolveRequest, ResponseJson, TargetState, validate_reason};
-use crate::response::{ApiError, json};
+use crate::response::{ApiError, ApiResult};
 use crate::view::BulkResultView;
 
 /// Maximum number of records changed by one call.
@@ -32,9 +31,6 @@ const MAX_RECORDS: usize = 10_000;
 
 /// No new batch starts after this time, which is well below the API timeout.
 const TIME_LIMIT: Duration = Duration::from_secs(40);
-
-/// Maximum number of IDs in a response. The counts include all records.
-const MAX_REPORTED_IDS: usize = 100;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -86,11 +82,10 @@ pub(crate) async fn resolve(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, ApiError> {
+) -> ApiResult<BulkResultView> {
     let request: BulkResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
-    let invalid = |error: crate::resolution::ResolveRequestError| ApiError::bad_request(error.to_string());
-    let action = RecordAction::Resolve(ResolveRequest::new(request.state, request.response).map_err(invalid)?);
-    let operator = operator(&caller, validate_reason(request.reason).map_err(invalid)?)?;
+    let action = RecordAction::Resolve(ResolveRequest::new(request.state, request.response)?);
+    let operator = operator(&caller, validate_reason(request.reason)?)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
     run(&admin, BulkRequest { filter, action, dry_run: request.dry_run, operator }).await
 }
@@ -104,17 +99,15 @@ pub(crate) async fn purge(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, ApiError> {
+) -> ApiResult<BulkResultView> {
     let request: BulkPurgeJson = parse(body, "{\"filter\":{…}")?;
-    let reason = validate_reason(request.reason).map_err(|error| ApiError::bad_request(error.to_string()))?;
-    let operator = operator(&caller, reason)?;
+    let operator = operator(&caller, validate_reason(request.reason)?)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
     run(&admin, BulkRequest { filter, action: RecordAction::Purge, dry_run: request.dry_run, operator }).await
 }
 
 fn parse<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) -> Result<T, ApiError> {
-    let body = body.map_err(|rejection| body_error(&rejection))?;
-    serde_json::from_slice(&body).map_err(|error| {
+    serde_json::from_slice(&body?).map_err(|error| {
         ApiError::bad_request(format!(
             "{error}; expected {shape}}}, optionally with \"reason\" or \"dry_run\": true, or with \"all\": \
              true instead of a filter. Nothing was changed."
@@ -122,69 +115,41 @@ fn parse<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) 
     })
 }
 
-async fn run(admin: &AdminState, bulk: BulkRequest) -> Result<Response, ApiError> {
+async fn run(admin: &AdminState, bulk: BulkRequest) -> ApiResult<BulkResultView> {
     if let Some(reason) = bulk.action.validation_error(&bulk.filter) {
         return Err(ApiError::bad_request(reason));
     }
     let deadline = Instant::now() + TIME_LIMIT;
     let search = find_matches(admin.store(), &bulk.filter, &bulk.action, admin.trusts_clock(), MAX_RECORDS);
-    let matches = admin.call_store_with_timeout(TIME_LIMIT, search).await?;
-    let mut progress = Progress { matched: matches.ids.len(), changed: Vec::new(), has_more: matches.has_more };
+    let Matches { ids, mut has_more } = admin.call_store_with_timeout(TIME_LIMIT, search).await?;
+    let matched = ids.len();
     if bulk.dry_run {
-        return Ok(json(&progress.view(&bulk.action, &matches.ids, 0)));
+        return Ok(Json(BulkResultView { has_more, ..bulk.action.summary(matched, 0, &ids) }));
     }
-    let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone()).map_err(ApiError::rng_failed)?;
-    for batch in batches(&matches.ids) {
+    let command = bulk.action.filtered_command(&bulk.filter, bulk.operator.clone())?;
+    let mut changed = Vec::new();
+    for batch in ids.chunks(MAX_ADMIN_BATCH) {
         if Instant::now() >= deadline {
-            progress.has_more = true;
+            has_more = true;
             break;
         }
         let results = admin.call_store(admin.store().apply(batch, &command)).await;
         for id in batch {
             (admin.options.node.invalidate)(*id);
         }
-        let results = results.map_err(|error| progress.interrupted(&error))?;
+        let results = results.map_err(|ApiError { status, detail }| {
+            let progress = format!("{} of {matched} records were changed", changed.len());
+            ApiError::new(status, format!("{detail} Before the error, {progress}; repeat the call to continue."))
+        })?;
         let done = batch.iter().zip(results).filter(|(_, result)| *result == ActionResult::Done);
-        progress.changed.extend(done.map(|(id, _)| *id));
+        changed.extend(done.map(|(id, _)| *id));
     }
     tracing::info!(
         change = bulk.action.verb(),
-        matched = progress.matched,
-        changed = progress.changed.len(),
+        matched,
+        changed = changed.len(),
         call = bulk.operator.call_id,
         "an operator changed records"
     );
-    let changed = progress.changed.len();
-    Ok(json(&progress.view(&bulk.action, &progress.changed, changed)))
-}
-
-struct Progress {
-    matched: usize,
-    changed: Vec<RecordId>,
-    has_more: bool,
-}
-
-impl Progress {
-    fn view(&self, action: &RecordAction, ids: &[RecordId], changed: usize) -> BulkResultView {
-        BulkResultView {
-            matched: self.matched,
-            changed,
-            ids: ids.iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
-            has_more: self.has_more,
-            retry_message: action.retry_message(),
-        }
-    }
-
-    /// Adds the progress to an error, since finished batches are not rolled back.
-    fn interrupted(&self, error: &ApiError) -> ApiError {
-        let changed = self.changed.len();
-        let matched = self.matched;
-        ApiError::new(
-            error.status,
-            format!(
-                "{} Before the error, {changed} of {matched} records were changed; repeat the call to continue.",
-                error.detail()
-            ),
-        )
-    }
+    Ok(Json(BulkResultView { has_more, ..bulk.action.summary(matched, changed.len(), &changed) }))
 }

@@ -1,18 +1,18 @@
 //! Manual changes to records. The API and the CLI share this module so that they behave the same.
 
-use bytes::Bytes;
-use oncekey_core::{RecordId, RecordedResponse, State};
-use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, Cursor, Filter, MAX_ADMIN_BATCH, Operator, StoreAdmin, StoreError,
-};
+use oncekey_core::{RecordId, State};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, Cursor, Filter, Operator, StoreAdmin, StoreError};
 
 use crate::resolution::ResolveRequest;
-use crate::view::RecordView;
+use crate::view::{BulkResultView, RecordView};
 
 const PAGE_SIZE: u32 = 1000;
 
+/// Maximum number of IDs in a summary. The counts include all records.
+const MAX_REPORTED_IDS: usize = 100;
+
 /// Maximum response body size for a bulk resolution, in bytes. Each record stores its own copy.
-pub const MAX_SHARED_BODY: usize = 64 * 1024;
+const MAX_SHARED_BODY: usize = 64 * 1024;
 
 /// An operator's action on one or more records.
 #[derive(Clone, Debug)]
@@ -63,24 +63,17 @@ impl RecordAction {
 
     /// Builds an unfiltered store command. Fails if the system random number generator does.
     pub fn command(&self, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
-        Ok(AdminCommand { action: self.store_action()?, filter: None, operator: Some(operator) })
+        let action = match self {
+            Self::Resolve(request) => AdminAction::Resolve(request.resolution()?),
+            Self::Purge => AdminAction::Purge,
+        };
+        Ok(AdminCommand { action, filter: None, operator: Some(operator) })
     }
 
     /// Builds an idempotent store command that affects only records that still match `filter`.
     /// Fails if the system random number generator does.
     pub fn filtered_command(&self, filter: &Filter, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
-        Ok(AdminCommand {
-            action: self.store_action()?,
-            filter: Some(self.effective_filter(filter)),
-            operator: Some(operator),
-        })
-    }
-
-    fn store_action(&self) -> Result<AdminAction, getrandom::Error> {
-        Ok(match self {
-            Self::Resolve(request) => AdminAction::Resolve(request.resolution()?),
-            Self::Purge => AdminAction::Purge,
-        })
+        Ok(AdminCommand { filter: Some(self.effective_filter(filter)), ..self.command(operator)? })
     }
 
     /// Restricts a resolution to unknown records.
@@ -95,13 +88,19 @@ impl RecordAction {
         if let Some(state) = filter.state.filter(|state| *state != State::Unknown) {
             return Some(format!("Only unknown records can be resolved, not {state} ones."));
         }
-        let size = request.response.as_deref().map_or(0, body_size);
+        let size = request.response.as_deref()?.body.stored_bytes()?.len();
         (size > MAX_SHARED_BODY).then(|| {
             format!(
                 "A bulk resolution allows a body of at most {MAX_SHARED_BODY} bytes, because each record \
                  stores a copy."
             )
         })
+    }
+
+    /// Summarizes a bulk change. `ids` are the changed records, or the matched ones in a dry run.
+    pub fn summary(&self, matched: usize, changed: usize, ids: &[RecordId]) -> BulkResultView {
+        let ids = ids.iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect();
+        BulkResultView { matched, changed, ids, has_more: false, retry_message: self.retry_message() }
     }
 
     /// Explains why a record was skipped. Returns `None` if it was changed.
@@ -119,10 +118,6 @@ impl RecordAction {
             ActionResult::Unmatched => Some(format!("{id} changed concurrently and no longer matches.")),
         }
     }
-}
-
-fn body_size(response: &RecordedResponse) -> usize {
-    response.body.stored_bytes().map_or(0, Bytes::len)
 }
 
 /// The records that match a filter and are eligible for an action.
@@ -164,11 +159,6 @@ pub async fn find_matches(
             None => return Ok(matches),
         }
     }
-}
-
-/// Splits IDs into batches that fit in one store command.
-pub fn batches(ids: &[RecordId]) -> impl Iterator<Item = &[RecordId]> {
-    ids.chunks(MAX_ADMIN_BATCH)
 }
 
 /// Describes an operator for the audit log and generates a call ID. `name` is a role or user, and

@@ -2,16 +2,12 @@
 //! through the API.
 
 use axum::Router;
-use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
-use http::{HeaderName, HeaderValue};
 
 /// Allows only same-origin scripts, styles and requests. Forbids inline code and framing.
-const CSP: HeaderValue = HeaderValue::from_static(
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; \
-     frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
-);
+const CSP: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; \
+     frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
@@ -34,13 +30,8 @@ pub(crate) fn is_asset(path: &str) -> bool {
 }
 
 pub(crate) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    FILES.iter().fold(Router::new(), |router, (path, media_type, content)| {
-        router.route(path, get(move || async move { file(media_type, content) }))
+    FILES.into_iter().fold(Router::new(), |router, (path, media_type, content)| {
+        let headers = [(CONTENT_TYPE, media_type), (CONTENT_SECURITY_POLICY, CSP)];
+        router.route(path, get((headers, content)))
     })
-}
-
-fn file(media_type: &'static str, content: &'static str) -> Response {
-    let headers: [(HeaderName, HeaderValue); 2] =
-        [(CONTENT_TYPE, HeaderValue::from_static(media_type)), (CONTENT_SECURITY_POLICY, CSP)];
-    (headers, content).into_response()
 }

@@ -1,6 +1,6 @@
 //! The oncekey admin server: health checks, metrics, record management and the dashboard.
 //!
-//! [`router`] builds the service for any [`oncekey_store::Store`], and [`serve()`] runs it on a
+//! [`router`] builds the service for any [`oncekey_store::StoreAdmin`], and [`serve()`] runs it on a
 //! listener separate from application traffic. The embedding program supplies readiness and
 //! guarantee levels through [`AdminOptions`].
 //!
@@ -44,6 +44,7 @@ pub mod view;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::DefaultBodyLimit;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::{get, post};
 
@@ -68,11 +69,12 @@ pub fn startup_router() -> Router {
 /// Builds the admin router, including access control.
 pub fn router(options: AdminOptions) -> Router {
     let admin = Arc::new(options::AdminState::new(options));
+    let resolution_limit = DefaultBodyLimit::max(resolution::MAX_BYTES);
     let api = Router::new()
         .route("/api/records", get(records::list))
         .route("/api/records/{id}", get(records::show).delete(records::purge))
-        .route("/api/records/{id}/resolve", post(records::resolve).layer(resolution::body_limit()))
-        .route("/api/records/resolve", post(bulk::resolve).layer(resolution::body_limit()))
+        .route("/api/records/{id}/resolve", post(records::resolve).layer(resolution_limit))
+        .route("/api/records/resolve", post(bulk::resolve).layer(resolution_limit))
         .route("/api/records/purge", post(bulk::purge))
         .route("/api/audit", get(audit::list))
         .route("/api/openapi.json", get(openapi::document))

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, State};
-use axum::response::Response;
 use http::StatusCode;
 use oncekey_core::Timestamp;
 use oncekey_store::{Filter, StoreAdmin, StoreError, SweepStats};
@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use crate::access::Caller;
 use crate::options::AdminState;
 use crate::records::{ReasonJson, operator, parse_reason};
-use crate::response::{ApiError, json};
+use crate::response::{ApiError, ApiResult};
 use crate::view::StatsView;
 
 /// Records processed per sweep step. Small enough not to delay claims.
@@ -66,13 +66,13 @@ pub(crate) async fn sweep(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, ApiError> {
+) -> ApiResult<SweepView> {
     let operator = operator(&caller, parse_reason(body)?)?;
     let mut totals = SweepView::default();
     let result = sweep_all(&admin, &mut totals).await;
     let logged = admin.call_store(admin.store().log_sweep(totals.stats(), &operator)).await;
     result.and(logged)?;
-    Ok(json(&totals))
+    Ok(Json(totals))
 }
 
 async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), ApiError> {
@@ -93,11 +93,8 @@ async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), Api
     get, path = "/api/stats",
     responses((status = 200, description = "The statistics.", body = StatsView)),
 )]
-pub(crate) async fn stats(State(admin): State<Arc<AdminState>>) -> Result<Response, ApiError> {
+pub(crate) async fn stats(State(admin): State<Arc<AdminState>>) -> ApiResult<StatsView> {
     let stats = admin.call_store(admin.store().stats()).await?;
-    let view = {
-        let guarantees = admin.options.guarantees.borrow();
-        StatsView::new(stats, &guarantees, admin.store().describe(), &admin.options.version)
-    };
-    Ok(json(&view))
+    let guarantees = admin.options.guarantees.borrow();
+    Ok(Json(StatsView::new(stats, &guarantees, admin.store().describe(), &admin.options.version)))
 }

@@ -76,18 +76,11 @@ const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 ///
 /// Fails if a recorder is already installed.
 pub fn install_metrics() -> Result<PrometheusHandle, BuildError> {
-    let handle = recorder_builder()?.install_recorder()?;
-    describe();
-    Ok(handle)
-}
-
-fn recorder_builder() -> Result<PrometheusBuilder, BuildError> {
-    HISTOGRAMS.iter().try_fold(PrometheusBuilder::new(), |builder, (name, _, buckets)| {
-        builder.set_buckets_for_metric(Matcher::Full((*name).to_owned()), buckets)
-    })
-}
-
-fn describe() {
+    let mut builder = PrometheusBuilder::new();
+    for (name, _, buckets) in HISTOGRAMS {
+        builder = builder.set_buckets_for_metric(Matcher::Full(name.to_owned()), buckets)?;
+    }
+    let handle = builder.install_recorder()?;
     for (name, help) in COUNTERS {
         describe_counter!(name, help);
     }
@@ -97,6 +90,7 @@ fn describe() {
     for (name, help, _) in HISTOGRAMS {
         describe_histogram!(name, help);
     }
+    Ok(handle)
 }
 
 /// Limits the recorder's memory use even if it is never scraped. Never returns.
@@ -114,19 +108,19 @@ pub fn publish_build(version: &str) {
 
 /// Publishes whether the last configuration reload succeeded.
 pub fn publish_reload(successful: bool) {
-    gauge!("oncekey_config_last_reload_successful").set(if successful { 1.0 } else { 0.0 });
+    gauge!("oncekey_config_last_reload_successful").set(f64::from(successful));
 }
 
 /// Publishes the lowest effective guarantee level. Call it whenever the level changes.
 pub fn publish_guarantee(lowest: GuaranteeLevel) {
     for level in GuaranteeLevel::ALL {
-        gauge!("oncekey_promise_class", "class" => level.name()).set(if level == lowest { 1.0 } else { 0.0 });
+        gauge!("oncekey_promise_class", "class" => level.name()).set(f64::from(level == lowest));
     }
 }
 
 /// Publishes whether the guarantee depends on a declared store setting. Call it whenever that changes.
 pub fn publish_declared(setting: &'static str, in_use: bool) {
-    gauge!("oncekey_promise_declared", "setting" => setting).set(if in_use { 1.0 } else { 0.0 });
+    gauge!("oncekey_promise_declared", "setting" => setting).set(f64::from(in_use));
 }
 
 /// Returns metrics in the Prometheus text format.

@@ -1,12 +1,12 @@
 //! Generates the OpenAPI document. Doc comments on handlers and JSON types become its descriptions.
 
-use axum::response::Response;
+use axum::Json;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{Content, Ref, RefOr, ResponseBuilder};
 use utoipa::{Modify, OpenApi, ToSchema};
 
-use crate::response::{ErrorBody, PROBLEM_JSON, json};
+use crate::response::{ErrorBody, PROBLEM_JSON};
 use crate::{audit, bulk, health, maintenance, metrics, records, status, tap};
 
 #[derive(OpenApi)]
@@ -34,8 +34,8 @@ struct ApiDoc;
     get, path = "/api/openapi.json", operation_id = "openapi",
     responses((status = 200, description = "This document.", body = Object)),
 )]
-pub(crate) async fn document() -> Response {
-    json(&ApiDoc::openapi())
+pub(crate) async fn document() -> Json<utoipa::openapi::OpenApi> {
+    Json(ApiDoc::openapi())
 }
 
 /// Adds authentication and the common error responses, so that handlers need not repeat them.

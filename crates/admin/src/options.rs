@@ -1,6 +1,5 @@
 //! Options, shared state and resource limits of the admin server.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 

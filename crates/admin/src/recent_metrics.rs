@@ -148,16 +148,15 @@ impl RecentMetrics {
         if let Some(up) = sample.store_up {
             inner.store.update(if up { DependencyStatus::Ok } else { DependencyStatus::Failing }, at);
         }
-        let delta = |count: fn(&Sample) -> f64| count(&sample) - inner.samples.back().map_or(0.0, count);
+        let increased = |count: fn(&Sample) -> Option<&f64>| {
+            count(&sample).unwrap_or(&0.0) > inner.samples.back().and_then(count).unwrap_or(&0.0)
+        };
         // The upstream is failing if it was unreachable or an execution ended as unknown. Retries
         // of an unknown record are also counted as `unknown`, but never call the upstream.
-        let responded = delta(|sample| sample.requests.get("executed").copied().unwrap_or(0.0)) > 0.0;
-        let unreachable = delta(|sample| {
-            let count = |code: &str| sample.problems.get(code).copied().unwrap_or(0.0);
-            count("upstream-unreachable")
-        }) > 0.0;
-        let attempted = delta(|sample| sample.sums.get("execution_count").copied().unwrap_or(0.0)) > 0.0;
-        let unknown = delta(|sample| sample.requests.get("unknown").copied().unwrap_or(0.0)) > 0.0;
+        let responded = increased(|sample| sample.requests.get("executed"));
+        let unreachable = increased(|sample| sample.problems.get("upstream-unreachable"));
+        let attempted = increased(|sample| sample.sums.get("execution_count"));
+        let unknown = increased(|sample| sample.requests.get("unknown"));
         match (responded, unreachable || attempted && unknown) {
             (true, _) => inner.upstream.update(DependencyStatus::Ok, at),
             (false, true) => inner.upstream.update(DependencyStatus::Failing, at),
@@ -233,14 +232,14 @@ mod tests {
     #[test]
     fn status_records_time_of_last_change() {
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(1_000_000_000_000_000)));
-        let history = RecentMetrics::new(clock.clone());
+        let recent = RecentMetrics::new(clock.clone());
         let sample = |text: &str| {
             clock.advance(Duration::from_secs(5));
-            history.record_sample(text);
-            let snapshot = history.snapshot();
+            recent.record_sample(text);
+            let snapshot = recent.snapshot();
             (snapshot.upstream, snapshot.store)
         };
-        let start = history.snapshot().started;
+        let start = recent.snapshot().started;
         let (upstream, store) = sample("oncekey_store_up 1\n");
         assert_eq!(upstream, TimedState { state: DependencyStatus::Unseen, since: start });
         assert_eq!(store, TimedState { state: DependencyStatus::Ok, since: start + 5 });
@@ -275,10 +274,10 @@ mod tests {
     #[test]
     fn old_samples_are_dropped() {
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(1_000_000_000_000_000)));
-        let history = RecentMetrics::new(clock.clone());
+        let recent = RecentMetrics::new(clock.clone());
         for _ in 0..MAX_SAMPLES + 10 {
-            history.record_sample(TEXT);
+            recent.record_sample(TEXT);
         }
-        assert_eq!(history.snapshot().samples.len(), MAX_SAMPLES);
+        assert_eq!(recent.snapshot().samples.len(), MAX_SAMPLES);
     }
 }

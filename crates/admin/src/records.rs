@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, QueryRejection};
 use axum::extract::{Extension, FromRequestParts, Path, Query, State};
-use axum::response::Response;
 use http::StatusCode;
 use http::request::Parts;
 use oncekey_core::RecordId;
@@ -19,8 +19,8 @@ use crate::changes::{self, RecordAction};
 use crate::history;
 use crate::options::AdminState;
 use crate::query::{CURSOR_KIND, FilterJson, ListQuery, encode_cursor};
-use crate::resolution::{MAX_BYTES, ResolveJson, ResolveRequest, validate_reason};
-use crate::response::{ApiError, json};
+use crate::resolution::{ResolveJson, ResolveRequest, validate_reason};
+use crate::response::{ApiError, ApiResult};
 use crate::schema::RecordState;
 use crate::view::{ListView, RecordDetail, RecordView, ResponseView};
 
@@ -36,8 +36,8 @@ pub(crate) type QueryParams = Result<Query<Vec<(String, String)>>, QueryRejectio
     ),
     responses((status = 200, description = "A page of records.", body = ListView)),
 )]
-pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> Result<Response, ApiError> {
-    let mut params = ListQuery::parse(query_pairs(query)?)?;
+pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> ApiResult<ListView> {
+    let mut params = ListQuery::parse(query?.0)?;
     let trust_clock = admin.trusts_clock();
     let mut records = Vec::new();
     // The store also returns expired records, so keep reading until the page is full.
@@ -53,7 +53,7 @@ pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParam
             next => break next,
         }
     };
-    Ok(json(&ListView { records, next: next.as_ref().map(|cursor| encode_cursor(CURSOR_KIND, cursor)) }))
+    Ok(Json(ListView { records, next: next.as_ref().map(|cursor| encode_cursor(CURSOR_KIND, cursor)) }))
 }
 
 /// Returns a record and its history.
@@ -72,19 +72,19 @@ pub(crate) async fn show(
     State(admin): State<Arc<AdminState>>,
     Id(id): Id,
     query: QueryParams,
-) -> Result<Response, ApiError> {
-    let with_response = parse_body_param(&query_pairs(query)?)?;
+) -> ApiResult<RecordDetail> {
+    let with_response = parse_body_param(&query?.0)?;
     let snapshot = admin.call_store(admin.store().get(id)).await?.ok_or_else(ApiError::record_not_found)?;
     let record = RecordView::from_snapshot(&snapshot, admin.trusts_clock()).ok_or_else(ApiError::record_not_found)?;
     let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
     let audit_log = admin.call_store(admin.store().audit_log(&filter, None, history::MAX_AUDIT_ENTRIES)).await?;
     let history = history::history(&snapshot.record, &record, &audit_log.entries);
     let response = with_response.then(|| snapshot.response.as_deref().map(ResponseView::new));
-    Ok(json(&RecordDetail { record, history, response }))
+    Ok(Json(RecordDetail { record, history, response }))
 }
 
 #[derive(Serialize, ToSchema)]
-struct ActionView {
+pub(crate) struct ActionView {
     #[schema(format = "uuid")]
     id: String,
     /// Null if the record was purged.
@@ -110,9 +110,8 @@ pub(crate) async fn resolve(
     Extension(caller): Extension<Caller>,
     Id(id): Id,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, ApiError> {
-    let body = body.map_err(|rejection| body_error(&rejection))?;
-    let (request, reason) = ResolveRequest::parse(&body).map_err(|error| ApiError::bad_request(error.to_string()))?;
+) -> ApiResult<ActionView> {
+    let (request, reason) = ResolveRequest::parse(&body?)?;
     apply(&admin, &RecordAction::Resolve(request), id, operator(&caller, reason)?).await
 }
 
@@ -131,25 +130,20 @@ pub(crate) async fn purge(
     Extension(caller): Extension<Caller>,
     Id(id): Id,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Response, ApiError> {
+) -> ApiResult<ActionView> {
     let reason = parse_reason(body)?;
     apply(&admin, &RecordAction::Purge, id, operator(&caller, reason)?).await
 }
 
-async fn apply(
-    admin: &AdminState,
-    action: &RecordAction,
-    id: RecordId,
-    operator: Operator,
-) -> Result<Response, ApiError> {
-    let command = action.command(operator.clone()).map_err(ApiError::rng_failed)?;
+async fn apply(admin: &AdminState, action: &RecordAction, id: RecordId, operator: Operator) -> ApiResult<ActionView> {
+    let command = action.command(operator.clone())?;
     let results = admin.call_store(admin.store().apply(&[id], &command)).await;
     (admin.options.node.invalidate)(id);
     match results?.first() {
         Some(ActionResult::Done) => {
             tracing::info!(operation_id = %id, change = action.verb(), call = operator.call_id, "an operator changed a record");
             let state = action.target_state().map(oncekey_core::State::name);
-            Ok(json(&ActionView { id: id.to_string(), state, retry_message: action.retry_message() }))
+            Ok(Json(ActionView { id: id.to_string(), state, retry_message: action.retry_message() }))
         }
         Some(ActionResult::NotUnknown(state)) => Err(ApiError::new(
             StatusCode::CONFLICT,
@@ -170,10 +164,10 @@ async fn apply(
 /// Describes the caller for the audit log.
 pub(crate) fn operator(caller: &Caller, reason: Option<String>) -> Result<Operator, ApiError> {
     let address = caller.address.map(|address| address.to_string());
-    changes::operator(caller.role.name(), "api", address, reason).map_err(ApiError::rng_failed)
+    Ok(changes::operator(caller.role.name(), "api", address, reason)?)
 }
 
-#[derive(Default, Deserialize, ToSchema)]
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReasonJson {
     #[schema(max_length = 1000)]
@@ -182,14 +176,14 @@ pub(crate) struct ReasonJson {
 
 /// Parses an optional body that contains only a reason.
 pub(crate) fn parse_reason(body: Result<Bytes, BytesRejection>) -> Result<Option<String>, ApiError> {
-    let body = body.map_err(|rejection| body_error(&rejection))?;
+    let body = body?;
     if body.trim_ascii().is_empty() {
         return Ok(None);
     }
     let request: ReasonJson = serde_json::from_slice(&body).map_err(|error| {
         ApiError::bad_request(format!("{error}; expected an empty body or {{\"reason\":\"…\"}}. Nothing was changed."))
     })?;
-    validate_reason(request.reason).map_err(|error| ApiError::bad_request(error.to_string()))
+    Ok(validate_reason(request.reason)?)
 }
 
 /// Extracts the `{id}` path parameter. A malformed ID results in 404, like any other nonexistent one.
@@ -204,25 +198,10 @@ impl<S: Send + Sync> FromRequestParts<S> for Id {
     }
 }
 
-pub(crate) fn query_pairs(query: QueryParams) -> Result<Vec<(String, String)>, ApiError> {
-    query.map(|Query(pairs)| pairs).map_err(|_| ApiError::bad_request("The query is not in the form name=value&…."))
-}
-
 fn parse_body_param(pairs: &[(String, String)]) -> Result<bool, ApiError> {
     match pairs {
         [] => Ok(false),
         [(name, value)] if name == "body" && (value == "true" || value == "false") => Ok(value == "true"),
         _ => Err(ApiError::bad_request("The only parameter here is `body`; allowed: true, false.")),
     }
-}
-
-/// Converts the rejection of an incomplete or oversized body.
-pub(crate) fn body_error(rejection: &BytesRejection) -> ApiError {
-    if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
-        let detail = format!(
-            "The request body is too large (a resolution may have up to {MAX_BYTES} bytes); nothing was changed."
-        );
-        return ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, detail);
-    }
-    ApiError::bad_request("The request body is incomplete; nothing was changed.")
 }

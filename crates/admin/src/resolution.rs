@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use axum::extract::DefaultBodyLimit;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -19,7 +18,7 @@ use utoipa::openapi::{ArrayBuilder, OneOfBuilder, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 /// Maximum size of a resolve request, in bytes of JSON.
-pub const MAX_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const MAX_BYTES: usize = 16 * 1024 * 1024;
 const MAX_REASON_CHARS: usize = 1000;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 
@@ -117,10 +116,6 @@ pub fn validate_reason(reason: Option<String>) -> Result<Option<String>, Resolve
 /// Parses a standalone response, in the format of a resolve request's `response` member.
 pub fn parse_response(json: &[u8]) -> Result<RecordedResponse, ResolveRequestError> {
     serde_json::from_slice::<ResponseJson>(json).map_err(ResolveRequestError::ResponseJson)?.into_recorded()
-}
-
-pub(crate) fn body_limit() -> DefaultBodyLimit {
-    DefaultBodyLimit::max(MAX_BYTES)
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -221,18 +216,10 @@ impl<'de> Visitor<'de> for HeaderLinesVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<HeaderLines, A::Error> {
-        let mut lines = Vec::new();
-        while let Some(line) = map.next_entry()? {
-            lines.push(line);
-        }
-        Ok(HeaderLines(lines))
+        std::iter::from_fn(|| map.next_entry().transpose()).collect::<Result<_, _>>().map(HeaderLines)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<HeaderLines, A::Error> {
-        let mut lines = Vec::new();
-        while let Some(line) = seq.next_element()? {
-            lines.push(line);
-        }
-        Ok(HeaderLines(lines))
+        std::iter::from_fn(|| seq.next_element().transpose()).collect::<Result<_, _>>().map(HeaderLines)
     }
 }

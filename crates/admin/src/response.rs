@@ -1,21 +1,27 @@
 //! JSON and error responses of the admin API. These are separate from the protocol's problems,
 //! which go to clients of the protected API.
 
+use axum::Json;
 use axum::extract::Request;
+use axum::extract::rejection::{BytesRejection, QueryRejection};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use http::{HeaderValue, StatusCode};
 use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::resolution::{MAX_BYTES, ResolveRequestError};
 
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
-use utoipa::ToSchema;
+
+pub(crate) type ApiResult<T> = Result<Json<T>, ApiError>;
 
 /// An error response whose detail tells the operator what to do.
 #[derive(Debug)]
 pub(crate) struct ApiError {
     pub(crate) status: StatusCode,
-    detail: String,
+    pub(crate) detail: String,
 }
 
 impl ApiError {
@@ -23,20 +29,42 @@ impl ApiError {
         Self { status, detail: detail.into() }
     }
 
-    pub(crate) fn detail(&self) -> &str {
-        &self.detail
-    }
-
     pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, detail)
     }
 
-    pub(crate) fn rng_failed(_: getrandom::Error) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
-    }
-
     pub(crate) fn record_not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "There is no record with this ID, or it has expired.")
+    }
+}
+
+impl From<getrandom::Error> for ApiError {
+    fn from(_: getrandom::Error) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
+    }
+}
+
+impl From<ResolveRequestError> for ApiError {
+    fn from(error: ResolveRequestError) -> Self {
+        Self::bad_request(error.to_string())
+    }
+}
+
+impl From<QueryRejection> for ApiError {
+    fn from(_: QueryRejection) -> Self {
+        Self::bad_request("The query is not in the form name=value&….")
+    }
+}
+
+impl From<BytesRejection> for ApiError {
+    fn from(rejection: BytesRejection) -> Self {
+        if rejection.status() != StatusCode::PAYLOAD_TOO_LARGE {
+            return Self::bad_request("The request body is incomplete; nothing was changed.");
+        }
+        let detail = format!(
+            "The request body is too large (a resolution may have up to {MAX_BYTES} bytes); nothing was changed."
+        );
+        Self::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
     }
 }
 
@@ -52,20 +80,7 @@ impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let title = self.status.canonical_reason().unwrap_or("Error");
         let body = ErrorBody { title, status: self.status.as_u16(), detail: &self.detail };
-        let mut response = (self.status, json(&body)).into_response();
-        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PROBLEM_JSON));
-        response
-    }
-}
-
-/// Builds a 200 response with a JSON body.
-pub(crate) fn json<T: Serialize>(value: &T) -> Response {
-    match serde_json::to_vec(value) {
-        Ok(body) => ([(CONTENT_TYPE, "application/json")], body).into_response(),
-        Err(error) => {
-            tracing::error!(%error, "cannot serialize admin response");
-            StatusCode::INTERNAL_SERVER_ERROR.into_response()
-        }
+        (self.status, [(CONTENT_TYPE, PROBLEM_JSON)], Json(body)).into_response()
     }
 }
 

@@ -1,6 +1,5 @@
 //! The admin server's accept loop.
 
-use std::future::Future;
 use std::io;
 use std::time::Duration;
 

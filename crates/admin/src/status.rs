@@ -3,20 +3,19 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::{Extension, State};
-use axum::response::Response;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::options::{AdminState, Readiness};
 use crate::recent_metrics::{DependencyStatus, Sample, TimedState};
-use crate::response::json;
 use crate::schema::CallerRole;
 use crate::view::ScopeMismatches;
 
 #[derive(Serialize, ToSchema)]
-struct StatusView {
+pub(crate) struct StatusView {
     node: TimedState<Readiness>,
     upstream: TimedState<DependencyStatus>,
     store: TimedState<DependencyStatus>,
@@ -42,11 +41,14 @@ struct StatusView {
     get, path = "/api/status",
     responses((status = 200, description = "The status.", body = StatusView)),
 )]
-pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(caller): Extension<Caller>) -> Response {
+pub(crate) async fn status(
+    State(admin): State<Arc<AdminState>>,
+    Extension(caller): Extension<Caller>,
+) -> Json<StatusView> {
     let options = &admin.options;
     options.recent.record_status(*options.readiness.borrow(), options.guarantees.borrow().lowest());
     let snapshot = options.recent.snapshot();
-    json(&StatusView {
+    Json(StatusView {
         node: snapshot.node,
         upstream: snapshot.upstream,
         store: snapshot.store,
@@ -62,7 +64,7 @@ pub(crate) async fn status(State(admin): State<Arc<AdminState>>, Extension(calle
 const MAX_SCOPES: usize = 20;
 
 #[derive(Serialize, ToSchema)]
-struct MismatchesView {
+pub(crate) struct MismatchesView {
     scopes: Vec<ScopeMismatches>,
 }
 
@@ -71,6 +73,6 @@ struct MismatchesView {
     get, path = "/api/mismatches",
     responses((status = 200, description = "The scopes, highest count first.", body = MismatchesView)),
 )]
-pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Response {
-    json(&MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
+pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Json<MismatchesView> {
+    Json(MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
 }

@@ -2,22 +2,21 @@
 
 use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
+use std::sync::Arc;
 
-use oncekey_admin::changes;
+use oncekey_admin::changes::{self, RecordAction};
 use oncekey_admin::resolution::{self, parse_response, validate_reason};
 use oncekey_config::{Config, Environment, Sources, StoreConfig, load};
 use oncekey_core::Namespace;
-use oncekey_gateway::store_factory;
-use oncekey_store::{AuditFilter, Clock as _, Filter, Operator, SystemClock};
+use oncekey_gateway::{GatewayError, store_factory};
+use oncekey_store::{AuditFilter, Clock as _, Filter, Operator, StoreAdmin, SystemClock};
 
 use crate::arguments::{
-    AuditArguments, ChangeArguments, Command, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
-    TapArguments,
+    AuditArguments, ChangeArguments, Command, RecordFilter, RecordsCommand, ResolveAs, Selection, TapArguments,
 };
 use crate::console::Console;
 use crate::exit::CliError;
-use crate::operator::{self, Detail, RecordRef};
-use crate::{check, demo, explain, manual};
+use crate::{check, demo, explain, manual, operator};
 
 /// Runs the selected command on the standard streams.
 pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), CliError> {
@@ -44,7 +43,7 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
         Command::Records(command) => {
             let user = operator::current_user(&environment);
             let config = load_with_keys(&command.sources(environment))?;
-            records(command, &config.store, user, console).await
+            records(command, store_factory::open_admin(&config.store), &config.store.namespace, user, console).await
         }
         Command::Tap(arguments) => tap(arguments, environment, console).await,
         Command::Sweep(arguments) => {
@@ -70,7 +69,7 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             let days = arguments.days;
             let config = load(&arguments.sources(environment))?.config;
             let store = store_factory::open_shadow_stats(&config.store).await?;
-            operator::report(&*store, &config.store.namespace, (SystemClock.now(), days), console).await
+            operator::report(&*store, &config.store.namespace, SystemClock.now(), days, console).await
         }
         Command::Completions { shell } => manual::print_completions(shell, console),
         Command::Man { out } => manual::write_pages(out.as_deref(), console),
@@ -103,8 +102,7 @@ async fn tap(arguments: TapArguments, environment: Environment, console: &mut Co
     let loaded = load(&arguments.sources(environment.clone()))?;
     let token = loaded.least_privileged_token(&environment)?;
     let listener = arguments.url.clone().unwrap_or_else(|| operator::local_url(loaded.config.admin.listen));
-    let options = operator::TapOptions { listener, token, query: arguments.query() };
-    operator::tap(options, console).await
+    operator::tap(&listener, token, &arguments.query(), console).await
 }
 
 /// Builds the operator details for the audit log.
@@ -114,32 +112,30 @@ fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliE
 }
 
 /// Runs a `records` subcommand on behalf of `user`.
-async fn records(
+/// `store` is awaited after validating the arguments, so that usage errors are reported first.
+pub(crate) async fn records(
     command: RecordsCommand,
-    config: &StoreConfig,
+    store: impl Future<Output = Result<Arc<dyn StoreAdmin>, GatewayError>>,
+    namespace: &Namespace,
     user: String,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let namespace = &config.namespace;
-    // Awaited after validating the arguments, so that usage errors are reported first.
-    let store = store_factory::open_admin(config);
     match command {
         RecordsCommand::List { filter, .. } => {
             operator::list(&*store.await?, &record_filter(namespace, filter), console).await
         }
         RecordsCommand::Show { record, body, .. } => {
-            let detail = if body { Detail::WithResponse } else { Detail::Record };
-            operator::show(&*store.await?, &record_ref(namespace, record), detail, console).await
+            operator::show(&*store.await?, namespace, record, body, console).await
         }
         RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
             let change = change_options(change, user)?;
-            let resolution = read_resolution(outcome, response.as_deref())?;
-            let selection = record_selection(namespace, selection);
-            operator::resolve(&*store.await?, selection, &resolution, &change, console).await
+            let action = RecordAction::Resolve(read_resolution(outcome, response.as_deref())?);
+            operator::change(&*store.await?, &record_selection(namespace, selection), &action, &change, console).await
         }
         RecordsCommand::Purge { selection, change, .. } => {
             let change = change_options(change, user)?;
-            operator::purge(&*store.await?, record_selection(namespace, selection), &change, console).await
+            let selection = record_selection(namespace, selection);
+            operator::change(&*store.await?, &selection, &RecordAction::Purge, &change, console).await
         }
         RecordsCommand::Audit { query, .. } => {
             let limit = query.limit;
@@ -151,12 +147,6 @@ async fn records(
 fn record_filter(namespace: &Namespace, filter: RecordFilter) -> Filter {
     let RecordFilter { scope, key, state, route, older_than } = filter;
     Filter { namespace: Some(namespace.as_str().to_owned()), scope, key, state, route, older_than }
-}
-
-fn record_ref(namespace: &Namespace, record: RecordSelector) -> RecordRef {
-    let RecordSelector { id, scope, key } = record;
-    let namespace = Some(namespace.as_str().to_owned());
-    id.map_or_else(|| RecordRef::ByKey(Filter { namespace, scope, key, ..Filter::default() }), RecordRef::Id)
 }
 
 /// Restricts the filter to `namespace` only if a scope or key is given. The unfiltered log covers

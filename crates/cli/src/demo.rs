@@ -1,7 +1,7 @@
 //! `oncekey demo`: runs the gateway with an embedded store in front of a non-idempotent orders API,
 //! and prints two requests to try.
 
-pub(crate) mod orders;
+mod orders;
 
 use std::net::{Ipv4Addr, SocketAddr};
 

@@ -144,7 +144,16 @@ impl<'a> Explanation<'a> {
         self.route.map(|route| route.get_fingerprint().clone()).unwrap_or_default()
     }
 
-    fn style(&self) -> ProblemFormat {
+    fn key(&self) -> Option<String> {
+        self.identity.as_ref().map(|identity| identity.key().as_str().to_owned()).or_else(|| self.sent_key.clone())
+    }
+
+    fn scope(&self) -> Option<String> {
+        let scope = self.identity.as_ref()?.scope();
+        Some(format!("{} ({})", scope.value(), scope.source()))
+    }
+
+    fn problem_format(&self) -> ProblemFormat {
         self.route.map(|route| route.get_response_options().format().clone()).unwrap_or_default()
     }
 
@@ -168,20 +177,7 @@ impl<'a> Explanation<'a> {
     /// Compares key and scope. If either differs, the requests are separate operations even with
     /// equal fingerprints.
     fn differences(&self, other: &Self) -> Vec<Difference> {
-        let key = |request: &Self| {
-            request
-                .identity
-                .as_ref()
-                .map(|identity| identity.key().as_str().to_owned())
-                .or_else(|| request.sent_key.clone())
-        };
-        let scope = |request: &Self| {
-            request
-                .identity
-                .as_ref()
-                .map(|identity| format!("{} ({})", identity.scope().value(), identity.scope().source()))
-        };
-        let compared = [("key", [key(self), key(other)]), ("scope", [scope(self), scope(other)])];
+        let compared = [("key", [self.key(), other.key()]), ("scope", [self.scope(), other.scope()])];
         let differing = compared.into_iter().filter(|(_, values)| values[0] != values[1]);
         differing.map(|(part, values)| Difference { part, name: String::new(), values }).collect()
     }

@@ -20,23 +20,18 @@ use crate::exit::CliError;
 /// not logged.
 pub(crate) fn init(arguments: LoggingArguments, environment: &Environment, traces: &Traces) -> Result<(), CliError> {
     let filter = filter(arguments.log_level, environment).map_err(CliError::usage)?;
-    let terminal = stderr().is_terminal();
-    let text = match arguments.log_format {
-        Some(format) => format == LogFormat::Text,
-        None => terminal,
-    };
-    let started = subscriber(filter, text, terminal, traces).try_init();
+    let format = arguments.log_format.unwrap_or(if stderr().is_terminal() { LogFormat::Text } else { LogFormat::Json });
+    let started = subscriber(filter, format, traces).try_init();
     started.map_err(|error| CliError::failed(format_args!("cannot initialize logging: {error}")))
 }
 
 /// Combines the trace ID, log and span export layers.
-fn subscriber(filter: EnvFilter, text: bool, terminal: bool, traces: &Traces) -> impl Subscriber + Send + Sync + use<> {
+fn subscriber(filter: EnvFilter, format: LogFormat, traces: &Traces) -> impl Subscriber + Send + Sync + use<> {
     let trace_ids = traces.trace_id_layer(safe_filter(filter.clone()));
-    let logs = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(terminal);
-    let logs = if text {
-        logs.map_event_format(WithTraceId::text).boxed()
-    } else {
-        logs.json().flatten_event(true).map_event_format(WithTraceId::json).boxed()
+    let logs = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(stderr().is_terminal());
+    let logs = match format {
+        LogFormat::Text => logs.map_event_format(WithTraceId::text).boxed(),
+        LogFormat::Json => logs.json().flatten_event(true).map_event_format(WithTraceId::json).boxed(),
     };
     tracing_subscriber::registry().with(trace_ids).with(logs.with_filter(safe_filter(filter))).with(traces.layer())
 }
@@ -103,11 +98,11 @@ mod tests {
             tracing::debug!(target: "tokio_postgres::query", "executing with parameters: canary");
             tracing::trace!(target: "h2::codec", "canary");
             let _span = tracing::info_span!(target: oncekey_engine::SPAN_TARGET, "canary").entered();
-            tracing::info!(target: "h2", "a library's own");
-            tracing::trace!(target: "oncekey_engine::lead", "ours");
+            tracing::info!(target: "h2", "from a dependency");
+            tracing::trace!(target: "oncekey_engine::lead", "from oncekey");
         });
         let output = std::fs::read_to_string(output).unwrap();
-        assert!(output.contains("a library's own") && output.contains("ours"), "{output}");
+        assert!(output.contains("from a dependency") && output.contains("from oncekey"), "{output}");
         assert!(!output.contains("canary"), "{output}");
     }
 
@@ -117,7 +112,7 @@ mod tests {
         let everything = filter(Some(LogLevel::Trace), &Environment::default()).expect("valid log level");
         let span = tracing::info_span!(target: oncekey_engine::SPAN_TARGET, "request");
         let callsite = span.metadata().expect("disabled spans have metadata");
-        assert!(subscriber(everything, false, false, &Traces::disabled()).register_callsite(callsite).is_never());
+        assert!(subscriber(everything, LogFormat::Json, &Traces::disabled()).register_callsite(callsite).is_never());
     }
 
     #[test]

@@ -16,13 +16,13 @@ mod tap;
 mod user;
 
 pub(crate) use audit::audit;
-pub(crate) use change::{ChangeOptions, Selection, purge, resolve};
+pub(crate) use change::{ChangeOptions, Selection, change};
 pub(crate) use list::list;
 pub(crate) use maintenance::{stats, sweep};
 pub(crate) use rekey::rekey;
 pub(crate) use report::report;
-pub(crate) use show::{Detail, RecordRef, show};
-pub(crate) use tap::{TapOptions, local_url, tap};
+pub(crate) use show::show;
+pub(crate) use tap::{local_url, tap};
 pub(crate) use user::current_user;
 
 #[cfg(test)]

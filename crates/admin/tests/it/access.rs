@@ -17,41 +17,42 @@ enum Kind {
     Write,
 }
 
-fn routes() -> Vec<(Method, String, Kind)> {
-    vec![
-        (Method::GET, "/healthz".to_owned(), Kind::Health),
-        (Method::GET, "/readyz".to_owned(), Kind::Health),
-        (Method::GET, "/readyz?store".to_owned(), Kind::Health),
-        (Method::GET, "/metrics".to_owned(), Kind::Metrics),
-        (Method::GET, "/".to_owned(), Kind::Dashboard),
-        (Method::GET, "/dashboard/main.js".to_owned(), Kind::Dashboard),
-        (Method::GET, "/dashboard/nothing.js".to_owned(), Kind::Read),
-        (Method::GET, "/api/status".to_owned(), Kind::Read),
-        (Method::GET, "/api/mismatches".to_owned(), Kind::Read),
-        (Method::GET, "/nowhere".to_owned(), Kind::Read),
-        (Method::GET, "/api/records".to_owned(), Kind::Read),
-        (Method::HEAD, "/api/records".to_owned(), Kind::Read),
-        (Method::GET, "/api/stats".to_owned(), Kind::Read),
-        (Method::GET, format!("/api/records/{ID}"), Kind::Read),
-        (Method::GET, format!("/api/records/{ID}?body=true"), Kind::Read),
-        (Method::DELETE, format!("/api/records/{ID}"), Kind::Write),
-        (Method::POST, format!("/api/records/{ID}/resolve"), Kind::Write),
-        (Method::GET, "/api/audit".to_owned(), Kind::Read),
-        (Method::GET, "/api/openapi.json".to_owned(), Kind::Read),
-        (Method::POST, "/api/records/resolve".to_owned(), Kind::Write),
-        (Method::POST, "/api/records/purge".to_owned(), Kind::Write),
-        (Method::POST, "/api/sweep".to_owned(), Kind::Write),
-    ]
-}
+const ROUTES: [(Method, &str, Kind); 22] = [
+    (Method::GET, "/healthz", Kind::Health),
+    (Method::GET, "/readyz", Kind::Health),
+    (Method::GET, "/readyz?store", Kind::Health),
+    (Method::GET, "/metrics", Kind::Metrics),
+    (Method::GET, "/", Kind::Dashboard),
+    (Method::GET, "/dashboard/main.js", Kind::Dashboard),
+    (Method::GET, "/dashboard/nothing.js", Kind::Read),
+    (Method::GET, "/api/status", Kind::Read),
+    (Method::GET, "/api/mismatches", Kind::Read),
+    (Method::GET, "/nowhere", Kind::Read),
+    (Method::GET, "/api/records", Kind::Read),
+    (Method::HEAD, "/api/records", Kind::Read),
+    (Method::GET, "/api/stats", Kind::Read),
+    (Method::GET, "/api/records/{ID}", Kind::Read),
+    (Method::GET, "/api/records/{ID}?body=true", Kind::Read),
+    (Method::DELETE, "/api/records/{ID}", Kind::Write),
+    (Method::POST, "/api/records/{ID}/resolve", Kind::Write),
+    (Method::GET, "/api/audit", Kind::Read),
+    (Method::GET, "/api/openapi.json", Kind::Read),
+    (Method::POST, "/api/records/resolve", Kind::Write),
+    (Method::POST, "/api/records/purge", Kind::Write),
+    (Method::POST, "/api/sweep", Kind::Write),
+];
 
-/// Returns the status if access is denied, or `None` if the request is authorized.
-async fn denial_status(fixture: &Fixture, method: &Method, path: &str, headers: &[Header]) -> Option<u16> {
-    let mut request = Request::builder().method(method).uri(path);
-    for (name, value) in headers {
-        request = request.header(*name, *value);
+/// Requests every route. `denial` returns the expected status, or `None` if access must be granted.
+async fn assert_denials(fixture: &Fixture, headers: &[Header], denial: impl Fn(Kind) -> Option<u16>) {
+    for (method, path, kind) in ROUTES {
+        let mut request = Request::builder().method(&method).uri(path.replace("{ID}", ID));
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        let request = request.body(Body::from(r#"{"as":"failed"}"#)).unwrap();
+        let status = send_request(&fixture.router, request).await.status;
+        assert_eq!([401, 403, 415].contains(&status).then_some(status), denial(kind), "{method} {path} {headers:?}");
     }
-    let response = send_request(&fixture.router, request.body(Body::from(r#"{"as":"failed"}"#)).unwrap()).await;
-    [401, 403, 415].contains(&response.status).then_some(response.status)
 }
 
 type Header = (&'static str, &'static str);
@@ -108,18 +109,12 @@ async fn loopback_allows_local_programs_and_blocks_web_pages() {
         (vec![host, JSON, ("content-type", "text/plain")], None, Some(415)),
     ];
     for (headers, read, write) in cases {
-        for (method, path, kind) in routes() {
-            let expected = match kind {
-                Kind::Health => None,
-                Kind::Metrics | Kind::Dashboard | Kind::Read => read,
-                Kind::Write => write,
-            };
-            assert_eq!(
-                denial_status(&fixture, &method, &path, &headers).await,
-                expected,
-                "{method} {path} {headers:?}"
-            );
-        }
+        let denial = |kind| match kind {
+            Kind::Health => None,
+            Kind::Metrics | Kind::Dashboard | Kind::Read => read,
+            Kind::Write => write,
+        };
+        assert_denials(&fixture, &headers, denial).await;
     }
 }
 
@@ -143,15 +138,8 @@ async fn api_requires_configured_token() {
         (vec![("cookie", "token=s3cret; authorization=Bearer s3cret")], false),
     ];
     for (headers, accepted) in cases {
-        for (method, path, kind) in routes() {
-            let open = accepted || matches!(kind, Kind::Health | Kind::Metrics | Kind::Dashboard);
-            let expected = if open { None } else { Some(401) };
-            assert_eq!(
-                denial_status(&fixture, &method, &path, &headers).await,
-                expected,
-                "{method} {path} {headers:?}"
-            );
-        }
+        let denial = |kind| (!accepted && matches!(kind, Kind::Read | Kind::Write)).then_some(401);
+        assert_denials(&fixture, &headers, denial).await;
     }
 }
 
@@ -168,15 +156,7 @@ async fn unauthorized_response_has_bearer_challenge() {
 async fn remote_listener_without_token_serves_only_health_and_metrics() {
     let fixture = fixture_with(Access::new(Tokens::default(), false).unwrap()).await;
     for headers in [vec![], vec![("host", "127.0.0.1:9464"), JSON], vec![("authorization", "Bearer s3cret"), JSON]] {
-        for (method, path, kind) in routes() {
-            let open = matches!(kind, Kind::Health | Kind::Metrics);
-            let expected = if open { None } else { Some(403) };
-            assert_eq!(
-                denial_status(&fixture, &method, &path, &headers).await,
-                expected,
-                "{method} {path} {headers:?}"
-            );
-        }
+        assert_denials(&fixture, &headers, |kind| (!matches!(kind, Kind::Health | Kind::Metrics)).then_some(403)).await;
     }
     assert!(fixture.get("/api/records").await.detail().contains("admin.token"));
 }
@@ -206,36 +186,21 @@ async fn writes_require_read_write_token() {
         ("Bearer s3cretl00k", Some(401), Some(401)),
         ("Basic l00k", Some(401), Some(401)),
     ] {
-        for (method, path, kind) in routes() {
-            let expected = match kind {
-                Kind::Health | Kind::Metrics | Kind::Dashboard => None,
-                Kind::Read => read,
-                Kind::Write => write,
-            };
-            let headers = [("authorization", presented), JSON];
-            assert_eq!(
-                denial_status(&fixture, &method, &path, &headers).await,
-                expected,
-                "{method} {path} {presented}"
-            );
-        }
+        let denial = |kind| match kind {
+            Kind::Health | Kind::Metrics | Kind::Dashboard => None,
+            Kind::Read => read,
+            Kind::Write => write,
+        };
+        assert_denials(&fixture, &[("authorization", presented), JSON], denial).await;
     }
 }
 
 #[tokio::test]
 async fn read_only_token_alone_disables_writes() {
     let fixture = fixture_with(token_access(None, Some("l00k")).unwrap()).await;
-    for (method, path, kind) in routes() {
-        let expected = (kind == Kind::Write).then_some(403);
-        let headers = [("authorization", "Bearer l00k"), ("host", "127.0.0.1:9464"), JSON];
-        assert_eq!(denial_status(&fixture, &method, &path, &headers).await, expected, "{method} {path}");
-        let expected = matches!(kind, Kind::Read | Kind::Write).then_some(401);
-        assert_eq!(
-            denial_status(&fixture, &method, &path, &headers[1..]).await,
-            expected,
-            "{method} {path} without a token"
-        );
-    }
+    let headers = [("authorization", "Bearer l00k"), ("host", "127.0.0.1:9464"), JSON];
+    assert_denials(&fixture, &headers, |kind| (kind == Kind::Write).then_some(403)).await;
+    assert_denials(&fixture, &headers[1..], |kind| matches!(kind, Kind::Read | Kind::Write).then_some(401)).await;
 }
 
 #[test]

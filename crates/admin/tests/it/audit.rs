@@ -18,8 +18,8 @@ async fn resolve_purge_and_sweep_are_audited() {
     let (first, second) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
     let resolution =
         json!({"as": "completed", "response": {"status": 201, "body": "s3nsitive"}, "reason": "in the ledger"});
-    fixture.send(Method::POST, &format!("/api/records/{first}/resolve"), &resolution.to_string()).await;
-    fixture.send(Method::DELETE, &format!("/api/records/{second}"), r#"{"reason":"a test"}"#).await;
+    fixture.resolve(first, &resolution.to_string()).await;
+    fixture.purge(second, r#"{"reason":"a test"}"#).await;
     fixture.send(Method::POST, "/api/sweep", r#"{"reason":"disk"}"#).await;
 
     let response = fixture.get("/api/audit").await;
@@ -65,8 +65,8 @@ async fn entries_share_call_id_and_exclude_rejected_actions() {
     }
     let running = fixture.processing("acc-2", "k").await;
     fixture.send(Method::POST, "/api/records/purge", r#"{"filter":{"scope":"acc-1"},"reason":"cleared"}"#).await;
-    fixture.send(Method::DELETE, &format!("/api/records/{running}"), "").await;
-    fixture.send(Method::POST, &format!("/api/records/{running}/resolve"), r#"{"as":"failed"}"#).await;
+    fixture.purge(running, "").await;
+    fixture.resolve(running, r#"{"as":"failed"}"#).await;
     let entries = audit_entries(&fixture, "").await;
     assert_eq!(entries.len(), 3);
     assert!(entries.iter().all(|entry| entry["call"] == entries[0]["call"] && entry["reason"] == "cleared"));
@@ -97,7 +97,8 @@ async fn supports_filters_and_pagination() {
     }
     fixture.send(Method::POST, "/api/records/purge", r#"{"all":true}"#).await;
     fixture.send(Method::POST, "/api/sweep", "").await;
-    let (mut seen, mut query) = (0, "limit=2".to_owned());
+    let mut seen = 0;
+    let mut query = "limit=2".to_owned();
     loop {
         let page = fixture.get(&format!("/api/audit?{query}")).await.json();
         seen += page["audit"].as_array().unwrap().len();
@@ -134,6 +135,6 @@ async fn reason_is_length_limited_free_text() {
     assert_eq!(fixture.send(Method::DELETE, &path, &json!({"reason": hostile}).to_string()).await.status, 200);
     assert_eq!(audit_entries(&fixture, "").await[0]["reason"], hostile);
     let id = fixture.unknown("k-2").await;
-    let nul = fixture.send(Method::DELETE, &format!("/api/records/{id}"), r#"{"reason":"a\u0000b"}"#).await;
+    let nul = fixture.purge(id, r#"{"reason":"a\u0000b"}"#).await;
     assert_eq!(nul.status, 400);
 }

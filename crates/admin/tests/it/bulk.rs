@@ -1,25 +1,19 @@
 //! Bulk resolve and purge.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use http::Method;
-use oncekey_core::{Event, RecordId, State};
-use oncekey_store::Store;
+use oncekey_core::{Event, State};
 use oncekey_store_test::{Fault, Op};
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, TestResponse, faulty_router, fixture};
+use crate::fixture::{Fixture, TestResponse, fixture};
 
 const FAILED_MESSAGE: &str = "The next retry of the same request executes again.";
 const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
 
 async fn bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
     fixture.send(Method::POST, &format!("/api/records/{action}"), &body.to_string()).await
-}
-
-async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
-    fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
 }
 
 #[tokio::test]
@@ -42,7 +36,7 @@ async fn dry_run_reports_matches_without_changes() {
         (&purged["matched"], &purged["changed"], &purged["retry"]),
         (&json!(2), &json!(0), &json!(PURGED_MESSAGE))
     );
-    assert_eq!(state(&fixture, unknown).await, Some(State::Unknown));
+    assert_eq!(fixture.state(unknown).await, Some(State::Unknown));
     assert!(fixture.invalidated.lock().is_empty());
     assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]), "a dry run is not audited");
 }
@@ -65,8 +59,8 @@ async fn resolve_affects_only_unknown_records() {
         assert_eq!((&record["state"], &record["response"]["body"]), (&json!("completed"), &json!("settled")));
         assert!(fixture.invalidated.lock().contains(&id), "the cache entry is invalidated");
     }
-    assert_eq!(state(&fixture, completed).await, Some(State::Completed));
-    assert_eq!(state(&fixture, running).await, Some(State::Processing));
+    assert_eq!(fixture.state(completed).await, Some(State::Completed));
+    assert_eq!(fixture.state(running).await, Some(State::Processing));
     let repeated = bulk(&fixture, "resolve", &resolution).await.json();
     assert_eq!(
         (&repeated["matched"], &repeated["changed"]),
@@ -84,7 +78,7 @@ async fn purge_skips_running_operations() {
     let expected =
         json!({"matched": 1, "changed": 1, "ids": [failed.to_string()], "more": false, "retry": PURGED_MESSAGE});
     assert_eq!(response, expected);
-    assert_eq!((state(&fixture, failed).await, state(&fixture, running).await), (None, Some(State::Processing)));
+    assert_eq!((fixture.state(failed).await, fixture.state(running).await), (None, Some(State::Processing)));
 }
 
 #[tokio::test]
@@ -141,7 +135,7 @@ async fn validates_resolution_and_limits_body_size() {
         assert_eq!(response.status, 400, "{members}");
         assert!(response.detail().contains(hint), "{members}: {}", response.detail());
     }
-    assert_eq!(state(&fixture, id).await, Some(State::Unknown));
+    assert_eq!(fixture.state(id).await, Some(State::Unknown));
 }
 
 #[tokio::test]
@@ -158,39 +152,23 @@ async fn stops_at_record_limit_and_resumes() {
     assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
 }
 
-async fn send(router: &axum::Router, path: &str, body: &Value) -> TestResponse {
-    let request = http::Request::builder().method(Method::POST).uri(path).header("host", "localhost");
-    let request = request.header("content-type", "application/json").body(axum::body::Body::from(body.to_string()));
-    crate::fixture::send_request(router, request.unwrap()).await
-}
-
 #[tokio::test]
 async fn skips_concurrently_modified_records() {
     let fixture = fixture().await;
     let (resolved, purged) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
-    let (store, router) = faulty_router(&fixture);
-    let gate = store.hold_before(Op::Purge);
-    let pending = AtomicBool::new(true);
-    let purge = async {
-        let response = send(&router, "/api/records/purge", &json!({"filter": {"state": "unknown"}})).await;
-        pending.store(false, Ordering::Relaxed);
-        response
-    };
+    let gate = fixture.store.hold_before(Op::Purge);
+    let purge = json!({"filter": {"state": "unknown"}});
     let resolve = async {
         gate.reached().await;
-        assert!(pending.load(Ordering::Relaxed), "the purge is paused after its search");
         let resolution = r#"{"as":"completed","response":{"status":200}}"#;
-        assert_eq!(
-            fixture.send(Method::POST, &format!("/api/records/{resolved}/resolve"), resolution).await.status,
-            200
-        );
+        assert_eq!(fixture.resolve(resolved, resolution).await.status, 200);
         gate.open();
     };
-    let (response, ()) = tokio::join!(purge, resolve);
+    let (response, ()) = tokio::join!(bulk(&fixture, "purge", &purge), resolve);
     let response = response.json();
     assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(1)));
     assert_eq!(response["ids"], json!([purged.to_string()]));
-    assert_eq!(state(&fixture, resolved).await, Some(State::Completed));
+    assert_eq!(fixture.state(resolved).await, Some(State::Completed));
 }
 
 #[tokio::test]
@@ -199,15 +177,13 @@ async fn store_failure_reports_progress_and_can_be_retried() {
     for number in 0..150 {
         fixture.unknown(&format!("k-{number}")).await;
     }
-    let (store, router) = faulty_router(&fixture);
-    let gate = store.hold_after(Op::Purge);
-    gate.open();
-    store.fail_next(Op::Purge, Fault::ReplyLost);
+    fixture.store.hold_after(Op::Purge).open(); // The first batch succeeds.
+    fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
     let purge = json!({"filter": {"state": "unknown"}});
-    let failed = send(&router, "/api/records/purge", &purge).await;
+    let failed = bulk(&fixture, "purge", &purge).await;
     assert_eq!(failed.status, 503);
     assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
-    let rest = send(&router, "/api/records/purge", &purge).await.json();
+    let rest = bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(rest["changed"], 0, "the unacknowledged batch was applied");
     let entries = fixture.get("/api/audit?limit=1000").await.json();
     assert_eq!(entries["audit"].as_array().unwrap().len(), 150, "one audit entry per record");
@@ -221,5 +197,5 @@ async fn older_than_uses_claim_time() {
     let young = fixture.completed("young").await;
     let response = bulk(&fixture, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
     assert_eq!(response["ids"], json!([old.to_string()]));
-    assert_eq!(state(&fixture, young).await, Some(State::Completed));
+    assert_eq!(fixture.state(young).await, Some(State::Completed));
 }

@@ -9,11 +9,7 @@ use oncekey_core::{Event, RecordId, State};
 use oncekey_store::{Claim, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, WriteResult};
 use serde_json::json;
 
-use crate::fixture::{Fixture, LEASE, TestResponse, claim, fixture, response};
-
-async fn resolve(fixture: &Fixture, id: RecordId, body: &str) -> TestResponse {
-    fixture.send(Method::POST, &format!("/api/records/{id}/resolve"), body).await
-}
+use crate::fixture::{Fixture, LEASE, claim, fixture, response};
 
 async fn snapshot(fixture: &Fixture, id: RecordId) -> RecordSnapshot {
     fixture.store.get(id).await.unwrap().expect("record exists")
@@ -28,7 +24,7 @@ async fn next_claim_finds_resolved_response() {
         "response": {"status": 201, "headers": {"Content-Type": "text/plain", "X-A": "1"}, "body": "made"},
         "reason": "seen in the ledger",
     });
-    let reply = resolve(&fixture, id, &resolution.to_string()).await;
+    let reply = fixture.resolve(id, &resolution.to_string()).await;
     let retry = "The next retry gets the given response (status 201).";
     let expected = json!({"id": id.to_string(), "state": "completed", "retry": retry});
     assert_eq!((reply.status, reply.json()), (200, expected));
@@ -48,7 +44,7 @@ async fn next_claim_finds_resolved_response() {
 async fn resolving_as_completed_fences_late_outcome() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
-    resolve(&fixture, id, r#"{"as":"completed","response":{"status":200}}"#).await;
+    fixture.resolve(id, r#"{"as":"completed","response":{"status":200}}"#).await;
     let late = Outcome { event: Event::Complete, response: None };
     let result = fixture.store.record_outcome(id, claim("acc-1", "k-1").token, late).await.unwrap();
     assert!(matches!(result, WriteResult::Fenced(Some(_))));
@@ -58,7 +54,7 @@ async fn resolving_as_completed_fences_late_outcome() {
 async fn resolving_as_failed_allows_reclaim() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
-    let response = resolve(&fixture, id, r#"{"as":"failed"}"#).await;
+    let response = fixture.resolve(id, r#"{"as":"failed"}"#).await;
     let retry = "The next retry of the same request executes again.";
     assert_eq!(response.json(), json!({"id": id.to_string(), "state": "failed", "retry": retry}));
 
@@ -73,9 +69,9 @@ async fn resolving_as_failed_allows_reclaim() {
 async fn expired_claim_can_be_resolved_before_sweep() {
     let fixture = fixture().await;
     let id = fixture.processing("acc-1", "k-1").await;
-    assert_eq!(resolve(&fixture, id, r#"{"as":"failed"}"#).await.status, 409);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed"}"#).await.status, 409);
     fixture.clock.advance(LEASE);
-    assert_eq!(resolve(&fixture, id, r#"{"as":"failed"}"#).await.status, 200);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed"}"#).await.status, 200);
 }
 
 #[tokio::test]
@@ -90,7 +86,7 @@ async fn only_unknown_records_are_resolved() {
     for (id, state) in cases {
         let before = snapshot(&fixture, id).await.record;
         for resolution in [r#"{"as":"failed"}"#, r#"{"as":"completed","response":{"status":200}}"#] {
-            let response = resolve(&fixture, id, resolution).await;
+            let response = fixture.resolve(id, resolution).await;
             assert_eq!(response.status, 409, "{state}");
             assert!(response.detail().contains(state), "{state}");
         }
@@ -106,7 +102,7 @@ async fn accepts_header_pairs_and_base64_body() {
         "as": "completed",
         "response": {"status": 200, "headers": [["X-A", "1"], ["x-a", "ü"]], "body_base64": "/wA="},
     });
-    assert_eq!(resolve(&fixture, id, &resolution.to_string()).await.status, 200);
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
     let expected = response(200, &[], RecordedBody::Stored(Bytes::from_static(b"\xff\x00")));
     let stored = snapshot(&fixture, id).await.response.unwrap();
     assert_eq!(stored.body, expected.body);
@@ -121,7 +117,7 @@ async fn accepts_and_returns_trailers() {
     let trailers =
         json!([["grpc-status", "0"], ["Content-Length", "7"], ["Oncekey-Outcome", "failed"], ["x-sum", "1"]]);
     let resolution = json!({"as": "completed", "response": {"status": 200, "body": "x", "trailers": trailers}});
-    assert_eq!(resolve(&fixture, id, &resolution.to_string()).await.status, 200);
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
     let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
     let retained = json!([["grpc-status", "0"], ["x-sum", "1"]]);
     assert_eq!(record["response"], json!({"status": 200, "headers": [], "body": "x", "trailers": retained}));
@@ -147,7 +143,7 @@ async fn operator_headers_are_filtered_like_upstream_headers() {
     let mut headers: Vec<_> = dropped.map(|name| json!([name, "x-hop"])).to_vec();
     headers.push(json!(["X-A", "1"]));
     let resolution = json!({"as": "completed", "response": {"status": 200, "headers": headers}});
-    assert_eq!(resolve(&fixture, id, &resolution.to_string()).await.status, 200);
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
     let names: Vec<_> =
         snapshot(&fixture, id).await.response.unwrap().headers.keys().map(ToString::to_string).collect();
     assert_eq!(names, ["x-a"]);
@@ -182,7 +178,7 @@ async fn invalid_resolution_changes_nothing() {
         (long.as_str(), "1000"),
     ];
     for (body, hint) in cases {
-        let response = resolve(&fixture, id, body).await;
+        let response = fixture.resolve(id, body).await;
         assert_eq!(response.status, 400, "{body}");
         let detail = response.detail();
         assert!(detail.contains(hint), "{body}: {detail}");
@@ -197,7 +193,7 @@ async fn rejects_oversized_resolution() {
     let id = fixture.unknown("k-1").await;
     let body = "x".repeat(17 * 1024 * 1024);
     let response =
-        resolve(&fixture, id, &format!(r#"{{"as":"completed","response":{{"status":200,"body":"{body}"}}}}"#)).await;
+        fixture.resolve(id, &format!(r#"{{"as":"completed","response":{{"status":200,"body":"{body}"}}}}"#)).await;
     assert_eq!(response.status, 413);
     assert!(response.detail().contains("16777216"));
     assert_eq!(snapshot(&fixture, id).await.record.state, State::Unknown);
@@ -210,7 +206,7 @@ async fn shown_response_round_trips_through_resolve() {
     let unknown = fixture.unknown("k-2").await;
     let record = fixture.get(&format!("/api/records/{completed}?body=true")).await.json();
     let resolution = json!({"as": "completed", "response": record["response"]});
-    assert_eq!(resolve(&fixture, unknown, &resolution.to_string()).await.status, 200);
+    assert_eq!(fixture.resolve(unknown, &resolution.to_string()).await.status, 200);
     assert_eq!(snapshot(&fixture, unknown).await.response, snapshot(&fixture, completed).await.response);
 }
 
@@ -224,18 +220,18 @@ async fn purge_deletes_finished_but_not_running_records() {
         fixture.finished("k-4", Event::Fail, None).await,
     ];
     for id in ended {
-        let response = fixture.send(Method::DELETE, &format!("/api/records/{id}"), "").await;
+        let response = fixture.purge(id, "").await;
         let retry = "The next request with a purged key executes as a new operation.";
         let expected = json!({"id": id.to_string(), "state": null, "retry": retry});
         assert_eq!((response.status, response.json()), (200, expected));
         assert!(fixture.store.get(id).await.unwrap().is_none());
-        assert_eq!(fixture.send(Method::DELETE, &format!("/api/records/{id}"), "").await.status, 404);
+        assert_eq!(fixture.purge(id, "").await.status, 404);
     }
-    let response = fixture.send(Method::DELETE, &format!("/api/records/{running}"), "").await;
+    let response = fixture.purge(running, "").await;
     assert_eq!(response.status, 409);
     assert!(response.detail().contains("being executed"));
     fixture.clock.advance(LEASE + Duration::from_secs(1));
-    assert_eq!(fixture.send(Method::DELETE, &format!("/api/records/{running}"), "").await.status, 200);
+    assert_eq!(fixture.purge(running, "").await.status, 200);
     assert!(ended.iter().all(|id| fixture.invalidated.lock().contains(id)));
 }
 

@@ -1,61 +1,52 @@
 //! Behavior when the store fails or hangs.
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
 use http::{Method, Request};
 use oncekey_core::State;
 use oncekey_store::Store;
 use oncekey_store_test::{Fault, Gate, Op};
-use parking_lot::Mutex;
+use tokio::time::timeout;
 
-use crate::fixture::{faulty_router, fixture, send_request};
+use crate::fixture::{fixture, send_request};
 
 const OPS: [Op; 8] = [Op::Get, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
 const ID: &str = "00000000-0000-8000-8000-000000000000";
 
-fn request(method: &Method, path: &str) -> Request<Body> {
-    let request = Request::builder().method(method).uri(path).header("host", "localhost");
-    let body = match path {
-        "/api/records/resolve" => r#"{"all":true,"as":"failed"}"#,
-        "/api/records/purge" => r#"{"all":true}"#,
-        path if path.ends_with("/resolve") => r#"{"as":"failed"}"#,
-        _ => "",
-    };
-    request.header("content-type", "application/json").body(Body::from(body)).unwrap()
-}
-
-fn calls() -> [(Method, String); 9] {
+fn calls() -> [(Method, String, &'static str); 9] {
     [
-        (Method::GET, "/api/records".to_owned()),
-        (Method::GET, "/api/stats".to_owned()),
-        (Method::GET, format!("/api/records/{ID}")),
-        (Method::DELETE, format!("/api/records/{ID}")),
-        (Method::POST, format!("/api/records/{ID}/resolve")),
-        (Method::POST, "/api/sweep".to_owned()),
-        (Method::GET, "/api/audit".to_owned()),
-        (Method::POST, "/api/records/resolve".to_owned()),
-        (Method::POST, "/api/records/purge".to_owned()),
+        (Method::GET, "/api/records".to_owned(), ""),
+        (Method::GET, "/api/stats".to_owned(), ""),
+        (Method::GET, format!("/api/records/{ID}"), ""),
+        (Method::DELETE, format!("/api/records/{ID}"), ""),
+        (Method::POST, format!("/api/records/{ID}/resolve"), r#"{"as":"failed"}"#),
+        (Method::POST, "/api/sweep".to_owned(), ""),
+        (Method::GET, "/api/audit".to_owned(), ""),
+        (Method::POST, "/api/records/resolve".to_owned(), r#"{"all":true,"as":"failed"}"#),
+        (Method::POST, "/api/records/purge".to_owned(), r#"{"all":true}"#),
     ]
 }
 
 #[tokio::test(start_paused = true)]
 async fn hung_store_affects_only_store_endpoints() {
-    let (store, router) = faulty_router(&fixture().await);
+    let fixture = fixture().await;
     for op in OPS {
-        store.fail_always(op, Fault::HeldBefore(Gate::default()));
+        fixture.store.fail_always(op, Fault::HeldBefore(Gate::default()));
     }
-    for (method, path) in calls() {
-        assert_eq!(send_request(&router, request(&method, &path)).await.status, 503, "{method} {path}");
+    for (method, path, body) in calls() {
+        assert_eq!(fixture.send(method.clone(), &path, body).await.status, 503, "{method} {path}");
     }
     for (path, status) in [("/healthz", 200), ("/readyz", 200), ("/readyz?store", 503), ("/metrics", 200)] {
-        assert_eq!(send_request(&router, request(&Method::GET, path)).await.status, status, "{path}");
+        assert_eq!(fixture.get(path).await.status, status, "{path}");
     }
 }
 
 #[tokio::test]
 async fn store_errors_give_retry_advice_without_internal_details() {
-    let (store, router) = faulty_router(&fixture().await);
+    let fixture = fixture().await;
     let cases = [
         (Fault::NotApplied, 503, "nothing was changed"),
         (Fault::RequestLost, 503, "may have been applied"),
@@ -63,10 +54,10 @@ async fn store_errors_give_retry_advice_without_internal_details() {
     ];
     for (fault, status, hint) in cases {
         for op in OPS {
-            store.fail_always(op, fault.clone());
+            fixture.store.fail_always(op, fault.clone());
         }
-        for (method, path) in calls() {
-            let response = send_request(&router, request(&method, &path)).await;
+        for (method, path, body) in calls() {
+            let response = fixture.send(method.clone(), &path, body).await;
             assert_eq!(response.status, status, "{fault:?} {method} {path}");
             let detail = response.detail();
             assert!(detail.contains(hint) && !detail.contains("injected"), "{detail}");
@@ -77,44 +68,34 @@ async fn store_errors_give_retry_advice_without_internal_details() {
 #[tokio::test]
 async fn unacknowledged_change_invalidates_cache() {
     let fixture = fixture().await;
-    let (store, router) = faulty_router(&fixture);
     let id = fixture.unknown("k-1").await;
-    store.fail_next(Op::Resolve, Fault::ReplyLost);
-    let response = send_request(&router, request(&Method::POST, &format!("/api/records/{id}/resolve"))).await;
+    fixture.store.fail_next(Op::Resolve, Fault::ReplyLost);
+    let response = fixture.resolve(id, r#"{"as":"failed"}"#).await;
     assert_eq!(response.status, 503);
     assert_eq!(fixture.store.get(id).await.unwrap().unwrap().record.state, State::Failed);
-    store.fail_next(Op::Purge, Fault::ReplyLost);
-    assert_eq!(send_request(&router, request(&Method::DELETE, &format!("/api/records/{id}"))).await.status, 503);
+    fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
+    assert_eq!(fixture.purge(id, "").await.status, 503);
     assert!(fixture.store.get(id).await.unwrap().is_none());
     assert_eq!(*fixture.invalidated.lock(), [id, id]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn saturated_api_does_not_block_health_check() {
-    let (store, router) = faulty_router(&fixture().await);
-    store.fail_always(Op::Stats, Fault::HeldBefore(Gate::default()));
-    let statuses = Arc::new(Mutex::new(Vec::new()));
-    let mut tasks = tokio::task::JoinSet::new();
-    for _ in 0..200 {
-        let (router, statuses) = (router.clone(), Arc::clone(&statuses));
-        tasks.spawn(async move {
-            let status = send_request(&router, request(&Method::GET, "/api/stats")).await.status;
-            statuses.lock().push(status);
-        });
-    }
-    tokio::task::yield_now().await;
-    assert_eq!(store.calls(Op::Stats), 16);
-    assert_eq!(send_request(&router, request(&Method::GET, "/healthz")).await.status, 200);
-    assert!(statuses.lock().is_empty());
-    tasks.join_all().await;
-    assert_eq!(*statuses.lock(), [503; 200]);
+    let fixture = fixture().await;
+    fixture.store.fail_always(Op::Stats, Fault::HeldBefore(Gate::default()));
+    let mut calls: FuturesUnordered<_> = (0..200).map(|_| fixture.get("/api/stats")).collect();
+    assert!(timeout(Duration::from_secs(1), calls.next()).await.is_err());
+    assert_eq!(fixture.store.calls(Op::Stats), 16);
+    assert_eq!(fixture.get("/healthz").await.status, 200);
+    assert!(calls.next().now_or_never().is_none());
+    assert_eq!(calls.map(|response| response.status).collect::<Vec<_>>().await, [503; 200]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn stalled_body_times_out() {
     let router = fixture().await.router;
-    let (parts, _) = request(&Method::POST, &format!("/api/records/{ID}/resolve")).into_parts();
-    let endless = futures_util::stream::pending::<Result<http_body::Frame<bytes::Bytes>, std::convert::Infallible>>();
-    let endless = Body::new(http_body_util::StreamBody::new(endless));
-    assert_eq!(send_request(&router, Request::from_parts(parts, endless)).await.status, 503);
+    let endless = Body::from_stream(futures_util::stream::pending::<std::io::Result<String>>());
+    let request = Request::post(format!("/api/records/{ID}/resolve")).header("host", "localhost");
+    let request = request.header("content-type", "application/json").body(endless).unwrap();
+    assert_eq!(send_request(&router, request).await.status, 503);
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use bytes::Bytes;
-use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
+use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
 use metrics_exporter_prometheus::PrometheusBuilder;
 use oncekey_admin::view::{Guarantees, ScopeMismatches};
@@ -16,11 +16,11 @@ use oncekey_admin::{Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, r
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{
-    Event, Fingerprint, GuaranteeLevel, Identity, Key, OwnerId, Recipe, RecordId, RecordedResponse, Scope, Timestamp,
-    Token,
+    Event, Fingerprint, GuaranteeLevel, OwnerId, Recipe, RecordId, RecordedResponse, State, Timestamp, Token,
 };
-use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, StoreAdmin, SystemClock};
+use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
 use oncekey_store_test::FaultyStore;
+use oncekey_store_test::samples::identity;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tower::ServiceExt;
@@ -32,7 +32,7 @@ pub(crate) const OWNER: OwnerId = OwnerId::from_bytes([0xab; 16]);
 
 pub(crate) struct Fixture {
     pub(crate) clock: Arc<ManualClock>,
-    pub(crate) store: Arc<MemoryStore>,
+    pub(crate) store: Arc<FaultyStore>,
     pub(crate) invalidated: Arc<Mutex<Vec<RecordId>>>,
     pub(crate) readiness: watch::Sender<Readiness>,
     pub(crate) trusts_clock: Arc<AtomicBool>,
@@ -46,21 +46,28 @@ pub(crate) async fn fixture() -> Fixture {
 
 pub(crate) async fn fixture_with(access: Access) -> Fixture {
     let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(MemoryStore::new(Arc::clone(&clock) as Arc<_>));
+    let store = Arc::new(FaultyStore::new(MemoryStore::new(clock.clone())));
     store.heartbeat(OWNER, LEASE).await.unwrap();
     let invalidated = Arc::new(Mutex::new(Vec::new()));
     let trusts_clock = Arc::new(AtomicBool::new(true));
-    let (readiness, options) =
-        options(Arc::clone(&store) as Arc<_>, access, node(Arc::clone(&invalidated), Arc::clone(&trusts_clock)));
+    let (readiness, ready) = watch::channel(Readiness::Ready);
+    let routes = BTreeMap::from([
+        ("/orders".to_owned(), GuaranteeLevel::AtMostOnce),
+        ("/refunds".to_owned(), GuaranteeLevel::BestEffort),
+    ]);
+    let (_, guarantees) = watch::channel(Guarantees::new(GuaranteeLevel::AtMostOnce, routes));
+    let options = AdminOptions {
+        store: store.clone(),
+        store_timeout: Duration::from_secs(5),
+        metrics: PrometheusBuilder::new().build_recorder().handle(),
+        readiness: ready,
+        guarantees,
+        access: watch::channel(access).1,
+        recent: RecentMetrics::new(Arc::new(SystemClock)),
+        node: node(Arc::clone(&invalidated), Arc::clone(&trusts_clock)),
+        version: "1.2.3".to_owned(),
+    };
     Fixture { clock, store, invalidated, readiness, trusts_clock, router: router(options) }
-}
-
-/// Builds a router that wraps the fixture's store with fault injection.
-pub(crate) fn faulty_router(fixture: &Fixture) -> (Arc<FaultyStore>, Router) {
-    let store = Arc::new(FaultyStore::new(Arc::clone(&fixture.store)));
-    let node = node(Arc::clone(&fixture.invalidated), Arc::clone(&fixture.trusts_clock));
-    let (_, options) = options(Arc::clone(&store) as Arc<_>, Access::Loopback, node);
-    (store, router(options))
 }
 
 fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -> NodeHooks {
@@ -77,35 +84,6 @@ fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -
         }),
         tap: crate::tap::fake_source(),
     }
-}
-
-fn options(store: Arc<dyn StoreAdmin>, access: Access, node: NodeHooks) -> (watch::Sender<Readiness>, AdminOptions) {
-    let (readiness, ready) = watch::channel(Readiness::Ready);
-    let routes = BTreeMap::from([
-        ("/orders".to_owned(), GuaranteeLevel::AtMostOnce),
-        ("/refunds".to_owned(), GuaranteeLevel::BestEffort),
-    ]);
-    let (_, guarantees) = watch::channel(Guarantees::new(GuaranteeLevel::AtMostOnce, routes));
-    let options = AdminOptions {
-        store,
-        store_timeout: Duration::from_secs(5),
-        metrics: PrometheusBuilder::new().build_recorder().handle(),
-        readiness: ready,
-        guarantees,
-        access: watch::channel(access).1,
-        recent: RecentMetrics::new(Arc::new(SystemClock)),
-        node,
-        version: "1.2.3".to_owned(),
-    };
-    (readiness, options)
-}
-
-pub(crate) fn identity(scope: &str, key: &str) -> Identity {
-    Identity::new(
-        "default".parse().unwrap(),
-        Scope::new("header:X-Account-Id", scope).unwrap(),
-        Key::from_decoded(key).unwrap(),
-    )
 }
 
 pub(crate) fn claim(scope: &str, key: &str) -> Claim {
@@ -127,17 +105,9 @@ pub(crate) fn claim(scope: &str, key: &str) -> Claim {
 }
 
 pub(crate) fn response(status: u16, headers: &[(&'static str, &'static str)], body: RecordedBody) -> RecordedResponse {
-    let mut lines = HeaderMap::new();
-    for (name, value) in headers {
-        lines.append(*name, HeaderValue::from_static(value));
-    }
-    RecordedResponse {
-        status: StatusCode::from_u16(status).unwrap(),
-        headers: lines,
-        body,
-        trailers: HeaderMap::new(),
-        trace: None,
-    }
+    let status = StatusCode::from_u16(status).unwrap();
+    let headers = headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
+    RecordedResponse { status, headers, body, trailers: HeaderMap::new(), trace: None }
 }
 
 impl Fixture {
@@ -166,6 +136,18 @@ impl Fixture {
 
     pub(crate) async fn get(&self, path: &str) -> TestResponse {
         self.send(Method::GET, path, "").await
+    }
+
+    pub(crate) async fn state(&self, id: RecordId) -> Option<State> {
+        self.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
+    }
+
+    pub(crate) async fn resolve(&self, id: RecordId, body: &str) -> TestResponse {
+        self.send(Method::POST, &format!("/api/records/{id}/resolve"), body).await
+    }
+
+    pub(crate) async fn purge(&self, id: RecordId, body: &str) -> TestResponse {
+        self.send(Method::DELETE, &format!("/api/records/{id}"), body).await
     }
 
     /// Sends a request as a local program would.

@@ -2,21 +2,26 @@
 
 use std::time::Duration;
 
-use http::Method;
+use oncekey_core::RecordId;
 use oncekey_store::{Claim, ExpectedRecord, Store};
-use serde_json::Value;
+use serde::Deserialize;
 
-use crate::fixture::{Fixture, LEASE, claim, fixture, identity};
+use crate::fixture::{Fixture, LEASE, claim, fixture};
 
-async fn history(fixture: &Fixture, id: &str) -> Vec<(String, Option<String>, String)> {
-    let record = fixture.get(&format!("/api/records/{id}")).await.json();
-    let text = |value: &Value| value.as_str().map(str::to_owned);
-    let event = |event: &Value| (text(&event["event"]).unwrap(), text(&event["at"]), text(&event["detail"]).unwrap());
-    record["history"].as_array().expect("history is an array").iter().map(event).collect()
+#[derive(Debug, Deserialize)]
+struct Entry {
+    event: String,
+    at: Option<String>,
+    detail: String,
 }
 
-fn events(history: &[(String, Option<String>, String)]) -> Vec<&str> {
-    history.iter().map(|(event, ..)| event.as_str()).collect()
+async fn history(fixture: &Fixture, id: RecordId) -> Vec<Entry> {
+    let record = fixture.get(&format!("/api/records/{id}")).await.json();
+    Vec::deserialize(&record["history"]).unwrap()
+}
+
+fn events(history: &[Entry]) -> Vec<&str> {
+    history.iter().map(|entry| entry.event.as_str()).collect()
 }
 
 #[tokio::test]
@@ -24,11 +29,11 @@ async fn shows_execution_and_replays() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
     fixture.store.add_replays(&[(id, 3)]).await.unwrap();
-    let history = history(&fixture, &id.to_string()).await;
+    let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "completed", "replayed"]);
-    assert!(history[0].2.contains(&"ab".repeat(16)), "missing node ID: {history:?}");
-    assert!(history[1].2.contains("201"), "{history:?}");
-    assert_eq!((history[2].1.as_deref(), history[2].2.contains("3 times")), (None, true), "{history:?}");
+    assert!(history[0].detail.contains(&"ab".repeat(16)), "missing node ID: {history:?}");
+    assert!(history[1].detail.contains("201"), "{history:?}");
+    assert_eq!((history[2].at.as_deref(), history[2].detail.contains("3 times")), (None, true), "{history:?}");
 }
 
 #[tokio::test]
@@ -37,17 +42,17 @@ async fn shows_resolution_before_second_attempt() {
     let id = fixture.unknown("k-1").await;
     fixture.clock.advance(Duration::from_secs(5));
     let resolution = r#"{"as":"failed","reason":"not in the ledger"}"#;
-    fixture.send(Method::POST, &format!("/api/records/{id}/resolve"), resolution).await;
+    fixture.resolve(id, resolution).await;
     fixture.clock.advance(Duration::from_secs(5));
     let record = fixture.store.get(id).await.unwrap().unwrap().record;
     let replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
     let token = oncekey_core::Token::from_bytes([9; 16]);
     fixture.store.claim(Claim { token, replaces, ..claim("acc-1", "k-1") }).await.unwrap();
-    let history = history(&fixture, &id.to_string()).await;
+    let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "resolved", "attempted"]);
-    assert_eq!(history[1].1.as_deref(), Some("2025-11-30T10:53:25.000000Z"));
-    assert_eq!(history[1].2, "Resolved from unknown as failed by local (api): not in the ledger");
-    assert!(history[2].2.starts_with("Attempt 2 by node"), "{history:?}");
+    assert_eq!(history[1].at.as_deref(), Some("2025-11-30T10:53:25.000000Z"));
+    assert_eq!(history[1].detail, "Resolved from unknown as failed by local (api): not in the ledger");
+    assert!(history[2].detail.starts_with("Attempt 2 by node"), "{history:?}");
 }
 
 #[tokio::test]
@@ -55,22 +60,21 @@ async fn recreated_record_shows_earlier_purge() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
     fixture.clock.advance(Duration::from_secs(1));
-    fixture.send(Method::DELETE, &format!("/api/records/{id}"), "").await;
+    fixture.purge(id, "").await;
     fixture.clock.advance(Duration::from_secs(1));
     fixture.unknown("k-1").await;
-    assert_eq!(events(&history(&fixture, &id.to_string()).await), ["purged", "claimed", "unknown"]);
+    assert_eq!(events(&history(&fixture, id).await), ["purged", "claimed", "unknown"]);
 }
 
 #[tokio::test]
 async fn shows_unswept_claim_expiry() {
     let fixture = fixture().await;
-    fixture.processing("acc-1", "k-1").await;
-    let id = identity("acc-1", "k-1").id().to_string();
-    assert_eq!(events(&history(&fixture, &id).await), ["claimed"]);
+    let id = fixture.processing("acc-1", "k-1").await;
+    assert_eq!(events(&history(&fixture, id).await), ["claimed"]);
     fixture.clock.advance(LEASE);
-    let history = history(&fixture, &id).await;
+    let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "unknown"]);
-    assert!(history[1].1.is_none() && history[1].2.contains("node is gone"), "{history:?}");
+    assert!(history[1].at.is_none() && history[1].detail.contains("node is gone"), "{history:?}");
 }
 
 #[tokio::test]
@@ -79,6 +83,6 @@ async fn resolution_appears_once() {
     let id = fixture.unknown("k-1").await;
     fixture.clock.advance(Duration::from_secs(5));
     let resolution = r#"{"as":"completed","response":{"status":200}}"#;
-    fixture.send(Method::POST, &format!("/api/records/{id}/resolve"), resolution).await;
-    assert_eq!(events(&history(&fixture, &id.to_string()).await), ["claimed", "resolved"]);
+    fixture.resolve(id, resolution).await;
+    assert_eq!(events(&history(&fixture, id).await), ["claimed", "resolved"]);
 }

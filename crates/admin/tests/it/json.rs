@@ -1,13 +1,15 @@
 //! Compares complete JSON responses, since scripts depend on the field names.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use http::Method;
 use oncekey_core::Event;
 use oncekey_core::response::RecordedBody;
+use oncekey_store::Store;
 use serde_json::{Value, json};
 
 use crate::fixture::{Fixture, LEASE, fixture, response};
-use std::time::Duration;
 
 fn expected_record(id: &str, state: &str) -> Value {
     json!({
@@ -53,7 +55,7 @@ async fn processing_record_has_no_completion_or_expiry() {
 async fn completed_record_has_completion_time_and_status() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
-    count_three_replays(&fixture, id).await;
+    fixture.store.add_replays(&[(id, 3)]).await.unwrap();
     let id = id.to_string();
     let mut expected = expected_record(&id, "completed");
     expected["completed_at"] = json!("2025-11-30T10:53:20.000000Z");
@@ -61,10 +63,6 @@ async fn completed_record_has_completion_time_and_status() {
     expected["response_status"] = json!(201);
     expected["replays"] = json!(3);
     assert_eq!(get_record(&fixture, &id).await, expected);
-}
-
-async fn count_three_replays(fixture: &Fixture, id: oncekey_core::RecordId) {
-    oncekey_store::Store::add_replays(fixture.store.as_ref(), &[(id, 3)]).await.unwrap();
 }
 
 #[tokio::test]

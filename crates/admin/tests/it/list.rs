@@ -40,23 +40,6 @@ async fn applies_filters_and_ignores_empty_values() {
 }
 
 #[tokio::test]
-async fn pages_have_no_gaps_or_duplicates() {
-    let fixture = fixture().await;
-    for number in 0..7 {
-        fixture.completed(&format!("k-{number}")).await;
-    }
-    let mut seen = Vec::new();
-    let mut query = "limit=3".to_owned();
-    loop {
-        seen.extend(keys(&fixture, &query).await);
-        let next = fixture.get(&format!("/api/records?{query}")).await.json()["next"].clone();
-        let Some(next) = next.as_str() else { break };
-        query = format!("limit=3&cursor={next}");
-    }
-    assert_eq!(seen, ["k-6", "k-5", "k-4", "k-3", "k-2", "k-1", "k-0"]);
-}
-
-#[tokio::test]
 async fn page_fills_past_expired_records() {
     let fixture = fixture().await;
     fixture.unknown("lives-1").await;
@@ -135,7 +118,8 @@ async fn new_records_do_not_shift_pages() {
     for number in 0..5 {
         fixture.completed(&format!("k-{number}")).await;
     }
-    let (mut seen, mut query) = (Vec::new(), "limit=2".to_owned());
+    let mut seen = Vec::new();
+    let mut query = "limit=2".to_owned();
     loop {
         let page = fixture.get(&format!("/api/records?{query}")).await.json();
         seen.extend(
@@ -153,7 +137,7 @@ async fn audit_and_record_cursors_are_not_interchangeable() {
     let fixture = fixture().await;
     for number in 0..2 {
         let id = fixture.unknown(&format!("k-{number}")).await;
-        fixture.send(http::Method::DELETE, &format!("/api/records/{id}"), "").await;
+        fixture.purge(id, "").await;
         fixture.completed(&format!("kept-{number}")).await;
     }
     let audit_cursor = fixture.get("/api/audit?limit=1").await.json()["next"].as_str().unwrap().to_owned();

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use futures_util::StreamExt as _;
 use futures_util::stream::{iter, pending};
-use futures_util::{StreamExt as _, stream};
 use http::Method;
 use http_body_util::BodyExt as _;
 use oncekey_admin::tap::{
@@ -21,7 +21,7 @@ pub(crate) fn fake_source() -> TapSource {
         open: Box::new(|filter| match filter.key.as_deref() {
             Some("many") => Err(TapError::TooMany(8)),
             Some("ended") => Err(TapError::ShuttingDown),
-            Some("silent") => Ok(stream::empty().chain(pending()).boxed()),
+            Some("silent") => Ok(pending().boxed()),
             _ => Ok(iter([event(&filter), TapLine::Skipped { skipped: 3 }]).boxed()),
         }),
     }

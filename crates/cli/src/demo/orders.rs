@@ -5,13 +5,13 @@ use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{DefaultBodyLimit, Path, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse as _, Response};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -88,11 +88,13 @@ struct Order {
     status: &'static str,
 }
 
+type ApiResult = Result<Response, ApiError>;
+
 struct ApiError(StatusCode, String);
 
-impl From<ApiError> for Response {
-    fn from(ApiError(status, error): ApiError) -> Self {
-        json(status, &serde_json::json!({ "error": error }))
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        (self.0, Json(serde_json::json!({ "error": self.1 }))).into_response()
     }
 }
 
@@ -100,35 +102,23 @@ fn unprocessable(error: impl Into<String>) -> ApiError {
     ApiError(StatusCode::UNPROCESSABLE_ENTITY, error.into())
 }
 
-async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<Bytes, BytesRejection>) -> Response {
-    let order = match body
-        .map_err(|rejection| ApiError(rejection.status(), rejection.body_text()))
-        .and_then(|body| new_order(&headers, &body))
-    {
-        Ok(order) => Arc::new(order),
-        Err(error) => return error.into(),
-    };
+async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<Bytes, BytesRejection>) -> ApiResult {
+    let body = body.map_err(|rejection| ApiError(rejection.status(), rejection.body_text()))?;
+    let order = Arc::new(new_order(&headers, &body)?);
     let run = orders.lock().add(Arc::clone(&order));
     eprintln!(
         "orders API, run {run}: created {} for {}, {} {}",
         order.order_id, order.account_id, order.amount, order.currency
     );
-    let mut response = json(StatusCode::CREATED, &*order);
-    if let Ok(location) = HeaderValue::try_from(format!("/orders/{}", order.order_id)) {
-        response.headers_mut().insert(header::LOCATION, location);
-    }
-    response
+    let location = format!("/orders/{}", order.order_id);
+    Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(&*order)).into_response())
 }
 
-async fn read(State(orders): State<Orders>, headers: HeaderMap, Path(id): Path<String>) -> Response {
-    let account = match account(&headers) {
-        Ok(account) => account,
-        Err(error) => return error.into(),
-    };
-    let found = orders.lock().orders.get(&id).filter(|order| order.account_id == account).cloned();
-    match found {
-        Some(order) => json(StatusCode::OK, &*order),
-        None => ApiError(StatusCode::NOT_FOUND, "this account has no such order".to_owned()).into(),
+async fn read(State(orders): State<Orders>, headers: HeaderMap, Path(id): Path<String>) -> ApiResult {
+    let account = account(&headers)?;
+    match orders.lock().orders.get(&id).filter(|order| order.account_id == account) {
+        Some(order) => Ok(Json(&**order).into_response()),
+        None => Err(ApiError(StatusCode::NOT_FOUND, "this account has no such order".to_owned())),
     }
 }
 
@@ -164,13 +154,6 @@ fn account(headers: &HeaderMap) -> Result<String, ApiError> {
     match value {
         Some(account) if !account.is_empty() => Ok(account.to_owned()),
         _ => Err(ApiError(StatusCode::BAD_REQUEST, "X-Account-Id is missing".to_owned())),
-    }
-}
-
-fn json(status: StatusCode, value: &impl Serialize) -> Response {
-    match serde_json::to_vec(value) {
-        Ok(body) => (status, [(header::CONTENT_TYPE, "application/json")], body).into_response(),
-        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
 }
 
@@ -256,7 +239,7 @@ mod tests {
     #[test]
     fn oldest_order_is_evicted_at_capacity() {
         let mut headers = HeaderMap::new();
-        headers.insert("x-account-id", HeaderValue::from_static("acc-1"));
+        headers.insert("x-account-id", "acc-1".parse().unwrap());
         let mut book = OrderBook::default();
         let mut first = None;
         for _ in 0..=MAX_ORDERS {

@@ -82,7 +82,8 @@ pub(super) async fn parse(text: &[u8]) -> Result<ParsedRequest, String> {
 /// `Content-Length` if they are missing.
 fn normalize(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
     let mut message = Vec::with_capacity(text.len() + 64);
-    let (mut has_host, mut framed) = (false, false);
+    let mut has_host = false;
+    let mut framed = false;
     let mut length = None;
     let mut rest = text;
     while !rest.is_empty() {

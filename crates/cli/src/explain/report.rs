@@ -109,7 +109,7 @@ impl RequestView {
         let fingerprint = form.map(CanonicalRequest::fingerprint);
         Self {
             route: request.route.map(|route| route.name().to_owned()),
-            key: identity.map(|identity| identity.key().as_str().to_owned()).or_else(|| request.sent_key.clone()),
+            key: request.key(),
             scope: identity.map(|identity| identity.scope().value().to_owned()),
             scope_source: identity.map(|identity| identity.scope().source().to_owned()),
             operation_id: identity.map(|identity| identity.id().to_string()),
@@ -118,10 +118,10 @@ impl RequestView {
             read_as: form.map(CanonicalRequest::kind),
             canonical: form.map(ToString::to_string),
             problem: request.problem.as_ref().map(|problem| {
-                let style = request.style();
-                let body = String::from_utf8(problem.body(&style)).expect("a problem is JSON");
+                let format = request.problem_format();
+                let body = String::from_utf8(problem.body(&format)).expect("a problem is JSON");
                 ProblemView {
-                    status: style.status(problem.code).as_u16(),
+                    status: format.status(problem.code).as_u16(),
                     code: problem.code.as_str(),
                     detail: problem.detail.clone(),
                     body: RawValue::from_string(body).expect("a problem is JSON"),

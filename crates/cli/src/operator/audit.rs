@@ -15,7 +15,9 @@ pub(crate) async fn audit(
     limit: u32,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let (mut entries, mut cursor, mut remaining) = (Vec::new(), None, limit);
+    let mut entries = Vec::new();
+    let mut cursor = None;
+    let mut remaining = limit;
     while remaining > 0 {
         let page = store.audit_log(filter, cursor.take(), remaining.min(PAGE_SIZE)).await?;
         remaining = remaining.saturating_sub(u32::try_from(page.entries.len()).unwrap_or(u32::MAX));

@@ -1,17 +1,12 @@
 //! `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_admin::changes::{Matches, RecordAction, batches, find_matches};
-use oncekey_admin::resolution::ResolveRequest;
-use oncekey_admin::view::BulkResultView;
+use oncekey_admin::changes::{Matches, RecordAction, find_matches};
 use oncekey_core::RecordId;
-use oncekey_store::{ActionResult, Filter, Operator, StoreAdmin};
+use oncekey_store::{ActionResult, Filter, MAX_ADMIN_BATCH, Operator, StoreAdmin};
 
 use crate::console::Console;
 use crate::exit::CliError;
 use crate::operator::show::read;
-
-/// Maximum number of IDs listed in JSON output. The counts cover all records.
-const MAX_LISTED_IDS: usize = 100;
 
 /// The records to change.
 #[derive(Clone, Debug)]
@@ -33,32 +28,10 @@ pub(crate) struct ChangeOptions {
     pub(crate) operator: Operator,
 }
 
-/// Resolves `unknown` records and explains how the next retry will be handled.
+/// Resolves or purges records and explains how the next request with their keys will be handled.
 ///
-/// Filtering by any other state is a usage error. Records that have left the `unknown` state in the
-/// meantime are skipped.
-pub(crate) async fn resolve(
-    store: &dyn StoreAdmin,
-    selection: Selection,
-    resolution: &ResolveRequest,
-    options: &ChangeOptions,
-    console: &mut Console<'_>,
-) -> Result<(), CliError> {
-    run(store, &selection, &RecordAction::Resolve(resolution.clone()), options, console).await
-}
-
-/// Deletes records and explains how the next request with their keys will be handled. Records that
-/// are being executed are skipped.
-pub(crate) async fn purge(
-    store: &dyn StoreAdmin,
-    selection: Selection,
-    options: &ChangeOptions,
-    console: &mut Console<'_>,
-) -> Result<(), CliError> {
-    run(store, &selection, &RecordAction::Purge, options, console).await
-}
-
-async fn run(
+/// A filter skips records that the action does not apply to. Selecting one of them by ID is an error.
+pub(crate) async fn change(
     store: &dyn StoreAdmin,
     selection: &Selection,
     action: &RecordAction,
@@ -126,7 +99,7 @@ async fn change_all(
     let command = action.filtered_command(filter, options.operator.clone()).map_err(CliError::failed)?;
     let mut changed = Vec::new();
     let mut failed = None;
-    for batch in batches(ids) {
+    for batch in ids.chunks(MAX_ADMIN_BATCH) {
         match store.apply(batch, &command).await {
             Ok(result) => {
                 for (id, result) in batch.iter().zip(result) {
@@ -174,7 +147,8 @@ fn report(
 fn report_dry_run(action: &RecordAction, ids: &[RecordId], console: &mut Console<'_>) -> Result<(), CliError> {
     print(action, ids.len(), 0, ids, console)?;
     let as_state = action.target_state().map_or_else(String::new, |state| format!(" as {state}"));
-    let (verb, count) = (action.verb(), format_count(ids.len()));
+    let verb = action.verb();
+    let count = format_count(ids.len());
     console
         .note(&format!("Would {verb} {count}{as_state}; nothing was changed. After that: {}", action.retry_message()));
     Ok(())
@@ -188,14 +162,7 @@ fn print(
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
     if console.json {
-        let ids = ids.iter().take(MAX_LISTED_IDS).map(RecordId::to_string).collect();
-        console.print_json(&BulkResultView {
-            matched,
-            changed,
-            ids,
-            has_more: false,
-            retry_message: action.retry_message(),
-        })?;
+        console.print_json(&action.summary(matched, changed, ids))?;
     } else {
         let lines: String = ids.iter().flat_map(|id| [id.to_string(), "\n".to_owned()]).collect();
         console.print(&lines)?;

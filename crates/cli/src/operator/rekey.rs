@@ -27,7 +27,8 @@ struct RekeyView {
 /// Re-encrypts all records with the first key and prints the counts. With `dry_run`, it only
 /// counts. Fails if any record is unreadable or still uses another key afterwards.
 pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut Console<'_>) -> Result<(), CliError> {
-    let (mut rekeyed, mut last) = (0, RekeyStats::default());
+    let mut rekeyed = 0;
+    let mut last = RekeyStats::default();
     let mut converged = false;
     for _ in 0..if dry_run { 1 } else { MAX_PASSES } {
         last = run_pass(store, dry_run).await?;
@@ -68,7 +69,8 @@ pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut C
 }
 
 async fn run_pass(store: &EncryptedStore, dry_run: bool) -> Result<RekeyStats, CliError> {
-    let (mut total, mut cursor) = (RekeyStats::default(), None);
+    let mut total = RekeyStats::default();
+    let mut cursor = None;
     loop {
         let (batch, next) = store.rekey(cursor, BATCH_SIZE, dry_run).await?;
         total += batch;

@@ -70,7 +70,8 @@ impl RouteView {
 pub(crate) async fn report(
     store: &dyn ShadowStats,
     namespace: &Namespace,
-    (now, days): (Timestamp, u32),
+    now: Timestamp,
+    days: u32,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
     let today = u32::try_from(now.as_micros().div_euclid(MICROS_PER_DAY)).unwrap_or(0);
@@ -108,45 +109,32 @@ fn format_date(day: u32) -> String {
 
 /// The route comes last so that a long pattern cannot misalign the other columns.
 fn render_table(routes: &[RouteView]) -> String {
-    let header = [
-        "REQUESTS",
-        "EXECUTED",
-        "REPLAYED",
-        "WAITED",
-        "MISMATCH",
-        "UNKNOWN",
-        "FAILED",
-        "NO_KEY",
-        "REFUSED",
-        "OTHER_SCOPE",
-        "STORE_ERROR",
-        "MISSED",
-        "ROUTE",
-    ];
-    let rows = routes.iter().map(|view| {
-        let number = |number: &u64| number.to_string();
+    let columns = |view: &RouteView| {
         [
-            number(&view.requests),
-            number(&view.executed),
-            number(&view.replayed),
-            number(&view.waited),
-            number(&view.mismatch),
-            number(&view.unknown),
-            number(&view.failed),
-            number(&view.no_key),
-            view.refused.values().sum::<u64>().to_string(),
-            number(&view.other_scope),
-            number(&view.store_error),
-            number(&view.missed),
-            escape(&view.route),
+            ("REQUESTS", view.requests.to_string()),
+            ("EXECUTED", view.executed.to_string()),
+            ("REPLAYED", view.replayed.to_string()),
+            ("WAITED", view.waited.to_string()),
+            ("MISMATCH", view.mismatch.to_string()),
+            ("UNKNOWN", view.unknown.to_string()),
+            ("FAILED", view.failed.to_string()),
+            ("NO_KEY", view.no_key.to_string()),
+            ("REFUSED", view.refused.values().sum::<u64>().to_string()),
+            ("OTHER_SCOPE", view.other_scope.to_string()),
+            ("STORE_ERROR", view.store_error.to_string()),
+            ("MISSED", view.missed.to_string()),
+            ("ROUTE", escape(&view.route)),
         ]
-    });
-    table(&std::iter::once(header.map(str::to_owned)).chain(rows).collect::<Vec<_>>())
+    };
+    let mut rows = vec![columns(&RouteView::default()).map(|(name, _)| name.to_owned())];
+    rows.extend(routes.iter().map(|view| columns(view).map(|(_, value)| value)));
+    table(&rows)
 }
 
 fn summarize(view: &ReportView) -> String {
     let sum = |field: fn(&RouteView) -> u64| view.routes.iter().map(field).sum::<u64>();
-    let (requests, duplicates) = (sum(|route| route.requests), sum(|route| route.replayed + route.waited));
+    let requests = sum(|route| route.requests);
+    let duplicates = sum(|route| route.replayed + route.waited);
     let mut rejected = BTreeMap::<&str, u64>::new();
     for (code, count) in view.routes.iter().flat_map(|route| &route.refused) {
         *rejected.entry(code).or_default() += count;

@@ -2,47 +2,32 @@
 
 use oncekey_admin::history;
 use oncekey_admin::view::{BodyView, EventView, RecordDetail, RecordView, ResponseView};
-use oncekey_core::RecordId;
+use oncekey_core::{Namespace, RecordId};
 use oncekey_store::{AuditFilter, Filter, RecordSnapshot, StoreAdmin};
 
+use crate::arguments::RecordSelector;
 use crate::console::{Console, escape, escape_lines, table};
 use crate::exit::CliError;
 use crate::operator::list::Pages;
 
-/// Identifies the record to show.
-#[derive(Clone, Debug)]
-pub(crate) enum RecordRef {
-    /// By operation ID.
-    Id(RecordId),
-    /// By scope and key. This needs a search, because the scope source is not given.
-    ByKey(Filter),
-}
-
-/// How much of the record to show.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Detail {
-    /// Omit the recorded response.
-    Record,
-    /// Include the recorded response.
-    WithResponse,
-}
-
 /// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
     store: &dyn StoreAdmin,
-    target: &RecordRef,
-    detail: Detail,
+    namespace: &Namespace,
+    RecordSelector { id, scope, key }: RecordSelector,
+    with_response: bool,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let id = match target {
-        RecordRef::Id(id) => *id,
-        RecordRef::ByKey(filter) => find_unique(store, filter).await?,
+    let namespace = Some(namespace.as_str().to_owned());
+    let id = match id {
+        Some(id) => id,
+        None => find_unique(store, &Filter { namespace, scope, key, ..Filter::default() }).await?,
     };
     let (record, snapshot) = read(store, id).await?;
     let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
     let audit_log = store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await?;
     let history = history::history(&snapshot.record, &record, &audit_log.entries);
-    let response = (detail == Detail::WithResponse).then(|| snapshot.response.as_deref().map(ResponseView::new));
+    let response = with_response.then(|| snapshot.response.as_deref().map(ResponseView::new));
     let view = RecordDetail { record, history, response };
     if console.json {
         return console.print_json(&view).map(drop);
@@ -76,7 +61,7 @@ async fn find_unique(store: &dyn StoreAdmin, filter: &Filter) -> Result<RecordId
 }
 
 fn render_fields(record: &RecordView) -> String {
-    let (identity, origin, times) = (&record.identity, &record.origin, &record.times);
+    let RecordView { identity, origin, times, .. } = record;
     let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
     let rows = [
         ("id", identity.id.clone()),

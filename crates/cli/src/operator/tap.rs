@@ -16,15 +16,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const MAX_LINE_BYTES: usize = 1024 * 1024;
 
-/// Connection and filter options for a tap.
-pub(crate) struct TapOptions {
-    /// The gateway's admin listener.
-    pub(crate) listener: Url,
-    pub(crate) token: Option<Secret>,
-    /// The filter, as query parameters.
-    pub(crate) query: Vec<(&'static str, String)>,
-}
-
 /// Returns the URL of a local listener, replacing a wildcard address with loopback.
 pub(crate) fn local_url(address: SocketAddr) -> Url {
     let ip = match address.ip() {
@@ -35,10 +26,14 @@ pub(crate) fn local_url(address: SocketAddr) -> Url {
     format!("http://{}", SocketAddr::new(ip, address.port())).parse().expect("socket address forms a valid URL")
 }
 
-/// Prints request events until stdout is closed or the gateway disconnects.
-pub(crate) async fn tap(options: TapOptions, console: &mut Console<'_>) -> Result<(), CliError> {
-    let listener = options.listener.clone();
-    let mut response = connect(options).await?;
+/// Prints request events from an admin listener until stdout is closed or the gateway disconnects.
+pub(crate) async fn tap(
+    listener: &Url,
+    token: Option<Secret>,
+    query: &[(&str, String)],
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    let mut response = connect(listener, token, query).await?;
     console.note(&format!("Streaming requests from {listener}; press Ctrl-C to stop."));
     let mut buffer = Vec::new();
     loop {
@@ -67,8 +62,7 @@ pub(crate) async fn tap(options: TapOptions, console: &mut Console<'_>) -> Resul
     }
 }
 
-async fn connect(options: TapOptions) -> Result<Response, CliError> {
-    let TapOptions { listener, token, query } = options;
+async fn connect(listener: &Url, token: Option<Secret>, query: &[(&str, String)]) -> Result<Response, CliError> {
     let mut url = listener.join("/api/tap").map_err(CliError::usage)?;
     if !query.is_empty() {
         url.query_pairs_mut().extend_pairs(query);
@@ -84,7 +78,7 @@ async fn connect(options: TapOptions) -> Result<Response, CliError> {
         let reason = cause.map_or_else(|| error.to_string(), ToString::to_string);
         CliError::unavailable(format_args!("cannot connect to the gateway at {listener}: {reason}"))
     })?;
-    if response.status() == StatusCode::OK { Ok(response) } else { Err(response_error(response, &listener).await) }
+    if response.status() == StatusCode::OK { Ok(response) } else { Err(response_error(response, listener).await) }
 }
 
 fn client(url: &Url) -> Result<Client, String> {
@@ -153,6 +147,6 @@ fn format_event(event: &TapEvent) -> String {
             format!("{path}  {}  {scope}  {key}", identity.id)
         },
     );
-    let (time, outcome, method) = (escape(time), escape(&request.outcome), escape(&request.method));
+    let [time, outcome, method] = [time, &request.outcome, &request.method].map(|text| escape(text));
     format!("{time}  {outcome:<11} {status:>3}  {}  {method} {target}\n", notes.join(", "))
 }

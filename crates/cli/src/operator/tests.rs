@@ -8,18 +8,25 @@ mod shadow_report;
 
 use std::sync::Arc;
 
-use oncekey_admin::resolution::ResolveRequest;
-use oncekey_core::{RecordId, State};
-use oncekey_store::{Filter, MemoryStore, Outcome};
-use oncekey_store_test::{Fixture, samples};
+use oncekey_core::{Namespace, RecordId, State};
+use oncekey_store::{MemoryStore, Outcome};
+use oncekey_store_test::{FaultyStore, Fixture};
 use serde_json::Value;
 
+use crate::arguments::{Arguments, Command};
+use crate::commands;
 use crate::console::Console;
 use crate::exit::{CliError, ExitStatus};
-use crate::operator::ChangeOptions;
 
 fn fixture() -> Fixture {
     Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))
+}
+
+fn faulty_fixture() -> (Fixture, Arc<FaultyStore>) {
+    let mut fixture = fixture();
+    let store = Arc::new(FaultyStore::new(fixture.store));
+    fixture.store = Arc::clone(&store).into();
+    (fixture, store)
 }
 
 async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
@@ -32,62 +39,69 @@ async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
     fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
 }
 
-/// A console with captured output and scripted input.
-#[derive(Default)]
-struct TestConsole {
-    stdout: Vec<u8>,
-    stderr: Vec<u8>,
-    input: Option<&'static [u8]>,
-    json: bool,
+/// The result and the captured streams of a command.
+#[derive(Debug)]
+struct Output {
+    status: ExitStatus,
+    error: String,
+    stdout: String,
+    stderr: String,
 }
+
+impl Output {
+    #[track_caller]
+    fn success(self) -> Self {
+        assert_eq!(self.status, ExitStatus::Success, "{self:?}");
+        self
+    }
+
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.stdout).expect("stdout is JSON")
+    }
+
+    fn streams(&self) -> (&str, &str) {
+        (&self.stdout, &self.stderr)
+    }
+}
+
+/// The console of a command: its output format, and its input if it runs on a terminal.
+#[derive(Clone, Copy)]
+struct TestConsole {
+    json: bool,
+    input: Option<&'static str>,
+}
+
+const TEXT: TestConsole = TestConsole { json: false, input: None };
+const JSON: TestConsole = TestConsole { json: true, input: None };
 
 impl TestConsole {
-    fn json() -> Self {
-        Self { json: true, ..Self::default() }
-    }
-
-    fn with_input(input: &'static str) -> Self {
-        Self { input: Some(input.as_bytes()), ..Self::default() }
-    }
-
-    fn console(&mut self) -> Console<'_> {
-        let stdin = self.input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
-        Console { stdout: &mut self.stdout, stderr: &mut self.stderr, stdin, json: self.json }
-    }
-
-    fn stdout(&self) -> &str {
-        std::str::from_utf8(&self.stdout).unwrap()
-    }
-
-    fn stderr(&self) -> &str {
-        std::str::from_utf8(&self.stderr).unwrap()
-    }
-
-    fn stdout_json(&self) -> Value {
-        serde_json::from_slice(&self.stdout).expect("stdout is JSON")
+    async fn run(self, command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), CliError>) -> Output {
+        let mut stdout = Vec::new();
+        let mut stderr = Vec::new();
+        let mut input = self.input.map(str::as_bytes);
+        let stdin = input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
+        let result = command(&mut Console { stdout: &mut stdout, stderr: &mut stderr, stdin, json: self.json }).await;
+        Output {
+            status: result.as_ref().err().map_or(ExitStatus::Success, CliError::exit_status),
+            error: result.err().map(|error| error.to_string()).unwrap_or_default(),
+            stdout: String::from_utf8(stdout).unwrap(),
+            stderr: String::from_utf8(stderr).unwrap(),
+        }
     }
 }
 
-fn exit_status(result: Result<(), CliError>) -> ExitStatus {
-    result.map_or_else(|error| error.exit_status(), |()| ExitStatus::Success)
+/// Runs `oncekey records ARGS` as a user whose name needs escaping.
+async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>) -> Output {
+    let args = ["oncekey", "records"].into_iter().chain(args.split(' ')).map(Into::into);
+    let command = Arguments::parse_args(args).unwrap().command;
+    let console = TestConsole { json: command.prints_json(), input };
+    let Command::Records(command) = command else { unreachable!() };
+    let store = std::future::ready(Ok(Arc::clone(fixture.store.admin().unwrap())));
+    let user = "al'ice \u{202e}(uid 1000)".to_owned();
+    console.run(async |console| commands::records(command, store, &Namespace::default(), user, console).await).await
 }
 
-fn failed() -> ResolveRequest {
-    ResolveRequest { response: None }
-}
-
-fn interactive() -> ChangeOptions {
-    ChangeOptions { dry_run: false, yes: false, operator: samples::operator("call-1") }
-}
-
-fn confirmed() -> ChangeOptions {
-    ChangeOptions { yes: true, ..interactive() }
-}
-
-fn dry_run() -> ChangeOptions {
-    ChangeOptions { dry_run: true, ..interactive() }
-}
-
-fn scope_filter(scope: &str) -> Filter {
-    Filter { scope: Some(scope.to_owned()), ..Filter::default() }
+/// Runs `oncekey records ARGS` without a terminal and checks that it succeeds.
+async fn records(fixture: &Fixture, args: &str) -> Output {
+    try_records(fixture, args, None).await.success()
 }

@@ -1,13 +1,11 @@
 //! Identifies the current user for the audit log.
 
-use std::path::Path;
-
 use oncekey_config::Environment;
 
 /// Describes the user running this process. Includes the unverified `SUDO_USER`, if set.
 pub(crate) fn current_user(environment: &Environment) -> String {
     let uid = rustix::process::getuid().as_raw();
-    let name = std::fs::read_to_string(Path::new("/etc/passwd")).ok().and_then(|users| lookup_name(&users, uid));
+    let name = std::fs::read_to_string("/etc/passwd").ok().and_then(|users| lookup_name(&users, uid));
     let user = name.map_or_else(|| format!("uid {uid}"), |name| format!("{name} (uid {uid})"));
     match environment.get("SUDO_USER") {
         Ok(Some(sudo_user)) if !sudo_user.is_empty() && !sudo_user.contains('\0') => {
