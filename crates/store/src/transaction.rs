@@ -1,6 +1,7 @@
 //! Transactional mode, in which the handler's rows and the record commit atomically (protocol rule G3).
 
 use std::any::Any;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -23,10 +24,17 @@ pub trait TransactionalStore: Send + Sync + 'static {
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError>;
 }
 
-#[async_trait]
+// Written without `async_trait`, which would box the inner future a second time.
 impl<T: TransactionalStore + ?Sized> TransactionalStore for Arc<T> {
-    async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError> {
-        T::begin(self, claim).await
+    fn begin<'store, 'future>(
+        &'store self,
+        claim: Claim,
+    ) -> Pin<Box<dyn Future<Output = Result<BeginResult, StoreError>> + Send + 'future>>
+    where
+        'store: 'future,
+        Self: 'future,
+    {
+        T::begin(self, claim)
     }
 }
 
