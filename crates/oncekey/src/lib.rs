@@ -144,6 +144,9 @@ mod guide {
     mod overview {}
     #[doc = include_str!("../../../docs/library/routes.md")]
     mod routes {}
+    #[cfg(feature = "encryption")]
+    #[doc = include_str!("../../../docs/library/stores.md")]
+    mod stores {}
     #[doc = include_str!("../../../docs/library/transactions.md")]
     mod transactions {}
     #[doc = include_str!("../../../docs/library/recovery-points.md")]

@@ -10,10 +10,12 @@ use http_body::Body;
 use oncekey_core::{Namespace, RecordId, State};
 use oncekey_engine::{Engine, Jobs, ResumeFn, Settings};
 use oncekey_store::{StoreError, StoreHandle, SystemClock};
+use tower::util::MapRequest;
 use tower::{Layer as _, Service};
 
 use crate::body::{BodyError, RequestBody, ResponseBody};
 use crate::layer::IdempotencyLayer;
+use crate::request::uri::original_uri;
 use crate::route::Route;
 use crate::route::scope::ScopeExtractor;
 use crate::route::table::{RouteError, Routes};
@@ -213,8 +215,8 @@ impl OncekeyBuilder {
 
     /// Executes queued requests on `service`, at most `count` at a time.
     ///
-    /// Pass the application without the oncekey layer. It receives each request with its full
-    /// path, headers and body, but without the extensions that middleware added before it was
+    /// Pass the service that the layer wraps. It receives each request with the URI, headers and
+    /// body that the layer saw, but without the extensions that middleware added before it was
     /// queued; see [`before_enqueue`](Self::before_enqueue).
     ///
     /// ```
@@ -246,6 +248,27 @@ impl OncekeyBuilder {
         Self { workers, ..self }
     }
 
+    /// Like [`workers`](Self::workers), but `service` is the outermost router and receives the URI
+    /// that the client sent. It must not contain the oncekey layer.
+    ///
+    /// Use this if the layer wraps several different nested routers, or if a handler extracts
+    /// parameters from the prefix.
+    pub fn workers_at_root<S, R>(self, count: usize, service: S) -> Self
+    where
+        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
+        S::Future: Send,
+        S::Error: Into<BodyError>,
+        R: Body<Data = Bytes> + Send + 'static,
+        R::Error: Into<BodyError>,
+    {
+        let restore_uri = |request: Request<RequestBody>| {
+            let (mut head, body) = request.into_parts();
+            head.uri = original_uri(&head).clone();
+            Request::from_parts(head, body)
+        };
+        self.workers(count, MapRequest::new(service, restore_uri))
+    }
+
     /// Queues requests without executing them. Another process must run [`workers`](Self::workers)
     /// with the same store, namespace and routes.
     pub fn enqueue_only(self) -> Self {
@@ -254,6 +277,8 @@ impl OncekeyBuilder {
 
     /// Sets the path prefix under which clients poll queued operations. It must start with a slash
     /// and must not end with one. Defaults to `/oncekey/operations`.
+    ///
+    /// Inside a nested axum router, clients poll `REQUEST_PATH?oncekey-operation=ID` instead.
     pub fn operations_path(self, path: impl Into<String>) -> Self {
         Self { operations_path: path.into(), ..self }
     }

@@ -15,7 +15,7 @@ use tower::{Layer, Service};
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, RequestBody, ResponseBody};
 use crate::request::key::{KeyExtraction, extract_key};
-use crate::request::original_uri;
+use crate::request::uri::{find_route, original_uri};
 use crate::response::grpc;
 use crate::route::table::{RouteError, Routes};
 use crate::service::keyed::{RequestContext, resume};
@@ -154,11 +154,11 @@ where
         let (head, body) = request.into_parts();
         let path = original_uri(&head).path();
         let span = RequestSpan::current(&head.method, path, shared.observers.taps());
-        if let Some(query) = OperationQuery::parse(&head.method, path, &shared) {
+        if let Some(query) = OperationQuery::parse(&head, &shared) {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
-        let Some(route_index) = shared.routes.find(&head.method, path) else {
+        let Some(route_index) = find_route(&shared.routes, &head) else {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
             return pass_through(inner, Request::from_parts(head, body));
         };

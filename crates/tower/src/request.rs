@@ -3,11 +3,12 @@
 pub(crate) mod deferred;
 pub(crate) mod key;
 pub(crate) mod queue;
+pub(crate) mod uri;
 
 use std::sync::Arc;
 
 use http::header::ACCEPT_ENCODING;
-use http::{HeaderName, HeaderValue, Request, Uri, request};
+use http::{HeaderName, HeaderValue, Request, request};
 use oncekey_core::Identity;
 use oncekey_core::fingerprint::{Body, BodyTooLargeError, Fingerprint, Recipe, RequestParts};
 use oncekey_core::record::Origin;
@@ -19,19 +20,10 @@ use crate::body::RequestBody;
 use crate::body::budget::{MemoryBudget, MemoryPermit};
 use crate::body::buffer::BufferedBody;
 use crate::request::deferred::DeferredResponse;
+use crate::request::uri::original_uri;
 use crate::response::{OPERATION_ID, grpc, header_value};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
-
-/// Returns the URI that the client sent. Inside axum's `nest`, `head.uri` lacks the prefix, which
-/// would make `/a/orders` and `/b/orders` look like the same request.
-pub(crate) fn original_uri(head: &request::Parts) -> &Uri {
-    #[cfg(feature = "axum")]
-    if let Some(axum::extract::OriginalUri(uri)) = head.extensions.get() {
-        return uri;
-    }
-    &head.uri
-}
 
 /// A buffered request, shared by fingerprinting and by each execution attempt.
 pub(crate) struct KeyedRequest {

@@ -42,7 +42,7 @@ pub(crate) fn add_identity_headers(headers: &mut HeaderMap, sent: &SentKey, id: 
 }
 
 pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
-    HeaderValue::try_from(text.to_string()).expect("ids and numbers are visible ASCII")
+    HeaderValue::try_from(text.to_string()).expect("IDs, numbers and URIs are valid header values")
 }
 
 /// Builds the response for the request that executed. The caller adds the identity headers, because
@@ -114,7 +114,7 @@ pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
 /// Builds the 202 response that tells the client where and when to poll.
 pub(crate) fn accepted_response(
     route: &Route,
-    operations_path: &str,
+    location: &str,
     id: RecordId,
     prefers_async: bool,
 ) -> Response<ResponseBody> {
@@ -125,7 +125,7 @@ pub(crate) fn accepted_response(
     headers.clone_from(route.response_options.headers());
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(LOCATION, header_value(format_args!("{operations_path}/{id}")));
+    headers.insert(LOCATION, header_value(location));
     headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
     headers.insert(OPERATION_ID, header_value(id));
     if prefers_async {

@@ -17,8 +17,8 @@ use crate::route::scope::ScopeExtractor;
 
 /// Selects requests to protect and configures how they are handled.
 ///
-/// In a path pattern, `{name}` matches one segment and `{*rest}` matches the remainder. Patterns
-/// match the full request path, including the prefix of a nested axum router. If several routes
+/// In a path pattern, `{name}` matches one segment and `{*rest}` matches the remainder. If the
+/// layer is inside a nested axum router, a pattern may include or omit the prefix. If several routes
 /// match, the most specific one applies.
 ///
 /// Invalid patterns and conflicting options are reported by

@@ -5,7 +5,7 @@ use http::{HeaderMap, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Identity, Key, Namespace};
 
-use crate::request::original_uri;
+use crate::request::uri::find_route;
 use crate::response::SentKey;
 use crate::route::Route;
 use crate::route::table::Routes;
@@ -75,7 +75,7 @@ pub enum Inspection<'a> {
 impl Routes {
     /// Returns how the layer would handle a request with this head.
     pub fn inspect(&self, head: &request::Parts, namespace: &Namespace) -> Inspection<'_> {
-        let Some(index) = self.find(&head.method, original_uri(head).path()) else { return Inspection::Unprotected };
+        let Some(index) = find_route(self, head) else { return Inspection::Unprotected };
         let route = self.get(index);
         match extract_key(head, route, namespace) {
             KeyExtraction::NoKey => Inspection::NoKey(route),

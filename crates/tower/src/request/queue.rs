@@ -4,6 +4,8 @@ use bytes::{Buf, BufMut, Bytes};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, Version, request};
 use oncekey_store::QueuedRequest;
 
+use crate::request::uri::original_uri;
+
 const PREFER: HeaderName = HeaderName::from_static("prefer");
 
 /// Returns the first value of an RFC 7240 preference, or an empty string if it has no value.
@@ -16,8 +18,11 @@ pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a
     })
 }
 
-/// Increment this when the encoding changes, so that requests queued before an upgrade can still be decoded.
-const FORMAT_VERSION: u8 = 1;
+/// The first byte of an encoded request. To change the encoding, add a format, so that requests
+/// queued before an upgrade can still be decoded.
+const FORMAT_ONE_URI: u8 = 1;
+/// The URI that the layer saw is followed by the different one that the client sent.
+const FORMAT_TWO_URIS: u8 = 2;
 
 /// Encodes a request for the queue. `Prefer` is dropped because its preferences are either already
 /// applied or no longer applicable.
@@ -25,10 +30,14 @@ pub(crate) fn encode_request(head: &request::Parts, body: &Bytes) -> QueuedReque
     let lines = || head.headers.iter().filter(|(name, _)| **name != PREFER);
     let size = lines().map(|(name, value)| name.as_str().len() + value.len() + 8).sum::<usize>();
     let mut bytes = Vec::with_capacity(size + body.len() + 256);
-    bytes.put_u8(FORMAT_VERSION);
+    let original = Some(original_uri(head)).filter(|uri| **uri != head.uri);
+    bytes.put_u8(if original.is_some() { FORMAT_TWO_URIS } else { FORMAT_ONE_URI });
     bytes.put_u8(if head.version == Version::HTTP_2 { 2 } else { 1 });
     put_prefixed(&mut bytes, head.method.as_str().as_bytes());
     put_prefixed(&mut bytes, head.uri.to_string().as_bytes());
+    if let Some(original) = original {
+        put_prefixed(&mut bytes, original.to_string().as_bytes());
+    }
     bytes.put_u32(u32::try_from(lines().count()).unwrap_or(u32::MAX));
     for (name, value) in lines() {
         put_prefixed(&mut bytes, name.as_str().as_bytes());
@@ -46,14 +55,21 @@ fn put_prefixed(bytes: &mut Vec<u8>, part: &[u8]) {
 /// Returns `None` if the data is malformed or has an unsupported version.
 pub(crate) fn decode_request(encoded: &QueuedRequest) -> Option<(request::Parts, Bytes)> {
     let mut bytes = encoded.0.clone();
-    if bytes.try_get_u8().ok()? != FORMAT_VERSION {
-        return None;
-    }
+    let format = bytes.try_get_u8().ok()?;
     let version = bytes.try_get_u8().ok()?;
     let (mut head, ()) = http::Request::new(()).into_parts();
     head.version = if version == 2 { Version::HTTP_2 } else { Version::HTTP_11 };
     head.method = Method::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
     head.uri = Uri::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?;
+    match format {
+        FORMAT_ONE_URI => {}
+        #[cfg(feature = "axum")]
+        FORMAT_TWO_URIS => {
+            let original = Uri::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?;
+            head.extensions.insert(axum::extract::OriginalUri(original));
+        }
+        _ => return None,
+    }
     for _ in 0..bytes.try_get_u32().ok()? {
         let name = HeaderName::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
         head.headers.append(name, HeaderValue::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?);
@@ -90,13 +106,22 @@ mod tests {
     }
 
     #[test]
+    fn format_with_one_uri_is_stable() {
+        let stored = QueuedRequest("\x01\x01\0\0\0\x04POST\0\0\0\x02/a\0\0\0\x01\0\0\0\x01x\0\0\0\x01ybody".into());
+        let (head, body) = decode_request(&stored).expect("valid request");
+        assert_eq!(head.uri, "/a");
+        assert_eq!(body, "body");
+        assert_eq!(encode_request(&head, &body), stored);
+    }
+
+    #[test]
     fn decode_rejects_truncated_or_newer_data() {
         let encoded = encode_request(&head(&[("x-a", "1")]), &Bytes::new());
         for length in 0..encoded.0.len() {
             assert!(decode_request(&QueuedRequest(encoded.0.slice(..length))).is_none(), "{length} bytes");
         }
         let mut newer_format = encoded.0.to_vec();
-        newer_format[0] = 2;
+        newer_format[0] = 3;
         assert!(decode_request(&QueuedRequest(newer_format.into())).is_none());
     }
 

@@ -113,10 +113,23 @@ impl Routes {
         &mut self.methods[index].1
     }
 
-    /// Returns the index of the matching route.
-    pub(crate) fn find(&self, method: &Method, path: &str) -> Option<usize> {
+    /// Returns the index of the most specific route that matches one of `paths`. Earlier paths win ties.
+    pub(crate) fn find(&self, method: &Method, paths: &[&str]) -> Option<usize> {
         let (_, routes) = self.methods.iter().find(|(candidate, _)| candidate == method)?;
-        routes.router.at(path).ok().map(|found| *found.value).or(routes.fallback)
+        let generality = |found: &matchit::Match<'_, '_, &usize>| {
+            let has_wildcard = self.get(*found.value).name().contains("{*");
+            let captured_segments: usize = found.params.iter().map(|(_, value)| value.split('/').count()).sum();
+            (has_wildcard, captured_segments)
+        };
+        let matches = paths.iter().filter_map(|path| routes.router.at(path).ok());
+        // Unlike `min_by_key`, this does no work for a single match.
+        let best = matches.min_by(|a, b| generality(a).cmp(&generality(b)));
+        best.map(|found| *found.value).or(routes.fallback)
+    }
+
+    /// Returns the index of the route with this method and [name](Route::name).
+    pub(crate) fn find_by_name(&self, method: &Method, name: &str) -> Option<usize> {
+        self.iter().position(|route| route.name() == name && route.methods.contains(method))
     }
 
     /// Returns the route at an index from [`Routes::find`].

@@ -21,7 +21,8 @@ use tower::Service;
 use crate::body::buffer::{self, BodyLimits, BufferedBody};
 use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
 use crate::request::queue::{decode_request, encode_request, preference};
-use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers, original_uri};
+use crate::request::uri::{find_route, outer_uri};
+use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers};
 use crate::response::{
     RESPOND_ASYNC, SentKey, accepted_response, add_fail_open_marker, add_identity_headers, fail_open_unknown, grpc,
     problem_response, replay_response,
@@ -114,11 +115,15 @@ impl RequestContext {
         self.span.record_operation(id);
         let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
         let mode = self.execution_mode(&request, prefers_async);
+        let outer_uri = outer_uri(&request.head).cloned();
         let call = self.build_call(inner, request, identity.clone(), fingerprint, &execution_timer);
         let result = self.shared.engine.run(Call { wait_timer: Arc::clone(&wait_timer), mode, ..call }).await;
         let (outcome, mut response) = match result {
             CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
-                self.accepted_response(newly_queued, &sent, id, prefers_async)
+                let location = self.shared.status_url(outer_uri.as_ref(), id);
+                let mut response = accepted_response(route, &location, id, prefers_async);
+                add_identity_headers(response.headers_mut(), &sent, id);
+                (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
             }
             result => self.build_response(result, &sent, id),
         };
@@ -147,21 +152,8 @@ impl RequestContext {
             return ExecutionMode::Immediate;
         }
         let mut head = request.head.clone();
-        head.uri = original_uri(&request.head).clone();
         (self.shared.before_enqueue)(&mut head);
         ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes))
-    }
-
-    fn accepted_response(
-        &self,
-        newly_queued: bool,
-        sent: &SentKey,
-        id: RecordId,
-        prefers_async: bool,
-    ) -> (OutcomeLabel, Response<ResponseBody>) {
-        let mut response = accepted_response(self.route(), &self.shared.operations_path, id, prefers_async);
-        add_identity_headers(response.headers_mut(), sent, id);
-        (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
     }
 
     fn build_call<S, R>(
@@ -365,8 +357,11 @@ where
         return Err(format!("the operation belongs to namespace `{}`", record.identity.namespace().as_str()));
     }
     let (head, body) = decode_request(&reserved.request).ok_or("the queued request has an unsupported format")?;
-    let route_index =
-        shared.routes.find(&head.method, head.uri.path()).ok_or("the queued request no longer matches a route")?;
+    // The queue does not store every form of a nested path, so use the route that accepted it.
+    let route_index = outer_uri(&head)
+        .and_then(|_| shared.routes.find_by_name(&head.method, &record.origin.route))
+        .or_else(|| find_route(&shared.routes, &head))
+        .ok_or("the queued request no longer matches a route")?;
     let route = shared.routes.get(route_index);
     let forwarded = forwarded_key_headers(&route.forward_key_as, &record.identity);
     let body = BufferedBody { bytes: body, permit: None };

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use crate::body::ResponseBody;
 use crate::request::queue::preference;
+use crate::request::uri::{original_uri, outer_uri};
 use crate::response::{
     OPERATION_ID, PREFERENCE_APPLIED, accepted_response, header_value, problem_response, replay_response,
     retry_after_value,
@@ -22,6 +23,7 @@ use crate::route::Route;
 use crate::service::Shared;
 
 pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
+const QUERY_PREFIX: &str = "oncekey-operation=";
 
 /// Returns whether `path` can be the prefix of the endpoints.
 pub(crate) fn is_valid_path(path: &str) -> bool {
@@ -37,11 +39,13 @@ pub(crate) struct OperationQuery {
 
 impl OperationQuery {
     /// Returns `None` if the request is for another endpoint or no route is asynchronous.
-    pub(crate) fn parse(method: &Method, path: &str, shared: &Shared) -> Option<Self> {
-        let rest = path.strip_prefix(&*shared.operations_path)?.strip_prefix('/')?;
-        if *method != Method::GET && *method != Method::HEAD {
+    pub(crate) fn parse(head: &request::Parts, shared: &Shared) -> Option<Self> {
+        if head.method != Method::GET && head.method != Method::HEAD {
             return None;
         }
+        let from_path = || original_uri(head).path().strip_prefix(&*shared.operations_path)?.strip_prefix('/');
+        let from_query = || outer_uri(head)?.query()?.strip_prefix(QUERY_PREFIX);
+        let rest = from_query().or_else(from_path)?;
         let route = shared.routes.iter().position(Route::is_async)?;
         let (id, wants_response) = match rest.strip_suffix("/response") {
             Some(id) => (id, true),
@@ -52,6 +56,19 @@ impl OperationQuery {
 }
 
 impl Shared {
+    /// Returns the URL at which a client polls an operation.
+    ///
+    /// A nested router receives requests only for its own paths, so `operations_path` would not
+    /// reach the layer. Given an [`outer_uri`], the URL uses that request's path instead.
+    pub(crate) fn status_url(&self, outer_uri: Option<&Uri>, id: RecordId) -> String {
+        match outer_uri.map(Uri::path) {
+            // Without the dot segment, clients would read the first segment as a host.
+            Some(path) if path.starts_with("//") || path.starts_with("/\\") => format!("/.{path}?{QUERY_PREFIX}{id}"),
+            Some(path) => format!("{path}?{QUERY_PREFIX}{id}"),
+            None => format!("{}/{id}", self.operations_path),
+        }
+    }
+
     pub(crate) async fn serve_operation(
         self: Arc<Self>,
         head: request::Parts,
@@ -88,7 +105,7 @@ impl Shared {
         let state = self.effective_state(&snapshot);
         let mut response = match (state, query.wants_response) {
             (EffectiveState::Absent, _) => return not_found(route),
-            (_, true) => self.recorded_response(&snapshot, state, route),
+            (_, true) => self.recorded_response(&snapshot, state, route, &head),
             (_, false) => status_response(&snapshot, state, route, &head.headers),
         };
         if wait.is_some() {
@@ -155,11 +172,12 @@ impl Shared {
         snapshot: &RecordSnapshot,
         state: EffectiveState,
         route: &Route,
+        head: &request::Parts,
     ) -> Response<ResponseBody> {
         let id = snapshot.record.identity.id();
         let problem = match (state, &snapshot.response) {
             (EffectiveState::Queued | EffectiveState::Processing, _) => {
-                return accepted_response(route, &self.operations_path, id, false);
+                return accepted_response(route, &self.status_url(outer_uri(head), id), id, false);
             }
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),

@@ -138,11 +138,13 @@ async fn wraps_hyper_service() {
 
 #[cfg(feature = "axum")]
 mod nested_routers {
+    use axum::extract::{OriginalUri, Path};
     use http::Uri;
-    use oncekey_tower::{AsyncMode, Route};
+    use oncekey_testkit::wait_until;
+    use oncekey_tower::{AsyncMode, OncekeyBuilder, Route};
 
     use super::*;
-    use crate::harness::id;
+    use crate::harness::{account_scope, header_values, id};
 
     /// Responds with the URI that the handler sees.
     fn api() -> Router {
@@ -154,10 +156,10 @@ mod nested_routers {
     }
 
     #[tokio::test]
-    async fn prefix_is_part_of_fingerprint_and_record() {
+    async fn relative_pattern_keeps_prefix_in_fingerprint_and_record() {
         let store = oncekey_store::StoreHandle::from(MemoryStore::default());
         let oncekey =
-            Oncekey::builder(store.clone(), ScopeExtractor::trusted_header("X-Account-Id")).build().await.unwrap();
+            Oncekey::builder(store.clone(), account_scope()).route(Route::post("/orders")).build().await.unwrap();
         let app = nest_twice(api().layer(oncekey.layer()));
         for replayed in [false, true] {
             assert_eq!(send(&app, order("/a/orders", Some("k"))).await, (200, replayed, "/orders".to_owned()));
@@ -175,15 +177,103 @@ mod nested_routers {
     }
 
     #[tokio::test]
-    async fn queued_request_keeps_prefix() {
-        let route = Route::post("/a/orders").async_mode(AsyncMode::Always);
-        let oncekey = builder().route(route).workers(1, nest_twice(api())).build().await.unwrap();
-        let app = nest_twice(api().layer(oncekey.layer()));
-        let response = oncekey_testkit::wait_until("the worker's response", async || {
-            Some(send(&app, order("/a/orders?q=1", Some("k"))).await).filter(|(status, ..)| *status != 202)
+    async fn most_specific_full_or_relative_pattern_applies() {
+        for (winner, loser) in [
+            ("/orders", Route::all()),
+            ("/orders", Route::post("/{*rest}")),
+            ("/orders", Route::post("/a/{*rest}")),
+            ("/orders", Route::post("/a/{name}")),
+            ("/{name}", Route::post("/a/{*rest}")),
+            ("/a/orders", Route::post("/orders")),
+            ("/a/{*rest}", Route::post("/{*rest}")),
+        ] {
+            let case = format!("{winner} should take precedence over {}", loser.name());
+            let oncekey = builder().route(loser).route(Route::post(winner).require_key()).build().await.unwrap();
+            let app = nest_twice(api().layer(oncekey.layer()));
+            assert_eq!(send(&app, order("/a/orders", None)).await.0, 400, "{case}");
+        }
+    }
+
+    /// Removes a trailing slash before routing, like tower-http's `NormalizePath`.
+    fn trim_slash(api: Router) -> Router {
+        Router::new().fallback_service(api.map_request(|mut request: Request<Body>| {
+            *request.uri_mut() = request.uri().path().trim_end_matches('/').parse().unwrap();
+            request
+        }))
+    }
+
+    /// Queues a request and follows its `Location` to the worker's response.
+    async fn run_queued(app: &Router, uri: &str) -> String {
+        let accepted = app.clone().oneshot(order(uri, Some("k"))).await.unwrap();
+        assert_eq!(accepted.status(), 202, "{uri}");
+        let location = header_values(&accepted, "Location")[0];
+        let (status, _, body) = wait_until("the worker's response", async || {
+            Some(send(app, poll(&format!("{location}/response"), "acc-1")).await).filter(|(status, ..)| *status != 202)
         })
         .await;
-        assert_eq!(response, (200, true, "/orders?q=1".to_owned()));
+        assert_eq!(status, 200, "{uri}");
+        body
+    }
+
+    fn poll(url: &str, account: &str) -> Request<Body> {
+        Request::get(url).header("X-Account-Id", account).body(Body::empty()).unwrap()
+    }
+
+    fn queueing(pattern: &str) -> OncekeyBuilder {
+        builder().route(Route::post(pattern).async_mode(AsyncMode::Always))
+    }
+
+    #[tokio::test]
+    async fn rewritten_path_is_protected() {
+        for (pattern, path) in [("/orders", "/orders/"), ("/orders", "/a/orders/"), ("/a/orders", "/a/orders/")] {
+            let oncekey = queueing(pattern).workers(1, api()).build().await.unwrap();
+            let api = api().layer(oncekey.layer());
+            let app = trim_slash(api.clone().nest("/a", api));
+            assert_eq!(run_queued(&app, path).await, "/orders");
+            assert_eq!(send(&app, order(path, Some("k"))).await, (200, true, "/orders".to_owned()));
+        }
+    }
+
+    #[tokio::test]
+    async fn workers_call_nested_router_with_both_uris() {
+        let handler = async |OriginalUri(original): OriginalUri, uri: Uri| format!("{original} {uri}");
+        let api = Router::new().route("/orders", post(handler).get(async || "list"));
+        for pattern in ["/a/orders", "/orders"] {
+            let oncekey = queueing(pattern).workers(1, api.clone()).build().await.unwrap();
+            let app = nest_twice(api.clone().layer(oncekey.layer()));
+            assert_eq!(run_queued(&app, "/a/orders?q=1").await, "/a/orders?q=1 /orders?q=1");
+            assert_eq!(send(&app, poll("/a/orders?q=1", "acc-1")).await.2, "list");
+        }
+    }
+
+    #[tokio::test]
+    async fn workers_at_root_route_by_prefix() {
+        let api = Router::new().route("/orders", post(async |Path(shop): Path<String>| shop));
+        let mount = |api| Router::new().nest("/{shop}", api);
+        let oncekey = queueing("/orders").workers_at_root(1, mount(api.clone())).build().await.unwrap();
+        assert_eq!(run_queued(&mount(api.layer(oncekey.layer())), "/tea/orders").await, "tea");
+    }
+
+    #[tokio::test]
+    async fn location_reports_status_to_owner_only() {
+        let oncekey = queueing("/orders").enqueue_only().build().await.unwrap();
+        let app = nest_twice(api().layer(oncekey.layer()));
+        let location = format!("/a/orders?oncekey-operation={}", id("k"));
+        for request in [order("/a/orders", Some("k")), poll(&format!("{location}/response"), "acc-1")] {
+            assert_eq!(header_values(&app.clone().oneshot(request).await.unwrap(), "Location"), [&location]);
+        }
+        let (status, _, body) = send(&app, poll(&location, "acc-1")).await;
+        assert!(status == 200 && body.contains(r#""status":"processing""#), "{status} {body}");
+        assert_eq!(send(&app, poll(&location, "acc-2")).await.0, 404);
+    }
+
+    #[tokio::test]
+    async fn location_never_names_another_host() {
+        let oncekey = queueing("/orders").enqueue_only().build().await.unwrap();
+        let mut request = order("/orders", Some("k"));
+        request.extensions_mut().insert(OriginalUri(Uri::from_static("//orders")));
+        let accepted = api().layer(oncekey.layer()).oneshot(request).await.unwrap();
+        assert!(header_values(&accepted, "Location")[0].starts_with("/.//orders?"));
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,0 +1,36 @@
+//! The URIs of a request that an outer axum router has nested or rewritten.
+
+use http::{Uri, request};
+
+use crate::route::table::Routes;
+
+/// Returns the URI that the client sent. Inside axum's `nest`, `head.uri` lacks the prefix, which
+/// would make `/a/orders` and `/b/orders` look like the same request.
+pub(crate) fn original_uri(head: &request::Parts) -> &Uri {
+    #[cfg(feature = "axum")]
+    if let Some(axum::extract::OriginalUri(uri)) = head.extensions.get() {
+        return uri;
+    }
+    &head.uri
+}
+
+/// Returns the URI that the client sent, if the layer sees a different path.
+pub(crate) fn outer_uri(head: &request::Parts) -> Option<&Uri> {
+    Some(original_uri(head)).filter(|uri| uri.path() != head.uri.path())
+}
+
+/// Returns the index of the route that matches any form of the request's path.
+pub(crate) fn find_route(routes: &Routes, head: &request::Parts) -> Option<usize> {
+    let inner = head.uri.path();
+    let Some(outer) = outer_uri(head).map(Uri::path) else { return routes.find(&head.method, &[inner]) };
+    #[cfg(feature = "axum")]
+    if let Some(prefix) = head.extensions.get::<axum::extract::NestedPath>() {
+        let prefix = prefix.as_str().trim_end_matches('/');
+        let rest = if inner == "/" { "" } else { inner };
+        // If the path was both nested and rewritten, neither form matches a pattern with the prefix.
+        if outer.strip_prefix(prefix) != Some(rest) {
+            return routes.find(&head.method, &[outer, &format!("{prefix}{rest}"), inner]);
+        }
+    }
+    routes.find(&head.method, &[outer, inner])
+}
