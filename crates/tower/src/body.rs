@@ -22,6 +22,11 @@ const CHUNK_SIZE: usize = 64 * 1024;
 /// A type-erased body error.
 pub type BodyError = Box<dyn std::error::Error + Send + Sync>;
 
+/// Shorthand for the bounds on a body that the layer can wrap.
+pub(crate) trait InnerBody: Body<Data = Bytes, Error: Into<BodyError>> + Send + 'static {}
+
+impl<B: Body<Data = Bytes, Error: Into<BodyError>> + Send + 'static> InnerBody for B {}
+
 /// The body passed to the inner service: buffered for keyed requests, streaming otherwise.
 pub struct RequestBody(Inner);
 
@@ -40,11 +45,7 @@ enum Inner {
 }
 
 impl RequestBody {
-    pub(crate) fn passthrough<B>(body: B) -> Self
-    where
-        B: Body<Data = Bytes> + Send + 'static,
-        B::Error: Into<BodyError>,
-    {
+    pub(crate) fn passthrough(body: impl InnerBody) -> Self {
         if body.is_end_stream() { Self::whole(Bytes::new()) } else { Self::streaming(body) }
     }
 }

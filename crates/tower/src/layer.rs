@@ -167,7 +167,7 @@ where
         let is_grpc = grpc::is_grpc(&head.headers);
         let request = Request::from_parts(head, body);
         if route.is_shadow() {
-            shared.metrics[route_index].mark_shadow(&span);
+            span.mark_shadow(route.name());
             return shadow::forward(
                 inner,
                 request,

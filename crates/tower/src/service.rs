@@ -7,20 +7,38 @@ pub(crate) mod shadow;
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{Request, Response, request};
-use http_body::Body;
 use oncekey_core::Namespace;
 use oncekey_engine::Engine;
 use tower::Service;
 
 use crate::body::budget::MemoryBudget;
-use crate::body::{BodyError, RequestBody, ResponseBody};
+use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
 use crate::response::remove_fail_open_marker;
 use crate::route::table::Routes;
 use crate::telemetry::Observers;
 use crate::telemetry::metrics::RouteMetrics;
+
+/// Shorthand for the bounds on a service that executes keyed requests.
+pub(crate) trait InnerService:
+    Service<Request<RequestBody>, Response = Response<Self::Body>, Error: Into<BodyError>, Future: Send>
+    + Clone
+    + Send
+    + 'static
+{
+    type Body: InnerBody;
+}
+
+impl<S, R: InnerBody> InnerService for S
+where
+    S: Service<Request<RequestBody>, Response = Response<R>, Error: Into<BodyError>, Future: Send>
+        + Clone
+        + Send
+        + 'static,
+{
+    type Body = R;
+}
 
 #[derive(Clone)]
 pub(crate) struct Shared {
@@ -41,17 +59,13 @@ pub(crate) struct Shared {
 pub(crate) type EnqueueHook = dyn Fn(&mut request::Parts) + Send + Sync;
 
 /// Forwards a request unchanged and unbuffered.
-pub(crate) fn pass_through<S, B, R>(
+pub(crate) fn pass_through<S, B: InnerBody, R: InnerBody>(
     mut inner: S,
     request: Request<B>,
 ) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
 where
     S: Service<Request<RequestBody>, Response = Response<R>>,
     S::Future: Send + 'static,
-    B: Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BodyError>,
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
 {
     let response = inner.call(request.map(RequestBody::passthrough));
     Box::pin(async move {

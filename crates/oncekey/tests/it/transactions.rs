@@ -1,7 +1,6 @@
 //! Transactional mode on SQLite with axum and hyper handlers.
 
 use std::convert::Infallible;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::Router;
@@ -22,21 +21,25 @@ struct App {
     _dir: TempDir,
 }
 
-async fn start(store: &Arc<SqliteStore>) -> Oncekey {
-    let route = Route::all().transactional(store.clone());
-    Oncekey::builder(store.clone(), ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap()
-}
-
 async fn app() -> App {
     let dir = TempDir::new().unwrap();
     let store = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
     store.create_tables("CREATE TABLE orders (what TEXT NOT NULL) STRICT").await.unwrap();
-    let oncekey = start(&store).await;
+    let scope = ScopeExtractor::trusted_header("X-Account-Id");
+    let route = Route::all().transactional(store.clone());
+    let oncekey = Oncekey::builder(store.clone(), scope).route(route).build().await.unwrap();
+    let clear_extensions = axum::middleware::map_response(async |mut response: Response| {
+        response.extensions_mut().clear();
+        response
+    });
     let without_axum = axum::routing::any_service(tower::service_fn(create_order_without_axum));
-    let api = Router::new().route("/orders", post(create_order)).route("/service", without_axum);
+    let api = Router::new()
+        .route("/orders", post(create_order))
+        .route("/service", without_axum)
+        .route("/cleared", post(create_order).layer(clear_extensions));
     let app = api.clone().layer(oncekey.layer()).nest("/unprotected", api);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address: SocketAddr = listener.local_addr().unwrap();
+    let address = listener.local_addr().unwrap();
     let mut server_task = JoinSet::new();
     server_task.spawn(async move { axum::serve(listener, app).await.unwrap() });
     App { store, oncekey, client: Client::new(address), _server_task: server_task, _dir: dir }
@@ -160,23 +163,9 @@ async fn plain_service_can_use_transaction() {
 /// The closure travels in the response extensions, so middleware that clears them drops it.
 #[tokio::test]
 async fn dropped_closure_returns_server_error() {
-    let dir = TempDir::new().unwrap();
-    let store = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
-    let oncekey = start(&store).await;
-    let clear_extensions = |mut response: Response| async move {
-        response.extensions_mut().clear();
-        response
-    };
-    let app = Router::new()
-        .route("/orders", post(create_order))
-        .layer(axum::middleware::map_response(clear_extensions))
-        .layer(oncekey.layer());
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let client = Client::new(listener.local_addr().unwrap());
-    let mut server_task = JoinSet::new();
-    server_task.spawn(async move { axum::serve(listener, app).await.unwrap() });
+    let app = app().await;
     for _ in 0..2 {
-        let response = client.call(&TestRequest::post("/orders").scope("acc-1").key("k").body("tea")).await.unwrap();
+        let response = app.client.post("/cleared", "acc-1", "k", "tea").await.unwrap();
         assert_eq!((response.status.as_u16(), response.is_replay()), (500, false));
     }
 }

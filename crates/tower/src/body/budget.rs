@@ -16,10 +16,10 @@ pub(crate) const SMALL_BODY_LIMIT: u64 = 64 * 1024;
 /// eventually get memory for its response.
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryBudget {
-    requests: MemoryPool,
-    responses: MemoryPool,
+    pub(crate) requests: MemoryPool,
+    pub(crate) responses: MemoryPool,
     /// Request copies in shadow mode have their own pool so that they never delay protected requests.
-    shadow: MemoryPool,
+    pub(crate) shadow: MemoryPool,
     /// Limits fingerprinting of large bodies to one per core. It is CPU-bound, and no pool accounts
     /// for the memory of decoder windows.
     fingerprint_permits: Arc<Semaphore>,
@@ -50,18 +50,6 @@ impl MemoryBudget {
             shadow: MemoryPool::new(bytes / 8),
             fingerprint_permits: Arc::new(Semaphore::new(cores)),
         }
-    }
-
-    pub(crate) const fn requests(&self) -> &MemoryPool {
-        &self.requests
-    }
-
-    pub(crate) const fn responses(&self) -> &MemoryPool {
-        &self.responses
-    }
-
-    pub(crate) const fn shadow(&self) -> &MemoryPool {
-        &self.shadow
     }
 
     /// Waits in FIFO order for permission to fingerprint a large body.

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
 use crate::body::budget::MemoryPermit;
-use crate::body::{BodyError, ResponseBody};
+use crate::body::{BodyError, InnerBody, ResponseBody};
 
 /// Large enough to overlap reads and writes, and small enough to apply backpressure.
 const CHANNEL_CAPACITY: usize = 2;
@@ -64,24 +64,16 @@ impl Body for ChannelBody {
 ///
 /// If the client disconnects, the future discards frames until `deadline`, so that an upstream that
 /// works while responding can finish.
-pub(crate) fn stream<R>(
+pub(crate) fn stream<R: InnerBody>(
     prefix: BufferedPrefix,
     body: R,
     deadline: Instant,
-) -> (ResponseBody, impl Future<Output = ()> + Send)
-where
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
-{
+) -> (ResponseBody, impl Future<Output = ()> + Send) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
     (ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false }), pump(sender, prefix, body, deadline))
 }
 
-async fn pump<R>(sender: mpsc::Sender<Message>, prefix: BufferedPrefix, body: R, deadline: Instant)
-where
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
-{
+async fn pump<R: InnerBody>(sender: mpsc::Sender<Message>, prefix: BufferedPrefix, body: R, deadline: Instant) {
     let mut body = Box::pin(body.map_err(Into::into));
     let BufferedPrefix { frames, permit } = prefix;
     for frame in frames {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
-use http::{HeaderMap, HeaderName, Request, Response, StatusCode, response};
+use http::{HeaderMap, HeaderName, Response, StatusCode, response};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass, Timing};
@@ -16,15 +16,16 @@ use oncekey_store::DeferredHandler;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
-use tower::{Service, ServiceExt};
+use tower::ServiceExt;
 
 use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, stream};
-use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
+use crate::body::{InnerBody, ResponseBody, trailers};
 use crate::request::KeyedRequest;
 use crate::request::deferred::DeferredResponse;
 use crate::response::{grpc, original_response};
+use crate::service::InnerService;
 
 /// How long before the execution deadline to stop buffering. See `buffer_deadline`.
 const DEADLINE_MARGIN: Duration = Duration::from_secs(1);
@@ -37,19 +38,12 @@ pub(crate) struct Executor<S> {
     pub(crate) responses: MemoryPool,
 }
 
-impl<S> Executor<S> {
-    pub(crate) async fn execute<R>(
+impl<S: InnerService> Executor<S> {
+    pub(crate) async fn execute(
         self: Arc<Self>,
         request: Arc<KeyedRequest>,
         attempt: Attempt,
-    ) -> ExecutionResult<Response<ResponseBody>>
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> ExecutionResult<Response<ResponseBody>> {
         let context = ResponseContext {
             id: attempt.id,
             policy: Arc::clone(&attempt.policy),
@@ -86,18 +80,11 @@ impl<S> Executor<S> {
     }
 
     /// Fails open: sends the request once without a claim and streams the response (protocol rule D1).
-    pub(crate) async fn forward<R>(
+    pub(crate) async fn forward(
         self: Arc<Self>,
         request: Arc<KeyedRequest>,
         timing: Timing,
-    ) -> FailOpenResult<Response<ResponseBody>>
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> FailOpenResult<Response<ResponseBody>> {
         let mut service = self.service.lock().clone();
         if let Err(proof) = wait_ready(&mut service, &timing).await {
             return FailOpenResult::NotExecuted(proof);
@@ -147,17 +134,13 @@ impl<S> Executor<S> {
 
     /// Streams the handler's interim response to the client and records the response later sent
     /// through its `CompletionHandle`.
-    fn respond_early<R>(
+    fn respond_early(
         &self,
         response_head: ResponseHead,
-        body: R,
+        body: impl InnerBody,
         completion: oneshot::Receiver<Response<Bytes>>,
         context: ResponseContext,
-    ) -> ExecutionResult<Response<ResponseBody>>
-    where
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> ExecutionResult<Response<ResponseBody>> {
         let body = trailers::filter_body(body, context.key_header.clone());
         let responses = self.responses.clone();
         let rest = async move {
@@ -177,16 +160,12 @@ impl<S> Executor<S> {
     }
 
     /// Buffers a response. Falls back to streaming if it exceeds `max_response` or the memory budget.
-    async fn buffer_response<R>(
+    async fn buffer_response(
         &self,
         response_head: ResponseHead,
-        body: R,
+        body: impl InnerBody,
         deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>>
-    where
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> ExecutionResult<Response<ResponseBody>> {
         let max = response_head.context.policy.recording.max_response;
         let exact = body.size_hint().exact();
         let mut body = Box::pin(body.map_err(Into::into));
@@ -266,11 +245,7 @@ struct BudgetTimeout;
 
 /// Waits up to `answer_timeout` for the service to be ready. The service has not been called yet,
 /// so a failure proves that nothing executed.
-async fn wait_ready<S>(service: &mut S, timing: &Timing) -> Result<(), NotExecuted>
-where
-    S: Service<Request<RequestBody>>,
-    S::Error: Into<BodyError>,
-{
+async fn wait_ready(service: &mut impl InnerService, timing: &Timing) -> Result<(), NotExecuted> {
     match timeout(timing.answer_timeout, service.ready()).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => {
@@ -378,16 +353,12 @@ impl ResponseHead {
         }
     }
 
-    fn into_streaming<R>(
+    fn into_streaming(
         self,
         prefix: BufferedPrefix,
-        body: R,
+        body: impl InnerBody,
         deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>>
-    where
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> ExecutionResult<Response<ResponseBody>> {
         let class = self.classify(None);
         let response = self.to_recorded(RecordedBody::NotStored);
         let (body, rest) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);

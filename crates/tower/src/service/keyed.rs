@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use http::{Request, Response};
-use http_body::Body;
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::{OnStoreError, ResponseClass};
 use oncekey_core::problem::{Code, Problem};
@@ -16,10 +14,9 @@ use oncekey_engine::{
 use oncekey_store::ReservedOperation;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tower::Service;
 
 use crate::body::buffer::{self, BodyLimits, BufferedBody};
-use crate::body::{BodyError, RequestBody, ResponseBody, trailers};
+use crate::body::{InnerBody, ResponseBody, trailers};
 use crate::request::queue::{decode_request, encode_request, preference};
 use crate::request::uri::{find_route, outer_uri};
 use crate::request::{KeyedRequest, compute_fingerprint, forwarded_key_headers};
@@ -28,8 +25,8 @@ use crate::response::{
     problem_response, replay_response,
 };
 use crate::route::{AsyncMode, Route};
-use crate::service::Shared;
 use crate::service::execute::Executor;
+use crate::service::{InnerService, Shared};
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics};
 use crate::telemetry::spans::{ReplaySpan, RequestSpan};
 
@@ -62,21 +59,13 @@ impl RequestContext {
         &self.shared.metrics[self.route_index]
     }
 
-    pub(crate) async fn handle<S, B, R>(
+    pub(crate) async fn handle(
         self,
-        inner: S,
-        request: Request<B>,
+        inner: impl InnerService,
+        request: Request<impl InnerBody>,
         identity: Identity,
         sent: SentKey,
-    ) -> Response<ResponseBody>
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        B: Body<Data = Bytes> + Send + 'static,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> Response<ResponseBody> {
         let mut metrics_guard =
             MetricsGuard { metrics: self.metrics(), span: &self.span, outcome: OutcomeLabel::Rejected };
         if let Some(event) = self.span.event() {
@@ -87,8 +76,7 @@ impl RequestContext {
         let read_timeout = route.policy.timing.answer_timeout;
         let max = route.max_request;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
-        let (body, decode_permit) = match buffer::read(body, limits, self.shared.budget.requests(), read_timeout).await
-        {
+        let (body, decode_permit) = match buffer::read(body, limits, &self.shared.budget.requests, read_timeout).await {
             Ok(buffered) => buffered,
             Err(problem) => return self.problem(&problem, Some(&sent)),
         };
@@ -156,26 +144,19 @@ impl RequestContext {
         ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes))
     }
 
-    fn build_call<S, R>(
+    fn build_call(
         &self,
-        inner: S,
+        inner: impl InnerService,
         request: Arc<KeyedRequest>,
         identity: Identity,
         fingerprint: Fingerprint,
         execution_timer: &Arc<Stopwatch>,
-    ) -> Call<Response<ResponseBody>>
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
+    ) -> Call<Response<ResponseBody>> {
         let Route { key_header, policy, probe, transactions, .. } = self.route();
         let inner = Arc::new(Executor {
             service: Mutex::new(inner),
             key_header: key_header.clone(),
-            responses: self.shared.budget.responses().clone(),
+            responses: self.shared.budget.responses.clone(),
         });
         let origin = request.origin(&policy.route);
         let original = Arc::clone(&request);
@@ -288,7 +269,7 @@ impl RequestContext {
         if recorded.body == RecordedBody::NotStored && retryable {
             return Err(Problem::new(Code::InProgress));
         }
-        replay_response(recorded, self.shared.budget.responses(), Some(sent), id)
+        replay_response(recorded, &self.shared.budget.responses, Some(sent), id)
     }
 
     fn fail_open_response(
@@ -340,18 +321,11 @@ const fn outcome_label(class: ResponseClass) -> OutcomeLabel {
 }
 
 /// Rebuilds the engine call for a queued request.
-pub(crate) fn resume<S, R>(
+pub(crate) fn resume(
     shared: &Arc<Shared>,
-    inner: S,
+    inner: impl InnerService,
     reserved: &ReservedOperation,
-) -> Result<Call<Response<ResponseBody>>, String>
-where
-    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
-{
+) -> Result<Call<Response<ResponseBody>>, String> {
     let record = &reserved.snapshot.record;
     if *record.identity.namespace() != shared.namespace {
         return Err(format!("the operation belongs to namespace `{}`", record.identity.namespace().as_str()));

@@ -87,7 +87,8 @@ impl Shared {
             None => Ok(None),
         };
         let snapshot = match snapshot {
-            Ok(snapshot) => snapshot,
+            Ok(Some(snapshot)) => snapshot,
+            Ok(None) => return not_found(default_route),
             Err(code) => {
                 return problem_response(
                     &Problem::new(code),
@@ -96,7 +97,6 @@ impl Shared {
                 );
             }
         };
-        let Some(snapshot) = snapshot else { return not_found(default_route) };
         let route = self
             .routes
             .iter()
@@ -182,7 +182,7 @@ impl Shared {
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(recorded)) => match replay_response(recorded, self.budget.responses(), None, id) {
+            (_, Some(recorded)) => match replay_response(recorded, &self.budget.responses, None, id) {
                 Ok(response) => return response,
                 Err(problem) => problem,
             },

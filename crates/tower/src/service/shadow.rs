@@ -24,7 +24,7 @@ use tower::Service;
 
 use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT};
 use crate::body::buffer::{BodyBuffer, BufferedBody};
-use crate::body::{BodyError, RequestBody, ResponseBody};
+use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
 use crate::request::key::KeyExtraction;
 use crate::request::uri::original_uri;
 use crate::request::{KeyedRequest, compute_fingerprint};
@@ -68,7 +68,7 @@ impl ShadowContext {
 }
 
 /// Forwards a request, and observes it if it is keyed.
-pub(crate) fn forward<S, B, R>(
+pub(crate) fn forward<S, B: InnerBody, R: InnerBody>(
     mut inner: S,
     request: Request<B>,
     extraction: KeyExtraction,
@@ -77,10 +77,6 @@ pub(crate) fn forward<S, B, R>(
 where
     S: Service<Request<RequestBody>, Response = Response<R>> + 'static,
     S::Future: Send,
-    B: Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BodyError>,
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
 {
     let identity = match extraction {
         KeyExtraction::Keyed { identity, .. } => identity,
@@ -169,7 +165,7 @@ impl RequestObserver {
         }
         // The headers also stay in memory until the request is evaluated.
         let header_bytes: usize = self.head.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-        let Ok(decode_permit) = self.context.shared.budget.shadow().try_acquire(self.decoding + header_bytes as u64)
+        let Ok(decode_permit) = self.context.shared.budget.shadow.try_acquire(self.decoding + header_bytes as u64)
         else {
             return self.finish_early(ShadowOutcome::Missed);
         };
@@ -268,11 +264,7 @@ struct BodyCopy {
     min: u64,
 }
 
-impl<B> TeeBody<B>
-where
-    B: Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BodyError>,
-{
+impl<B: InnerBody> TeeBody<B> {
     fn wrap(body: B, observer: Arc<RequestObserver>) -> RequestBody {
         if body.is_end_stream() {
             observer.on_request_end(Bytes::new(), None);
@@ -311,7 +303,7 @@ impl<B> TeeBody<B> {
 
 impl BodyCopy {
     fn reserve(&mut self, bytes: u64, observer: &RequestObserver) -> Result<(), ShadowOutcome> {
-        self.permit = observer.context.shared.budget.shadow().try_acquire(bytes).map_err(|_| ShadowOutcome::Missed)?;
+        self.permit = observer.context.shared.budget.shadow.try_acquire(bytes).map_err(|_| ShadowOutcome::Missed)?;
         Ok(())
     }
 
@@ -383,11 +375,7 @@ struct PendingResponse {
     headers: HeaderMap,
 }
 
-impl<R> ObservedBody<R>
-where
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
-{
+impl<R: InnerBody> ObservedBody<R> {
     fn wrap(head: &response::Parts, body: R, observer: Arc<RequestObserver>) -> ResponseBody {
         let is_streamed = observer.should_stream(&head.headers, &body);
         let pending = PendingResponse { observer, status: head.status, headers: head.headers.clone() };

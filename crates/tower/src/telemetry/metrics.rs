@@ -73,12 +73,9 @@ impl OutcomeLabel {
     }
 }
 
-/// Outcomes that shadow mode does not distinguish. They are exported as zero so that the same
-/// alerts and dashboards work in both modes.
-const PLACEHOLDER_LABELS: [&str; 1] = ["shadow_in_progress"];
-
-/// Shadow routes use these labels and `no_key`.
-const SHADOW_LABELS: [&str; 9] = [
+/// Shadow routes use these labels and `no_key`. `shadow_in_progress` is always zero, and is exported
+/// so that the same alerts and dashboards work in both modes.
+const SHADOW_LABELS: [&str; 10] = [
     "shadow_executed",
     "shadow_replayed",
     "shadow_waited",
@@ -88,11 +85,12 @@ const SHADOW_LABELS: [&str; 9] = [
     "shadow_rejected",
     "shadow_store_error",
     "shadow_missed",
+    "shadow_in_progress",
 ];
 
 /// Returns all outcome labels used in metrics, spans and taps.
 pub fn outcomes() -> impl Iterator<Item = &'static str> {
-    OutcomeLabel::ALL.map(OutcomeLabel::label).into_iter().chain(SHADOW_LABELS).chain(PLACEHOLDER_LABELS)
+    OutcomeLabel::ALL.map(OutcomeLabel::label).into_iter().chain(SHADOW_LABELS)
 }
 
 const fn shadow_label(outcome: ShadowOutcome) -> &'static str {
@@ -123,18 +121,12 @@ pub(crate) struct RouteMetrics {
 
 impl RouteMetrics {
     pub(crate) fn new(route: &str) -> Self {
-        for outcome in PLACEHOLDER_LABELS {
-            request_counter(route, outcome).increment(0);
-        }
+        let shadow_labels = SHADOW_LABELS.into_iter().chain([OutcomeLabel::NoKey.label()]);
         let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
         Self {
             route: route.to_owned(),
             requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
-            shadow: [&SHADOW_LABELS[..], &[OutcomeLabel::NoKey.label()]]
-                .concat()
-                .into_iter()
-                .map(|outcome| (outcome, request_counter(route, outcome)))
-                .collect(),
+            shadow: shadow_labels.map(|outcome| (outcome, request_counter(route, outcome))).collect(),
             problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
             wait: seconds("oncekey_wait_seconds"),
             execution: seconds("oncekey_execution_seconds"),
@@ -166,10 +158,6 @@ impl RouteMetrics {
         if let Some(event) = event {
             event.publish(&self.route, shadow_label(outcome));
         }
-    }
-
-    pub(crate) fn mark_shadow(&self, span: &RequestSpan) {
-        span.mark_shadow(&self.route);
     }
 
     pub(crate) fn record_problem(&self, code: Code) {

@@ -193,10 +193,6 @@ impl Taps {
         self.0.any_open.load(Ordering::Relaxed)
     }
 
-    fn now(&self) -> Timestamp {
-        self.0.clock.now()
-    }
-
     /// Never waits for a subscriber.
     fn publish(&self, event: &RequestEvent) {
         for tap in &self.0.registry.read().taps {
@@ -345,7 +341,7 @@ impl EventBuilder {
             executed: partial.executed.as_deref().map(Stopwatch::elapsed).unwrap_or_default(),
         };
         let event = RequestEvent {
-            at: self.taps.now(),
+            at: self.taps.0.clock.now(),
             route: route.to_owned(),
             outcome,
             method: self.method.clone(),

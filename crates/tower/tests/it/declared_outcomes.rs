@@ -1,7 +1,5 @@
 //! The `Oncekey-Outcome` header and the `on_unknown` policies.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use http::{HeaderMap, Response, StatusCode};
 use http_body_util::BodyExt;
@@ -9,19 +7,21 @@ use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{RecordedResponse, State};
 use oncekey_engine::{Probe, ProbeResult};
-use parking_lot::Mutex;
 
-use crate::bodies::{TestBody, channel_body, from_chunks, full};
+use crate::bodies::{TestBody, from_chunks, full};
 use crate::harness::*;
 
 fn trust_outcome(policy: &mut Policy) {
     policy.recording.trust_outcome = true;
 }
 
+fn head_with_outcome(status: u16, outcome: &[&str]) -> http::response::Builder {
+    let head = Response::builder().status(status).header("X-Theirs", "yes");
+    outcome.iter().fold(head, |head, value| head.header("Oncekey-Outcome", *value))
+}
+
 fn response_with_outcome(status: u16, outcome: &[&str], body: TestBody) -> Response<TestBody> {
-    let response = Response::builder().status(status).header("X-Theirs", "yes");
-    let response = outcome.iter().fold(response, |response, value| response.header("Oncekey-Outcome", *value));
-    response.body(body).unwrap()
+    head_with_outcome(status, outcome).body(body).unwrap()
 }
 
 /// Returns the record state for this status and these `Oncekey-Outcome` values. Also checks that
@@ -57,9 +57,8 @@ async fn trusted_outcome_overrides_status() {
 #[tokio::test(start_paused = true)]
 async fn untrusted_or_invalid_outcome_is_ignored() {
     for (status, state) in [(200, State::Completed), (429, State::Failed), (502, State::Unknown)] {
-        for value in ["completed", "failed", "unknown"] {
-            let outcome: &'static [_] = Box::leak(Box::new([value]));
-            assert_eq!(resulting_state(false, status, outcome).await, state, "{status} {value}");
+        for outcome in [&["completed"], &["failed"], &["unknown"]] {
+            assert_eq!(resulting_state(false, status, outcome).await, state, "{status} {outcome:?}");
         }
         for outcome in [&["Failed"][..], &["done"], &[""], &["completed", "failed"], &["completed", "completed"]] {
             assert_eq!(resulting_state(true, status, outcome).await, state, "{status} {outcome:?}");
@@ -92,17 +91,9 @@ async fn stalled(outcome: &'static [&'static str]) -> (Option<String>, Option<St
         trust_outcome(policy);
         policy.timing.upstream_timeout = MINUTE / 2;
     });
-    let senders = Arc::new(Mutex::new(Vec::new()));
-    let respond = {
-        let senders = Arc::clone(&senders);
-        move || {
-            let (sender, body) = channel_body();
-            sender.send(Ok("half of ".into())).expect("body should be open");
-            senders.lock().push(sender);
-            response_with_outcome(200, outcome, body)
-        }
-    };
-    let harness = setup.start(Upstream::respond_with(respond)).await;
+    let (sender, upstream) = streaming_upstream(move || head_with_outcome(200, outcome));
+    sender.send(Ok("half of ".into())).unwrap();
+    let harness = setup.start(upstream).await;
     let first = harness.head(order("k")).await;
     let code = problem(&first).map(str::to_owned);
     if code.is_none() {

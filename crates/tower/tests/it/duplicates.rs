@@ -51,10 +51,8 @@ async fn duplicate_over_max_waiters_returns_immediately() {
     assert_eq!(harness.send(order("k")).await.status(), 202);
     assert_eq!(start.elapsed(), Duration::ZERO);
     gate.notify_one();
-    assert_eq!(
-        (first.await.unwrap().status(), waiter.await.unwrap().status()),
-        (created("").status(), created("").status())
-    );
+    assert_eq!(first.await.unwrap().status(), 201);
+    assert_eq!(waiter.await.unwrap().status(), 201);
 }
 
 #[tokio::test(start_paused = true)]

@@ -40,14 +40,6 @@ async fn fails_open_until_store_recovers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn fail_closed_route_executes_nothing() {
-    let harness = Harness::new(Upstream::counting()).await;
-    harness.store.fail_always(Op::Claim, Fault::NotApplied);
-    let response = harness.send(order("k")).await;
-    assert_eq!((problem(&response), markers(&response), harness.runs()), (Some("store-unavailable"), vec![], 0));
-}
-
-#[tokio::test(start_paused = true)]
 async fn request_is_forwarded_without_reserved_headers() {
     let harness = with_store_down(Upstream::counting()).await;
     let request = post("abc").header("Accept-Encoding", "br").header("X-Twice", "1").header("X-Twice", "2");

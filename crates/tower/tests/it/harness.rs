@@ -25,7 +25,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tower::{Layer, Service, ServiceExt};
 
-use crate::bodies::{TestBody, full};
+use crate::bodies::{BodySender, TestBody, channel_body, full};
 
 pub(crate) type UpstreamResult = Result<Response<TestBody>, BodyError>;
 type Script = dyn Fn(usize) -> BoxFuture<'static, UpstreamResult> + Send + Sync;
@@ -75,6 +75,16 @@ pub(crate) fn gated(respond: impl Fn(usize) -> UpstreamResult + Send + Sync + 's
     (gate, upstream)
 }
 
+/// Returns an upstream that can be called once, and the sender for its response body.
+pub(crate) fn streaming_upstream(
+    head: impl Fn() -> http::response::Builder + Send + Sync + 'static,
+) -> (BodySender, Upstream) {
+    let (sender, body) = channel_body();
+    let body = Mutex::new(Some(body));
+    let respond = move || head().body(body.lock().take().expect("upstream should be called once")).unwrap();
+    (sender, Upstream::respond_with(respond))
+}
+
 pub(crate) fn created(body: impl Into<Bytes>) -> Response<TestBody> {
     Response::builder().status(201).body(full(body)).unwrap()
 }
@@ -116,14 +126,16 @@ impl Service<Request<RequestBody>> for Upstream {
 pub(crate) struct Setup {
     pub(crate) routes: Vec<Route>,
     pub(crate) budget: u64,
-    pub(crate) settings: Settings,
+    pub(crate) store: Arc<FaultyStore>,
+    pub(crate) clock: Arc<ManualClock>,
     pub(crate) namespace: &'static str,
 }
 
 impl Default for Setup {
     fn default() -> Self {
-        let settings = Settings::default();
-        Self { routes: vec![orders()], budget: 64 * 1024 * 1024, settings, namespace: "default" }
+        let clock = Arc::new(ManualClock::at(START));
+        let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
+        Self { routes: vec![orders()], budget: 64 * 1024 * 1024, store, clock, namespace: "default" }
     }
 }
 
@@ -136,31 +148,21 @@ impl Setup {
         Self::with_route(orders().policy(change))
     }
 
+    /// Shares the store and clock of another harness, like a second node.
+    pub(crate) fn sharing(self, other: &Harness) -> Self {
+        Self { store: Arc::clone(&other.store), clock: Arc::clone(&other.clock), ..self }
+    }
+
     pub(crate) async fn start(self, upstream: Upstream) -> Harness {
-        let clock = Arc::new(ManualClock::at(START));
-        let memory: Arc<dyn Store> = Arc::new(MemoryStore::new(clock.clone()));
-        self.start_on(Arc::new(FaultyStore::new(memory)), clock, upstream).await
-    }
-
-    pub(crate) async fn start_on(
-        self,
-        store: Arc<FaultyStore>,
-        clock: Arc<ManualClock>,
-        upstream: Upstream,
-    ) -> Harness {
         let requests = Arc::clone(&upstream.requests);
-        let (layer, metrics) = self.layer(Arc::clone(&store), Arc::clone(&clock)).await;
-        Harness { service: layer.layer(upstream), requests, store, clock, metrics }
+        let (layer, metrics) = self.layer().await;
+        Harness { service: layer.layer(upstream), requests, store: self.store, clock: self.clock, metrics }
     }
 
-    pub(crate) async fn layer(
-        self,
-        store: Arc<FaultyStore>,
-        clock: Arc<ManualClock>,
-    ) -> (IdempotencyLayer, Snapshotter) {
-        let engine = Engine::start(store, clock, self.settings).await.unwrap();
+    pub(crate) async fn layer(&self) -> (IdempotencyLayer, Snapshotter) {
+        let engine = Engine::start(self.store.clone(), self.clock.clone(), Settings::default()).await.unwrap();
         let recorder = DebuggingRecorder::new();
-        let routes = Routes::new(self.routes).unwrap();
+        let routes = Routes::new(self.routes.clone()).unwrap();
         let layer = metrics::with_local_recorder(&recorder, || {
             IdempotencyLayer::new(engine, self.namespace.parse().unwrap(), self.budget).with_routes(routes).unwrap()
         });

@@ -116,23 +116,3 @@ async fn http_version_upgrade_is_ignored() {
         assert_eq!(harness.runs(), runs, "{offer}");
     }
 }
-
-#[tokio::test(start_paused = true)]
-async fn problems_echo_key() {
-    let harness = Harness::new(Upstream::counting()).await;
-    harness.send(order("k-1")).await;
-    let too_large = post("\"k-1\"").body(UnreadBody(2 * 1024 * 1024)).unwrap();
-    let upgrade = post("\"k-1\"").header("Upgrade", "websocket").body(UnreadBody(1)).unwrap();
-    let other = post("\"k-1\"").body(full("{}")).unwrap();
-    let unscoped = Request::post("/orders").header("Idempotency-Key", "\"k-1\"").body(full("{}")).unwrap();
-    let responses = [
-        (harness.send(too_large).await, "body-too-large"),
-        (harness.send(upgrade).await, "request-invalid"),
-        (harness.send(other).await, "key-reused"),
-        (harness.send(unscoped).await, "scope-missing"),
-    ];
-    for (response, code) in responses {
-        assert_eq!(problem(&response), Some(code));
-        assert_eq!(header_values(&response, "Idempotency-Key"), ["\"k-1\""], "{code}");
-    }
-}

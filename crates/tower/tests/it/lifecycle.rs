@@ -43,11 +43,9 @@ async fn shutdown_drains_then_rejects_new_operations() {
     let store = StoreHandle::from(MemoryStore::default());
     let oncekey = Oncekey::builder(store.clone(), account_scope()).build().await.unwrap();
     let (gate, upstream) = gated(|_| Ok(created("done")));
-    let service = oncekey.layer().layer(upstream);
+    let service = oncekey.layer().layer(upstream.clone());
     let first = spawn(service.clone().oneshot(order("k")));
-    while store.get(id("k")).await.unwrap().is_none() {
-        tokio::task::yield_now().await;
-    }
+    wait_until("the execution", async || (upstream.runs() == 1).then_some(())).await;
     let mut shutdown = Box::pin(oncekey.shutdown());
     assert!(futures_util::poll!(&mut shutdown).is_pending(), "the operation is still running");
     gate.notify_one();
@@ -71,11 +69,9 @@ async fn shutdown_interrupts_operations_after_drain_timeout() {
     let store = StoreHandle::from(MemoryStore::default());
     let oncekey = Oncekey::builder(store.clone(), account_scope()).drain_timeout(Duration::ZERO).build().await.unwrap();
     let (_gate, upstream) = gated(|_| Ok(created("done")));
-    let service = oncekey.layer().layer(upstream);
+    let service = oncekey.layer().layer(upstream.clone());
     let first = spawn(service.clone().oneshot(order("k")));
-    while store.get(id("k")).await.unwrap().is_none() {
-        tokio::task::yield_now().await;
-    }
+    wait_until("the execution", async || (upstream.runs() == 1).then_some(())).await;
     assert_eq!(oncekey.shutdown().await, 1);
     assert_eq!(problem(&first.await.unwrap().unwrap()), Some("outcome-unknown"));
     assert_eq!(store.get(id("k")).await.unwrap().unwrap().record.state, State::Unknown);

@@ -1,33 +1,19 @@
 //! How the result of an execution affects its record and retries.
 
-use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
 use oncekey_core::State;
 use oncekey_core::policy::StatusSet;
 use oncekey_engine::NotExecuted;
-use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::bodies::{channel_body, from_chunks, full};
 use crate::harness::*;
 
-#[derive(Debug)]
-struct WrapperError(oncekey_tower::BodyError);
-
-impl fmt::Display for WrapperError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("wrapped")
-    }
-}
-
-impl std::error::Error for WrapperError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        Some(&*self.0)
-    }
-}
+#[derive(Debug, thiserror::Error)]
+#[error("wrapped")]
+struct WrapperError(#[source] oncekey_tower::BodyError);
 
 #[tokio::test(start_paused = true)]
 async fn not_executed_in_error_chain_allows_retry() {
@@ -166,29 +152,19 @@ async fn route_overrides_status_classification() {
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_in_every_state() {
-    let (gate, held) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
-    let (upstream_gate, reached) = (Arc::clone(&gate), Arc::clone(&held));
-    let upstream = Upstream::new(move |number| {
-        let (gate, held) = (Arc::clone(&upstream_gate), Arc::clone(&reached));
-        async move {
-            match number {
-                0 => Err("reset".into()),
-                1 => Err(NotExecuted::because("refused").into()),
-                2 => Ok(created("")),
-                _ => {
-                    held.notify_one();
-                    gate.notified().await;
-                    Ok(created(""))
-                }
-            }
-        }
+    let (gate, upstream) = gated(|number| match number {
+        0 => Err("reset".into()),
+        1 => Err(NotExecuted::because("refused").into()),
+        _ => Ok(created("")),
     });
     let harness = Harness::new(upstream).await;
     for key in ["unknown", "failed", "completed"] {
+        gate.notify_one();
         harness.send(order(key)).await;
     }
     let running = harness.spawn(order("processing"));
-    held.notified().await;
+    run_pending_tasks().await;
+    assert_eq!(harness.state("processing").await, Some(State::Processing));
     for key in ["unknown", "failed", "completed", "processing"] {
         let other = post(key).header("Content-Type", "application/json").body(full(r#"{"amount":1}"#)).unwrap();
         let start = Instant::now();

@@ -6,8 +6,8 @@ use std::task::{Context, Poll, Waker};
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use oncekey_core::State;
-use oncekey_store::{ManualClock, MemoryStore, PurgeResult, Store, StoreAdmin};
-use oncekey_store_test::{FaultyStore, START, advance_time};
+use oncekey_store::{PurgeResult, Store, StoreAdmin};
+use oncekey_store_test::advance_time;
 use oncekey_tower::{BodyError, Idempotency, RequestBody};
 use parking_lot::Mutex;
 use tower::limit::ConcurrencyLimit;
@@ -16,16 +16,15 @@ use tower::{Layer, Service, ServiceExt};
 use crate::bodies::{TestBody, channel_body};
 use crate::harness::*;
 
-async fn protect<S>(inner: S) -> (Idempotency<S>, Arc<FaultyStore>, Arc<ManualClock>) {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let (layer, _) = Setup::default().layer(store.clone(), clock.clone()).await;
-    (layer.layer(inner), store, clock)
+async fn protect<S>(inner: S) -> (Idempotency<S>, Setup) {
+    let setup = Setup::default();
+    let (layer, _) = setup.layer().await;
+    (layer.layer(inner), setup)
 }
 
 #[tokio::test(start_paused = true)]
 async fn works_with_concurrency_limit_of_one() {
-    let (mut service, ..) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
+    let (mut service, _) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
     for run in 1..=3 {
         let response = call(&mut service, order(&format!("k-{run}"))).await.await.unwrap();
         assert_eq!(collect_body(response).await.body(), &format!("run {run}"));
@@ -34,7 +33,7 @@ async fn works_with_concurrency_limit_of_one() {
 
 #[tokio::test(start_paused = true)]
 async fn upload_holds_no_concurrency_permit() {
-    let (mut service, ..) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
+    let (mut service, _) = protect(ConcurrencyLimit::new(Upstream::counting(), 1)).await;
     let (_sender, body) = channel_body();
     let slow = call(&mut service, post("slow").body(body).unwrap()).await;
     let slow = spawn(async move { slow.await.map(|response| response.status()) });
@@ -92,7 +91,7 @@ impl Service<Request<RequestBody>> for ManualService {
 #[tokio::test(start_paused = true)]
 async fn readiness_error_counts_as_not_executed() {
     let inner = ManualService::new();
-    let (mut service, ..) = protect(inner.clone()).await;
+    let (mut service, _) = protect(inner.clone()).await;
     let response = call(&mut service, order("k")).await;
     inner.set_readiness(Readiness::Failed);
     assert_eq!(problem(&response.await.unwrap()), Some("upstream-unreachable"));
@@ -109,7 +108,7 @@ async fn readiness_error_counts_as_not_executed() {
 #[tokio::test(start_paused = true)]
 async fn readiness_timeout_counts_as_not_executed() {
     let inner = ManualService::new();
-    let (mut service, store, _) = protect(inner.clone()).await;
+    let (mut service, Setup { store, .. }) = protect(inner.clone()).await;
     let response = call(&mut service, order("k")).await;
     inner.set_readiness(Readiness::Pending);
     assert!(matches!(problem(&response.await.unwrap()), Some("in-progress" | "upstream-unreachable")));
@@ -123,7 +122,7 @@ async fn readiness_timeout_counts_as_not_executed() {
 #[tokio::test(start_paused = true)]
 async fn claim_lost_during_readiness_wait_prevents_execution() {
     let inner = ManualService::new();
-    let (mut service, store, clock) = protect(inner.clone()).await;
+    let (mut service, Setup { store, clock, .. }) = protect(inner.clone()).await;
     let response = spawn(call(&mut service, order("k")).await);
     inner.set_readiness(Readiness::Pending);
     run_pending_tasks().await;

@@ -1,11 +1,7 @@
 //! After an upgrade or reload, retries are compared using the recipe stored in the record.
 
-use std::sync::Arc;
-
 use http::{HeaderName, Request};
 use oncekey_core::Recipe;
-use oncekey_store::{ManualClock, MemoryStore};
-use oncekey_store_test::{FaultyStore, START};
 
 use crate::bodies::{TestBody, full, gzip};
 use crate::harness::*;
@@ -22,17 +18,6 @@ fn json(region: &str, body: &str) -> Request<TestBody> {
     request("application/json", "identity", region, body.as_bytes())
 }
 
-/// Starts two nodes on one store, with the old and the new recipe.
-async fn start_nodes(before: Recipe, after: Recipe) -> [Harness; 2] {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let start = |recipe: Recipe| {
-        let setup = Setup::with_route(orders().fingerprint(recipe));
-        setup.start_on(Arc::clone(&store), Arc::clone(&clock), Upstream::counting())
-    };
-    [start(before).await, start(after).await]
-}
-
 fn v1() -> Recipe {
     "v1".parse().unwrap()
 }
@@ -44,7 +29,8 @@ fn ignoring(pointer: &str) -> Recipe {
 /// Sends `first` to the old node and the retries to the new one. `true` expects a replay and
 /// `false` expects `key-reused`.
 async fn check(before: Recipe, after: Recipe, first: Request<TestBody>, retries: Vec<(Request<TestBody>, bool)>) {
-    let [old, new] = start_nodes(before, after).await;
+    let old = Setup::with_route(orders().fingerprint(before)).start(Upstream::counting()).await;
+    let new = Setup::with_route(orders().fingerprint(after)).sharing(&old).start(Upstream::counting()).await;
     assert_eq!(old.send(first).await.status(), 201);
     for (index, (retry, same)) in retries.into_iter().enumerate() {
         let response = new.send(retry).await;

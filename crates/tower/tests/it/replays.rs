@@ -174,7 +174,7 @@ async fn content_length_comes_from_buffered_body() {
 async fn other_node_replays_response() {
     let harness = Harness::new(Upstream::respond_with(|| created(all_bytes()))).await;
     let first = harness.send(order("k")).await;
-    let other = Setup::default().start_on(harness.store.clone(), harness.clock.clone(), Upstream::counting()).await;
+    let other = Setup::default().sharing(&harness).start(Upstream::counting()).await;
     let replay = other.send(order("k")).await;
     assert!(replayed(&replay));
     assert_eq!((first.status(), first.body()), (replay.status(), replay.body()));

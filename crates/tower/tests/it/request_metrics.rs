@@ -1,15 +1,13 @@
 //! Request counters and latency histograms.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Request, Response};
 use metrics_util::debugging::{DebugValue, Snapshotter};
 use oncekey_core::problem::Code;
 use oncekey_engine::NotExecuted;
-use oncekey_store::{ManualClock, MemoryStore};
-use oncekey_store_test::{Fault, FaultyStore, Op, START, advance_time};
+use oncekey_store_test::{Fault, Op, advance_time};
 use oncekey_testkit::by_tier;
 
 use crate::bodies::{UnreadBody, channel_body, full};
@@ -43,10 +41,8 @@ const OUTCOMES: [&str; 22] = [
 
 #[tokio::test]
 async fn counters_start_at_zero() {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
     let setup = Setup { routes: vec![orders(), route_at("/refunds/{id}")], ..Setup::default() };
-    let (_layer, metrics) = setup.layer(store, clock).await;
+    let (_layer, metrics) = setup.layer().await;
     let routes = ["/orders", "/refunds/{id}"];
     let zero_counts = |labels: &[&str]| -> BTreeMap<_, _> {
         let pairs = routes.iter().flat_map(|route| labels.iter().map(move |label| (*route, *label)));

@@ -1,13 +1,9 @@
 //! The requests that the inner service receives.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use http::{HeaderName, Request, Response};
 use http_body_util::BodyExt;
 use oncekey_engine::{Attempt, NotExecuted};
-use oncekey_store::{ManualClock, MemoryStore};
-use oncekey_store_test::{FaultyStore, START};
 use oncekey_tower::{BodyError, RequestBody};
 use tower::{Layer, ServiceExt};
 
@@ -75,9 +71,7 @@ async fn forwarded_key_is_stable_across_attempts() {
 
 #[tokio::test(start_paused = true)]
 async fn keyed_body_has_exact_length() {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let (layer, _) = Setup::default().layer(store, clock).await;
+    let (layer, _) = Setup::default().layer().await;
     let inner = tower::service_fn(|request: Request<RequestBody>| async move {
         let exact = http_body::Body::size_hint(request.body()).exact();
         Ok::<_, BodyError>(Response::new(full(format!("{exact:?}"))))
@@ -89,9 +83,7 @@ async fn keyed_body_has_exact_length() {
 
 #[tokio::test(start_paused = true)]
 async fn unkeyed_traffic_streams_unchanged() {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let (layer, _) = Setup::default().layer(store, clock).await;
+    let (layer, _) = Setup::default().layer().await;
     let echo = tower::service_fn(|request: Request<RequestBody>| async move {
         let (head, body) = request.into_parts();
         let mut response = Response::new(body);

@@ -109,9 +109,8 @@ async fn scope_and_key_boundary_is_unambiguous() {
 async fn namespaces_are_isolated() {
     let production = Harness::new(Upstream::counting()).await;
     let setup = Setup { namespace: "staging", ..Setup::default() };
-    let (store, clock) = (production.store.clone(), production.clock.clone());
-    let staging = setup.start_on(store.clone(), clock.clone(), Upstream::counting()).await;
-    let same = Setup::default().start_on(store, clock, Upstream::counting()).await;
+    let staging = setup.sharing(&production).start(Upstream::counting()).await;
+    let same = Setup::default().sharing(&production).start(Upstream::counting()).await;
     let first = production.send(order("k")).await;
     let other = staging.send(order("k")).await;
     assert!(!replayed(&other));

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use http::{Request, Response};
 use oncekey_core::Namespace;
 use oncekey_engine::NotExecuted;
-use oncekey_store::{ManualClock, MemoryStore, ShadowStats, Store};
-use oncekey_store_test::{Fault, FaultyStore, Op, START, ScriptedTransactions};
+use oncekey_store::{MemoryStore, ShadowStats, Store};
+use oncekey_store_test::{Fault, FaultyStore, Op, ScriptedTransactions};
 use oncekey_tower::{BodyError, BuildError, Oncekey, RequestBody, Route, RouteError, Routes};
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -88,7 +88,7 @@ async fn slow_or_failing_store_does_not_delay_requests() {
     // Requests are evaluated in arrival order, even though both have finished.
     let both = BTreeMap::from([("shadow_executed".to_owned(), 1), ("shadow_replayed".to_owned(), 1)]);
     assert_eq!(take_outcomes(&harness).await, both);
-    for (op, key) in [(Op::Claim, "claimless"), (Op::RecordOutcome, "endless")] {
+    for (op, key) in [(Op::Claim, "failed-claim"), (Op::RecordOutcome, "failed-outcome")] {
         // Fail the claim, or both outcome writes: one for the key's record and one for the request's.
         for _ in 0..if op == Op::RecordOutcome { 2 } else { 1 } {
             harness.store.fail_next(op, Fault::NotApplied);
@@ -158,9 +158,7 @@ async fn request_over_budget_counts_as_missed() {
 
 #[tokio::test(start_paused = true)]
 async fn response_before_request_end_counts_as_missed() {
-    let clock = Arc::new(ManualClock::at(START));
-    let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
-    let (layer, metrics) = Setup::with_route(orders().shadow()).layer(store, clock).await;
+    let (layer, metrics) = Setup::with_route(orders().shadow()).layer().await;
     let early = service_fn(|_: Request<RequestBody>| async { Ok::<_, BodyError>(created("early")) });
     let response = layer.layer(early).oneshot(order("k")).await.unwrap();
     assert_eq!(collect_body(response).await.body(), "early");

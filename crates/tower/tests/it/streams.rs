@@ -1,6 +1,5 @@
 //! Streamed responses.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
@@ -11,20 +10,9 @@ use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::State;
 use oncekey_store_test::advance_time;
 use oncekey_tower::ResponseBody;
-use parking_lot::Mutex;
 
-use crate::bodies::{BodySender, TestBody, channel_body};
+use crate::bodies::{channel_body, full};
 use crate::harness::*;
-
-/// Returns an upstream that can be called once, and the sender for its response body.
-fn streaming_upstream(head: impl Fn() -> http::response::Builder + Send + Sync + 'static) -> (BodySender, Upstream) {
-    let (sender, body) = channel_body();
-    let body = Arc::new(Mutex::new(Some(body)));
-    let upstream = Upstream::respond_with(move || -> Response<TestBody> {
-        head().body(body.lock().take().expect("upstream should be called once")).unwrap()
-    });
-    (sender, upstream)
-}
 
 async fn next(body: &mut ResponseBody) -> Bytes {
     run_pending_tasks().await;
@@ -80,7 +68,7 @@ async fn declared_oversized_response_is_streamed() {
     let payload = large.clone();
     let harness = Harness::new(Upstream::respond_with(move || {
         let response = Response::builder().header("Content-Length", payload.len());
-        response.body(crate::bodies::full(payload.clone())).unwrap()
+        response.body(full(payload.clone())).unwrap()
     }))
     .await;
     let response = harness.head(order("k")).await;
@@ -190,7 +178,7 @@ async fn stream_completes_after_client_times_out() {
 
 #[tokio::test(start_paused = true)]
 async fn waiter_on_retryable_stream_is_told_to_retry() {
-    let busy = || Response::builder().status(429).body(crate::bodies::full("slow down")).unwrap();
+    let busy = || Response::builder().status(429).body(full("slow down")).unwrap();
     let (gate, upstream) = gated(move |number| Ok(if number == 0 { busy() } else { created("done") }));
     let harness = Setup::with_policy(|policy| policy.recording.stream = true).start(upstream).await;
     let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));

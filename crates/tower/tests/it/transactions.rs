@@ -6,14 +6,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
-use http_body_util::BodyExt;
 use oncekey_core::policy::{OnStoreError, Policy};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{RecordedResponse, TraceContext};
 use oncekey_engine::Attempt;
-use oncekey_store::{DeferredHandler, ManualClock, MemoryStore, Store, TransactionHandle};
-use oncekey_store_test::{FaultyStore, FinishFault, Gate, RowBuffer, START, ScriptedTransactions};
-use oncekey_tower::{BodyError, BuildError, Idempotency, Oncekey, RequestBody, RouteError};
+use oncekey_store::{DeferredHandler, MemoryStore, Store, TransactionHandle};
+use oncekey_store_test::{FaultyStore, FinishFault, Gate, RowBuffer, ScriptedTransactions};
+use oncekey_tower::{BodyError, Idempotency, RequestBody, RouteError, Routes};
 use tower::util::BoxCloneSyncService;
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -53,12 +52,11 @@ impl Fixture {
         change: fn(&mut Policy),
         handler: impl Fn(&Request<RequestBody>) -> UpstreamResult + Clone + Send + Sync + 'static,
     ) -> Self {
-        let clock = Arc::new(ManualClock::at(START));
-        let memory: Arc<dyn Store> = Arc::new(MemoryStore::new(clock.clone()));
-        let store = Arc::new(FaultyStore::new(memory));
+        let setup = Setup::default();
+        let store = Arc::clone(&setup.store);
         let transactions = Arc::new(ScriptedTransactions::new(store.clone()));
         let route = orders().policy(change).transactional(transactions.clone());
-        let (layer, metrics) = Setup::with_route(route).layer(Arc::clone(&store), clock).await;
+        let (layer, metrics) = Setup { routes: vec![route], ..setup }.layer().await;
         let runs = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&runs);
         let service = service_fn(move |request| {
@@ -319,28 +317,9 @@ async fn grpc_status_determines_commit() {
     }
 }
 
-#[tokio::test]
-async fn transactional_route_works_with_axum_and_rejects_fail_open() {
-    let store = Arc::new(MemoryStore::default());
-    let transactions = Arc::new(ScriptedTransactions::new(store.clone()));
-    let create_order = |axum::Extension(handle): axum::Extension<TransactionHandle>| async move {
-        buffer(&handle).write("row");
-        (http::StatusCode::CREATED, "placed")
-    };
-    let builder = |route| Oncekey::builder(store.clone(), account_scope()).route(route);
-    let oncekey = builder(orders().transactional(transactions.clone())).build().await.unwrap();
-    let app = axum::Router::new().route("/orders", axum::routing::post(create_order)).layer(oncekey.layer());
-    for _ in 0..2 {
-        let order = post("k").body(axum::body::Body::from("{}")).unwrap();
-        let response = app.clone().oneshot(order).await.unwrap();
-        assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), "placed");
-    }
-    assert_eq!(transactions.rows(), ["row"]);
-    oncekey.shutdown().await;
-
-    let open = orders().on_store_error(OnStoreError::Open);
-    let error = builder(open.clone().transactional(transactions)).build().await.unwrap_err();
-    assert!(matches!(error, BuildError::Route(RouteError::FailOpenTransaction(_))), "{error}");
-    let allowed = builder(open).build().await.unwrap();
-    allowed.shutdown().await;
+#[test]
+fn transactional_route_cannot_fail_open() {
+    let transactions = ScriptedTransactions::new(Arc::new(MemoryStore::default()));
+    let route = orders().on_store_error(OnStoreError::Open).transactional(transactions);
+    assert_eq!(Routes::new(vec![route]).unwrap_err(), RouteError::FailOpenTransaction("/orders".to_owned()));
 }

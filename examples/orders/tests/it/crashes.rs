@@ -52,9 +52,8 @@ impl ClientLog {
 
     /// Counts the orders that clients received, and checks that they are distinct.
     fn confirmed_orders(&self) -> i64 {
-        let (distinct, keys): (BTreeSet<_>, Vec<_>) =
-            (self.0.values().flatten().collect(), self.0.values().flatten().collect());
-        assert_eq!(distinct.len(), keys.len(), "two keys received the same order");
+        let distinct: BTreeSet<_> = self.0.values().flatten().collect();
+        assert_eq!(distinct.len(), self.0.values().flatten().count(), "two keys received the same order");
         count(distinct.len())
     }
 }
@@ -130,7 +129,8 @@ impl CrashTest {
             self.sent.record(key, Some(id(&response)));
         }
         let (orders, records) = self.database.committed_counts().await;
-        let (confirmed, keys) = (self.sent.confirmed_orders(), count(self.sent.0.len()));
+        let confirmed = self.sent.confirmed_orders();
+        let keys = count(self.sent.0.len());
         if [orders, records, confirmed] == [keys; 3] {
             Ok(())
         } else {

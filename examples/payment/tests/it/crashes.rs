@@ -41,7 +41,8 @@ async fn run_client(
     paid: Arc<Semaphore>,
 ) -> Vec<(String, Option<String>)> {
     let client = Client::new(address);
-    let (mut sent, mut retries) = (Vec::new(), retries.into_iter());
+    let mut sent = Vec::new();
+    let mut retries = retries.into_iter();
     loop {
         let key = retries.next().unwrap_or_else(|| format!("pay-{}", next_key.fetch_add(1, Ordering::Relaxed)));
         let body = loop {
@@ -85,7 +86,8 @@ async fn round(fixture: &Fixture, sent: &mut ClientLog, next_key: &Arc<AtomicU32
 
 /// Performs `kills` kills and returns the first inconsistency.
 async fn run_kills(fixture: &Fixture, kills: u32) -> Result<(), String> {
-    let (mut sent, next_key) = (ClientLog::new(), Arc::new(AtomicU32::new(0)));
+    let mut sent = ClientLog::new();
+    let next_key = Arc::default();
     for n in 0..kills {
         round(fixture, &mut sent, &next_key).await;
         if let Some(payment) = fixture.charged_twice().await {
@@ -97,7 +99,8 @@ async fn run_kills(fixture: &Fixture, kills: u32) -> Result<(), String> {
         let response = pay(address, &key, CARD).await;
         record(&mut sent, key, Some(String::from_utf8_lossy(&response.body).into_owned()));
     }
-    let (counts, keys) = (fixture.counts().await, sent.len());
+    let counts = fixture.counts().await;
+    let keys = sent.len();
     if counts == [keys; 4] && fixture.charged_twice().await.is_none() {
         Ok(())
     } else {
@@ -111,7 +114,7 @@ fn kills() -> u32 {
 }
 
 async fn assert_consistent(server: &Postgres, kills: u32) {
-    let fixture = Fixture::new(server, false).await;
+    let fixture = Fixture::new(server).await;
     assert_eq!(run_kills(&fixture, kills).await, Ok(()));
 }
 
@@ -124,7 +127,7 @@ async fn charges_payments_and_records_agree_after_kills() {
 /// A provider that ignores keys is equivalent to sending a new key on every attempt.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_unstable_key_causes_double_charge() {
-    let fixture = Fixture::new(&POSTGRES_18, true).await;
+    let fixture = Fixture::with_provider_args(&POSTGRES_18, &["ignore-keys"]).await;
     let result = run_kills(&fixture, 60).await;
     assert!(result.is_err(), "none of 60 kills fell between a charge and its saved step");
 }

@@ -30,11 +30,15 @@ struct Fixture {
 type Counts = [usize; 4];
 
 impl Fixture {
-    async fn new(server: &Postgres, ignore_keys: bool) -> Self {
+    async fn new(server: &Postgres) -> Self {
+        Self::with_provider_args(server, &[]).await
+    }
+
+    async fn with_provider_args(server: &Postgres, args: &[&str]) -> Self {
         let url = server.url(&server.database().await.unwrap());
         let (database, driver) = connect(&url).await;
         let mut command = Command::new(env!("CARGO_BIN_EXE_provider"));
-        command.arg("127.0.0.1:0").args(ignore_keys.then_some("ignore-keys"));
+        command.arg("127.0.0.1:0").args(args);
         let (process, provider) = start_server(&mut command).await;
         let proxy = FaultProxy::start(provider).await;
         Self { url, database, _driver: driver, _provider: process, provider, proxy }
@@ -53,16 +57,12 @@ impl Fixture {
     }
 
     async fn counts(&self) -> Counts {
-        let [rows, settled, records] = self.row_counts().await;
-        [self.charged().await.len(), rows, settled, records]
-    }
-
-    async fn row_counts(&self) -> [usize; 3] {
         let counts = "SELECT (SELECT count(*) FROM payments), \
                       (SELECT count(*) FROM payments WHERE state = 'paid' AND settled = 1), \
                       (SELECT count(*) FROM idempotency_keys WHERE status = 'completed' AND response_status = 201)";
         let row = self.database.query_one(counts, &[]).await.unwrap();
-        [0, 1, 2].map(|column| usize::try_from(row.get::<_, i64>(column)).unwrap())
+        let count = |column: usize| usize::try_from(row.get::<_, i64>(column)).unwrap();
+        [self.charged().await.len(), count(0), count(1), count(2)]
     }
 
     /// Returns a payment that was charged more than once, if any.
@@ -113,7 +113,7 @@ async fn pay(address: SocketAddr, key: &str, card: &str) -> TestResponse {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn payment_is_charged_once_and_replayed() {
-    let fixture = Fixture::new(&POSTGRES_15, false).await;
+    let fixture = Fixture::new(&POSTGRES_15).await;
     let (_process, address) = fixture.start(Duration::from_secs(5)).await;
     let client = Client::new(address);
     let first = client.call(&payment("pay-1", "visa")).await.unwrap();

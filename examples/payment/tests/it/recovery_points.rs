@@ -28,10 +28,11 @@ const POINTS: [KillPoint; 4] = [
 ];
 
 async fn assert_resumes(server: &Postgres, point: KillPoint) {
-    let fixture = Fixture::new(server, false).await;
+    let fixture = Fixture::new(server).await;
     let lease = Duration::from_millis(500);
     let (mut process, address) = fixture.start(lease).await;
-    let (client, call) = (Client::new(address), payment("pay-1", point.card));
+    let client = Client::new(address);
+    let call = payment("pay-1", point.card);
     let (holder, driver) = connect(&fixture.url).await;
     let hold = async || holder.batch_execute(&format!("BEGIN; {}", point.lock)).await.unwrap();
     if point.saved == 0 {
@@ -77,11 +78,12 @@ async fn payment_resumes_from_each_kill_point() {
 /// resuming, the first must save nothing and replay the second's response.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn superseded_process_changes_nothing() {
-    let fixture = Fixture::new(&POSTGRES_18, false).await;
+    let fixture = Fixture::new(&POSTGRES_18).await;
     let lease = Duration::from_millis(500);
     let (mut process, address) = fixture.start(lease).await;
     let (_other, other_address) = fixture.start(lease).await;
-    let (client, call) = (Client::new(address), payment("pay-1", "visa"));
+    let client = Client::new(address);
+    let call = payment("pay-1", "visa");
     fixture.proxy.hold_responses();
     let takeover = async {
         fixture.wait_for_charge().await;

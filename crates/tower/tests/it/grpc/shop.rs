@@ -7,7 +7,6 @@ use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream};
-use http::HeaderValue;
 use http_body::Frame;
 use http_body_util::BodyExt;
 use oncekey_engine::Attempt;
@@ -60,6 +59,14 @@ impl Shop {
         self.runs.load(Ordering::SeqCst)
     }
 
+    fn place(&self, request: Request<Order>) -> BoxFuture<'static, Result<Response<Receipt>, Status>> {
+        let keyed = request.metadata().contains_key("idempotency-key");
+        let attempt = request.extensions().get::<Attempt>();
+        assert_eq!(attempt.map(|attempt| attempt.number >= 1), keyed.then_some(true), "keyed calls have an attempt");
+        let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
+        (self.handler)(number, request.into_inner())
+    }
+
     /// Overrides the status in the trailers of every response.
     pub(crate) fn fail_after_message(&self, status: Status) {
         *self.trailer_status.lock() = Some(status);
@@ -94,7 +101,8 @@ impl Service<http::Request<Body>> for Shop {
         let shop = self.clone();
         async move {
             let trailer_status = shop.trailer_status.lock().clone();
-            let response = tonic::server::Grpc::new(ProstCodec::default()).unary(shop, request).await;
+            let place = tower::service_fn(move |request| shop.place(request));
+            let response = tonic::server::Grpc::new(ProstCodec::default()).unary(place, request).await;
             Ok(match trailer_status {
                 Some(status) => response.map(|body| with_trailer_status(body, &status)),
                 None => response,
@@ -104,42 +112,10 @@ impl Service<http::Request<Body>> for Shop {
     }
 }
 
-impl Service<Request<Order>> for Shop {
-    type Response = Response<Receipt>;
-    type Error = Status;
-    type Future = BoxFuture<'static, Result<Response<Receipt>, Status>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: Request<Order>) -> Self::Future {
-        let (keyed, attempt) =
-            (request.metadata().contains_key("idempotency-key"), request.extensions().get::<Attempt>());
-        assert_eq!(
-            attempt.map(|attempt| attempt.number >= 1),
-            keyed.then_some(true),
-            "keyed calls have an Attempt extension"
-        );
-        let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
-        (self.handler)(number, request.into_inner())
-    }
-}
-
 fn with_trailer_status(body: Body, status: &Status) -> Body {
-    let (code, message) = (i32::from(status.code()), HeaderValue::from_str(status.message()).unwrap());
-    let body = body.map_frame(move |frame| {
-        frame.into_data().map_or_else(
-            |_| {
-                let mut trailers = http::HeaderMap::new();
-                trailers.insert("grpc-status", HeaderValue::from(code));
-                trailers.insert("grpc-message", message.clone());
-                Frame::trailers(trailers)
-            },
-            Frame::data,
-        )
-    });
-    Body::new(body)
+    let mut trailers = http::HeaderMap::new();
+    status.add_header(&mut trailers).unwrap();
+    Body::new(body.map_frame(move |frame| if frame.is_data() { frame } else { Frame::trailers(trailers.clone()) }))
 }
 
 #[derive(Clone)]
