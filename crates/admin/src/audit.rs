@@ -19,6 +19,7 @@ const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "curs
 
 /// An audit log entry. Fields that do not apply are null, such as the record fields of a sweep.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = AuditEntry)]
 pub struct AuditView {
     /// The time of the action, from the store's clock.
     #[schema(format = DateTime)]
@@ -121,6 +122,7 @@ impl AuditView {
 
 /// A page of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = AuditList)]
 pub struct AuditListView {
     /// The entries, newest first.
     #[serde(rename = "audit")]

@@ -34,6 +34,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(40);
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = BulkResolveRequest)]
 struct BulkResolveJson {
     /// Needs a member other than `namespace`, unless `all` is set.
     filter: Option<FilterJson>,
@@ -53,6 +54,7 @@ struct BulkResolveJson {
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = BulkPurgeRequest)]
 struct BulkPurgeJson {
     /// Needs a member other than `namespace`, unless `all` is set.
     filter: Option<FilterJson>,

@@ -14,6 +14,7 @@ pub const MAX_AUDIT_ENTRIES: u32 = 50;
 
 /// An event in a record's history.
 #[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Event)]
 pub struct EventView {
     /// The time from the store's clock. Null if it was not recorded.
     #[schema(required, format = DateTime)]

@@ -23,6 +23,7 @@ const SWEEP_BATCH: u32 = 1000;
 
 /// The totals of a sweep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = SweepResult)]
 pub struct SweepView {
     /// Expired records deleted.
     pub deleted: u64,

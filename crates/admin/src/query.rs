@@ -40,6 +40,7 @@ impl ListQuery {
 #[derive(Default, Deserialize, IntoParams, ToSchema)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
+#[schema(as = Filter)]
 pub(crate) struct FilterJson {
     namespace: Option<String>,
     scope: Option<String>,

@@ -84,6 +84,7 @@ pub(crate) async fn show(
 }
 
 #[derive(Serialize, ToSchema)]
+#[schema(as = ActionResult)]
 pub(crate) struct ActionView {
     #[schema(format = "uuid")]
     id: String,
@@ -169,6 +170,7 @@ pub(crate) fn operator(caller: &Caller, reason: Option<String>) -> Result<Operat
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = Reason)]
 pub(crate) struct ReasonJson {
     #[schema(max_length = 1000)]
     reason: Option<String>,

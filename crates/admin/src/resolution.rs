@@ -120,6 +120,7 @@ pub fn parse_response(json: &[u8]) -> Result<RecordedResponse, ResolveRequestErr
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = ResolveRequest)]
 pub(crate) struct ResolveJson {
     #[serde(rename = "as")]
     state: TargetState,
@@ -139,6 +140,7 @@ pub(crate) enum TargetState {
 /// A response supplied by an operator.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = ResponseInput)]
 pub(crate) struct ResponseJson {
     #[schema(minimum = 200, maximum = 599)]
     status: u16,

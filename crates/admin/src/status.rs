@@ -15,6 +15,7 @@ use crate::schema::CallerRole;
 use crate::view::ScopeMismatches;
 
 #[derive(Serialize, ToSchema)]
+#[schema(as = Status)]
 pub(crate) struct StatusView {
     node: TimedState<Readiness>,
     upstream: TimedState<DependencyStatus>,
@@ -64,6 +65,7 @@ pub(crate) async fn status(
 const MAX_SCOPES: usize = 20;
 
 #[derive(Serialize, ToSchema)]
+#[schema(as = Mismatches)]
 pub(crate) struct MismatchesView {
     scopes: Vec<ScopeMismatches>,
 }

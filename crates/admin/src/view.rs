@@ -20,6 +20,7 @@ use crate::schema::RecordState;
 
 /// A record with its effective state at the time it was read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Record)]
 pub struct RecordView {
     /// The record's identity.
     #[serde(flatten)]
@@ -46,6 +47,7 @@ pub struct RecordView {
 
 /// The components of a record's identity.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Identity)]
 pub struct IdentityView {
     /// The operation ID.
     #[schema(format = "uuid")]
@@ -69,6 +71,7 @@ impl std::fmt::Debug for IdentityView {
 
 /// The request that created a record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Origin)]
 pub struct OriginView {
     /// The route's configured path.
     pub route: String,
@@ -82,6 +85,7 @@ pub struct OriginView {
 
 /// Timestamps from the store's clock, in RFC 3339 format and UTC with microsecond precision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Times)]
 pub struct TimesView {
     /// When the record was first claimed.
     #[schema(format = DateTime)]
@@ -183,6 +187,7 @@ pub struct RecordDetail {
 
 /// The result of a bulk resolve or purge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = BulkResult)]
 pub struct BulkResultView {
     /// The number of eligible records that matched the filter.
     pub matched: usize,
@@ -201,6 +206,7 @@ pub struct BulkResultView {
 
 /// A recorded response, in the format that a resolve request accepts.
 #[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Response)]
 pub struct ResponseView {
     /// The HTTP status.
     pub status: u16,
@@ -224,6 +230,7 @@ impl std::fmt::Debug for ResponseView {
 /// A recorded body. The JSON member name indicates the encoding.
 #[derive(Clone, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
+#[schema(as = Body)]
 pub enum BodyView {
     /// UTF-8.
     Body(String),
@@ -260,6 +267,7 @@ fn header_lines(headers: &HeaderMap) -> Vec<(String, String)> {
 
 /// A page of records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = RecordList)]
 pub struct ListView {
     /// The records, newest claim first.
     pub records: Vec<RecordView>,
@@ -330,6 +338,7 @@ impl Guarantees {
 
 /// Store statistics and guarantee levels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Stats)]
 pub struct StatsView {
     /// Records by stored state.
     pub records: BTreeMap<&'static str, u64>,

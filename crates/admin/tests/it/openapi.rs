@@ -196,7 +196,7 @@ fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<
 #[tokio::test]
 async fn control_schema_violations_are_detected() {
     let document = document(&fixture().await).await;
-    let schema = json!({"$ref": "#/components/schemas/BulkResultView"});
+    let schema = json!({"$ref": "#/components/schemas/BulkResult"});
     let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});
     assert_eq!(validate(&document, &schema, &valid), Ok(()));
     for (name, value) in [("matched", json!("1")), ("ids", json!([1])), ("more", Value::Null), ("extra", json!(1))] {
