@@ -222,7 +222,7 @@ impl Store for EncryptedStore {
     }
 
     fn into_handle(self: Arc<Self>) -> StoreHandle {
-        self.inner.wrap(self.clone())
+        self.inner.wrap(self.clone()).mark_encrypted()
     }
 }
 

@@ -51,6 +51,10 @@ impl TransactionalStore for EncryptedTransactions {
             BeginResult::Busy => BeginResult::Busy,
         })
     }
+
+    fn is_encrypted(&self) -> bool {
+        true
+    }
 }
 
 struct EncryptedTransaction {

@@ -33,6 +33,7 @@ struct Parts {
     admin: Option<Arc<dyn StoreAdmin>>,
     queue: Option<Arc<dyn OperationQueue>>,
     shadow_stats: Option<Arc<dyn ShadowStats>>,
+    is_encrypted: bool,
 }
 
 impl StoreHandle {
@@ -43,7 +44,7 @@ impl StoreHandle {
 
     /// Creates a handle without capabilities. Add them by passing the same store to the `with_` methods.
     pub fn minimal(store: Arc<dyn Store>) -> Self {
-        Self(Arc::new(Parts { store, admin: None, queue: None, shadow_stats: None }))
+        Self(Arc::new(Parts { store, admin: None, queue: None, shadow_stats: None, is_encrypted: false }))
     }
 
     /// Adds the [`StoreAdmin`] capability.
@@ -78,7 +79,20 @@ impl StoreHandle {
             queue: self.0.queue.is_some().then(|| wrapper.clone() as _),
             shadow_stats: self.0.shadow_stats.is_some().then(|| wrapper.clone() as _),
             store: wrapper,
+            is_encrypted: self.0.is_encrypted,
         }))
+    }
+
+    /// Declares that the store encrypts its records.
+    #[must_use]
+    pub fn mark_encrypted(mut self) -> Self {
+        Arc::make_mut(&mut self.0).is_encrypted = true;
+        self
+    }
+
+    /// Returns whether this store, or one that it wraps, encrypts its records.
+    pub fn is_encrypted(&self) -> bool {
+        self.0.is_encrypted
     }
 
     /// Returns the administrative interface, or an error if the store has none.

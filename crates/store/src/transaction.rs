@@ -22,6 +22,11 @@ pub trait TransactionalStore: Send + Sync + 'static {
     /// Never waits for another open transaction, but may wait a limited time for a connection. An
     /// error means that nothing was applied. Dropping the future rolls the transaction back.
     async fn begin(&self, claim: Claim) -> Result<BeginResult, StoreError>;
+
+    /// Returns whether the transactions encrypt their records. This must match the store.
+    fn is_encrypted(&self) -> bool {
+        false
+    }
 }
 
 // Written without `async_trait`, which would box the inner future a second time.
@@ -35,6 +40,10 @@ impl<T: TransactionalStore + ?Sized> TransactionalStore for Arc<T> {
         Self: 'future,
     {
         T::begin(self, claim)
+    }
+
+    fn is_encrypted(&self) -> bool {
+        T::is_encrypted(self)
     }
 }
 

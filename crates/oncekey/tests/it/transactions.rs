@@ -169,3 +169,25 @@ async fn dropped_closure_returns_server_error() {
         assert_eq!((response.status.as_u16(), response.is_replay()), (500, false));
     }
 }
+
+#[cfg(feature = "encryption")]
+#[tokio::test]
+async fn store_and_transactions_must_agree_on_encryption() {
+    use oncekey::encryption::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
+
+    let dir = TempDir::new().unwrap();
+    let sqlite = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
+    let keys = Arc::new(Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]).unwrap());
+    let store = StoreHandle::from(EncryptedStore::new(sqlite.clone(), keys.clone(), PlaintextPolicy::Reject));
+    let transactions = Arc::new(EncryptedTransactions::new(sqlite.clone(), keys, PlaintextPolicy::Reject));
+    let build =
+        |store: StoreHandle, route| Oncekey::builder(store, ScopeExtractor::authorization()).route(route).build();
+
+    let plain_transactions = build(store.clone(), Route::all().transactional(sqlite.clone())).await;
+    let plain_store = build(sqlite.into(), Route::all().transactional(transactions.clone())).await;
+    for result in [plain_transactions, plain_store] {
+        let error = result.unwrap_err().to_string();
+        assert!(error.contains("EncryptedTransactions"), "{error}");
+    }
+    build(store, Route::all().transactional(transactions)).await.unwrap().shutdown().await;
+}

@@ -20,6 +20,9 @@ pub enum RouteError {
     /// A transactional route is in shadow mode, which would leave its handler without a transaction.
     #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
     ShadowTransaction(String),
+    /// Only one of the store and the route's transactions is encrypted.
+    #[error("route {0}: use `EncryptedStore` and `EncryptedTransactions` together, or neither")]
+    PartialEncryption(String),
     /// The route needs a capability that the store lacks.
     #[error("route {0}: {1}")]
     Unsupported(String, CapabilityError),
@@ -141,6 +144,11 @@ impl Routes {
     pub(crate) fn check_store(&self, store: &StoreHandle) -> Result<(), RouteError> {
         for route in &self.all {
             let unsupported = |error| RouteError::Unsupported(route.name().to_owned(), error);
+            if let Some(transactions) = &route.transactions
+                && transactions.is_encrypted() != store.is_encrypted()
+            {
+                return Err(RouteError::PartialEncryption(route.name().to_owned()));
+            }
             if route.is_async() {
                 store.queue().map_err(unsupported)?;
             }
