@@ -22,7 +22,7 @@ pub struct EventView {
     /// The kind of event.
     #[schema(value_type = EventKind)]
     pub event: &'static str,
-    /// What happened, as a sentence.
+    /// A one-sentence description of the event.
     pub detail: String,
 }
 

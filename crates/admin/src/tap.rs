@@ -132,7 +132,7 @@ pub struct TapFilter {
     pub scope: Option<String>,
     /// The key.
     pub key: Option<String>,
-    /// The operation id.
+    /// The operation ID.
     pub id: Option<RecordId>,
 }
 

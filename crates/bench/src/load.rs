@@ -170,5 +170,5 @@ async fn drive_one(
 }
 
 fn histogram() -> Histogram<u64> {
-    Histogram::new(3).expect("a supported precision")
+    Histogram::new(3).expect("precision should be supported")
 }

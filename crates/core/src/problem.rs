@@ -18,7 +18,7 @@ pub use format::{DEFAULT_TYPE_BASE, ProblemFormat, Profile};
 /// An error reported to a client. It never contains a body, credential or key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// What went wrong.
+    /// The problem code.
     pub code: Code,
     /// One plain sentence that tells the client what to do.
     pub detail: String,

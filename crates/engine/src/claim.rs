@@ -40,7 +40,7 @@ impl ClaimPurpose {
         match self {
             Self::Execute => Some(AbandonAction::Record(Event::Fail)),
             Self::Dequeue(schedule) => Some(AbandonAction::Requeue(*schedule)),
-            // Leave it queued: a retry may already have been told that it was accepted.
+            // Leave it queued: it may already have been reported to a retry as accepted.
             Self::Enqueue(_) => None,
         }
     }

@@ -60,7 +60,7 @@ pub(crate) struct Reservation {
     pub(crate) requested_at: Duration,
 }
 
-/// What the earlier rounds have learned.
+/// State carried over from earlier claim attempts.
 #[derive(Default)]
 struct RetryState {
     claims: u32,

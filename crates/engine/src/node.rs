@@ -83,7 +83,11 @@ impl Node {
         if let Some(limit) = settings.max_records_per_scope {
             // The first count may build an index, so run it before serving requests.
             store
-                .count_scope(&Namespace::default(), &Scope::new("static", "none").expect("a valid scope"), limit)
+                .count_scope(
+                    &Namespace::default(),
+                    &Scope::new("static", "none").expect("scope should be valid"),
+                    limit,
+                )
                 .await?;
         }
         let background = Background { tasks: TaskTracker::new(), stop: CancellationToken::new() };

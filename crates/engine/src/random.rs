@@ -10,7 +10,7 @@ pub(crate) fn token() -> Token {
 /// tokens in both copies of a cloned virtual machine.
 ///
 /// # Panics
-/// Panics if randomness is unavailable, because claims could no longer be told apart.
+/// Panics if randomness is unavailable, because claims would be indistinguishable.
 pub(crate) fn bits() -> [u8; 16] {
     let mut bits = [0; 16];
     getrandom::fill(&mut bits).expect("the operating system provides randomness");

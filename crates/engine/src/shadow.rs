@@ -368,7 +368,7 @@ impl Shadow {
     async fn track_key_scope(&self, identity: &Identity, granted: Claim) {
         let digest = std::array::from_fn(|index| identity.id().as_bytes()[index % 16]);
         let fingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());
-        let any_scope = Scope::new("any", "any").expect("a valid scope");
+        let any_scope = Scope::new("any", "any").expect("scope should be valid");
         let mut claim = Claim {
             identity: Identity::new(identity.namespace().shadow_keys(), any_scope, identity.key().clone()),
             token: random::token(),

@@ -137,7 +137,7 @@ pub mod sqlite;
 #[cfg(feature = "tiered")]
 pub mod tiered;
 
-/// Compiles the samples in the user guide.
+/// Compiles the examples in the user guide.
 #[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]
 mod guide {
     #[doc = include_str!("../../../docs/library/README.md")]

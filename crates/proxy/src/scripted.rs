@@ -32,7 +32,7 @@ where
     address
 }
 
-/// An upstream that the test itself plays, step by step.
+/// An upstream that the test controls, step by step.
 ///
 /// Dropping it panics if the client opened a connection that the test did not accept.
 pub(crate) struct Listener(std::net::TcpListener);

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The location and limits of an SQLite store.
+/// The location and limits of a SQLite store.
 ///
 /// ```
 /// use std::time::Duration;

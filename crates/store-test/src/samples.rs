@@ -40,25 +40,29 @@ pub fn owner() -> OwnerId {
 pub fn identity(scope: &str, key: &str) -> Identity {
     Identity::new(
         Namespace::default(),
-        Scope::new("header:X-Account-Id", scope).expect("a scope"),
-        Key::from_decoded(key).expect("a key"),
+        Scope::new("header:X-Account-Id", scope).expect("scope should be valid"),
+        Key::from_decoded(key).expect("key should be valid"),
     )
 }
 
 /// Copies an identity with a different key.
 pub fn with_key(identity: &Identity, key: &str) -> Identity {
-    Identity::new(identity.namespace().clone(), identity.scope().clone(), Key::from_decoded(key).expect("a key"))
+    Identity::new(
+        identity.namespace().clone(),
+        identity.scope().clone(),
+        Key::from_decoded(key).expect("key should be valid"),
+    )
 }
 
 /// Copies an identity with a different scope.
 pub fn with_scope(identity: &Identity, source: &str, scope: &str) -> Identity {
-    let scope = Scope::new(source, scope).expect("a scope");
+    let scope = Scope::new(source, scope).expect("scope should be valid");
     Identity::new(identity.namespace().clone(), scope, identity.key().clone())
 }
 
 /// A claim for `POST /orders` with a unique token and a fixed fingerprint.
 pub fn claim(identity: &Identity, owner: OwnerId) -> Claim {
-    let recipe: Recipe = "v1 headers=x-tenant".parse().expect("a recipe");
+    let recipe: Recipe = "v1 headers=x-tenant".parse().expect("recipe should be valid");
     Claim {
         identity: identity.clone(),
         token: token(),

@@ -329,7 +329,7 @@ pub enum AuditChange {
 /// The identity of an audited record at the time of the change.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AuditSubject {
-    /// The operation id.
+    /// The operation ID.
     pub id: RecordId,
     /// The namespace.
     pub namespace: String,

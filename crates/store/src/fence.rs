@@ -9,7 +9,7 @@ use oncekey_core::{RecordId, Token};
 /// transaction protects the writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fence {
-    /// The operation id.
+    /// The operation ID.
     pub id: RecordId,
     /// The claim's token.
     pub token: Token,

@@ -191,7 +191,7 @@ mod tests {
             let (status, headers, created) = send(&router, "POST", "/orders", "acc-1", &order).await;
             assert_eq!(status, StatusCode::CREATED);
             let location = headers["location"].to_str().expect("ASCII").to_owned();
-            let id = location.strip_prefix("/orders/").expect("a path").to_owned();
+            let id = location.strip_prefix("/orders/").expect("path should be valid").to_owned();
             let expected = format!(
                 r#"{{"order_id":"{id}","account_id":"acc-1","amount":{amount},"currency":"EUR","items":[{{"sku":"A","qty":2}}],"status":"created"}}"#
             );

@@ -61,9 +61,9 @@ fn prints_identity_and_fingerprint() {
     ] {
         assert_eq!(request[name], value, "{name}");
     }
-    let fingerprint = request["fingerprint"].as_str().expect("a fingerprint");
+    let fingerprint = request["fingerprint"].as_str().expect("fingerprint should exist");
     assert!(fingerprint.len() == 64 && text.contains(fingerprint));
-    assert!(text.contains(request["operation_id"].as_str().expect("an id")));
+    assert!(text.contains(request["operation_id"].as_str().expect("ID should be a string")));
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn different_key_or_scope_is_not_retry() {
         let output = explain(&[ORDER, &ORDER.replace(from, to)], &["--json"]);
         assert_eq!(output.status.code(), Some(1));
         let json = stdout_json(&output);
-        assert_eq!(json["differences"].as_array().expect("a list").len(), 1);
+        assert_eq!(json["differences"].as_array().expect("value should be an array").len(), 1);
         assert_eq!((&json["differences"][0]["part"], &json["same"]), (&part.into(), &false.into()));
         assert_eq!(json["requests"][0]["fingerprint"], json["requests"][1]["fingerprint"]);
     }

@@ -128,7 +128,7 @@ impl<A> From<SharedOutcome> for Replies<A> {
     }
 }
 
-/// What the leader does after an attempt to claim and execute.
+/// The leader's next step after an attempt to claim and execute.
 pub(super) enum Next<A> {
     Finish(Replies<A>),
     /// A record exists. `requested_at` is this node's elapsed time from before it was read.

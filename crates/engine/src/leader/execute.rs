@@ -14,7 +14,7 @@ use crate::attempt::Attempt;
 use crate::call::{CallOutcome, ExecutionResult, Handler, SharedOutcome};
 use crate::{backoff, spans};
 
-/// What a finished execution means for the record, the caller and the waiters.
+/// The effects of a finished execution on the record, the caller and the waiters.
 pub(super) struct Completion<A> {
     record: Outcome,
     caller: CallOutcome<A>,
@@ -87,7 +87,7 @@ impl<A> Completion<A> {
     }
 }
 
-/// Runs the handler to its end.
+/// Runs the handler to completion.
 pub(super) async fn run<A>(cx: &mut Context<A>, handler: Handler<A>, attempt: Attempt) -> Completion<A> {
     let span = spans::execute(&cx.span, cx.id(), &cx.policy.route, attempt.number);
     let deadline = cx.execution_deadline();

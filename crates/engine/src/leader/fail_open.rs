@@ -11,8 +11,8 @@ use crate::spans;
 /// Runs a call whose claim failed, or rejects it. Nothing executes under that claim, which is
 /// released if it was applied after all.
 ///
-/// The flight stays open during execution so that no local duplicate runs concurrently. Waiters are
-/// told to retry. Nothing runs if the caller is already gone, since it will retry. Queued
+/// The flight stays open during execution so that no local duplicate runs concurrently. Waiters
+/// must retry. Nothing runs if the caller is already gone, since it will retry. Queued
 /// operations never fail open, because a worker would execute them again.
 pub(super) async fn run_if_allowed<A>(cx: &Context<A>, call: &Call<A>) -> Replies<A> {
     let Call { fail_open: Some(handler), transactions: None, mode: ExecutionMode::Immediate, .. } = call else {

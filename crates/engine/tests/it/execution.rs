@@ -37,7 +37,7 @@ async fn timed_out_execution_is_marked_unknown() {
     upstream.push(Behavior::Hang);
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     advance_time(Duration::from_mins(10)).await;
-    assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, oncekey_core::State::Unknown);
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, oncekey_core::State::Unknown);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }

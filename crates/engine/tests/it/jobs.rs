@@ -17,7 +17,7 @@ use crate::upstream::{Behavior, Upstream};
 const UNKNOWN: JobError = JobError::Unknown { recoverable: false };
 
 fn invoice(key: &str) -> Job {
-    Job::new("send-invoice", "acc-1", key).expect("a job").input("12 EUR")
+    Job::new("send-invoice", "acc-1", key).expect("job should be valid").input("12 EUR")
 }
 
 /// Runs a job that returns the total number of runs, and describes the outcome.

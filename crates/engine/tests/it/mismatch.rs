@@ -74,7 +74,7 @@ async fn mismatch_is_rejected_in_every_state() {
 /// Returns a call whose recipe includes a header that varies between retries. Such calls match only
 /// under the old recipe.
 fn call_with_new_recipe(upstream: &Arc<Upstream>, header: u8) -> Call<u32> {
-    let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("a recipe");
+    let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
     let old = Recipe::default();
     Call {
         fingerprint: Fingerprint::from_parts([header; 32], recipe.clone()),

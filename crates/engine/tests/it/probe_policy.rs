@@ -106,7 +106,7 @@ async fn probed_outcome_is_recorded_and_replayed() {
         assert_eq!(harness.retry(&mock).await, "replay found");
     }
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
-    let record = harness.fixture.snapshot("k").await.expect("a record").record;
+    let record = harness.fixture.snapshot("k").await.expect("record should exist").record;
     assert_eq!((record.state, record.attempts, record.response_status), (State::Completed, 1, Some(201)));
 }
 

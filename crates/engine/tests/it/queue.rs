@@ -112,7 +112,7 @@ async fn retryable_response_is_retried_up_to_max_attempts() {
     let elapsed = fixture.advance_until("k", EffectiveState::Failed).await;
     assert!(elapsed >= Duration::from_millis(1500), "backoff is too short: {elapsed:?}");
     assert_eq!(upstream.attempts(), [1, 2, 3]);
-    let snapshot = fixture.snapshot("k").await.expect("a record");
+    let snapshot = fixture.snapshot("k").await.expect("record should exist");
     assert_eq!(snapshot.response.map(|response| response.status.as_u16()), Some(201), "the last response is stored");
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted", "enqueued again");
     fixture.advance_until("k", EffectiveState::Completed).await;
@@ -206,7 +206,7 @@ async fn queued_operation_retains_recipe() {
     let gate = upstream.push_gated(Behavior::COMPLETE);
     engine.run(enqueue_call(&upstream, "k")).await;
     // After a reload, the same request matches only under the old recipe.
-    let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("a recipe");
+    let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
     let reloaded =
         move |call: Call<u32>| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
     spawn_workers_with(&engine, &upstream, reloaded.clone());
@@ -238,7 +238,7 @@ async fn lost_store_responses_lose_no_operations() {
     }
 }
 
-/// The first client got a 503, but a retry was told that the operation is accepted.
+/// The first client got a 503, but a retry saw the operation as accepted.
 #[tokio::test(start_paused = true)]
 async fn timed_out_enqueue_still_executes_if_applied() {
     let fixture = Fixture::new();
@@ -319,7 +319,7 @@ async fn draining_node_starts_no_operations() {
         gate.open();
     });
     assert_eq!((aborted, upstream.runs()), (0, 1), "only the running operation finishes");
-    let record = fixture.snapshot("b").await.expect("a record").record;
+    let record = fixture.snapshot("b").await.expect("record should exist").record;
     assert_eq!((record.owner, fixture.state("a").await), (OwnerId::UNASSIGNED, EffectiveState::Completed));
     spawn_workers(&other, &upstream, Policy::default());
     fixture.advance_until("b", EffectiveState::Completed).await;

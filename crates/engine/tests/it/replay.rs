@@ -83,7 +83,7 @@ async fn replays_are_counted_in_batches() {
     }
     run_until_idle().await;
     advance_time(Duration::from_secs(2)).await;
-    assert_eq!(fixture.snapshot("a").await.expect("a record").record.replays, 10);
-    assert_eq!(fixture.snapshot("b").await.expect("a record").record.replays, 10);
+    assert_eq!(fixture.snapshot("a").await.expect("record should exist").record.replays, 10);
+    assert_eq!(fixture.snapshot("b").await.expect("record should exist").record.replays, 10);
     assert_eq!(fixture.store.calls(Op::AddReplays), 1);
 }

@@ -135,7 +135,7 @@ async fn takeover_fences_late_outcome() {
     // The fenced owner's caller gets the recorded response too.
     assert_eq!(join(first).await, "waited run 2");
     assert_eq!(upstream.attempts(), [1, 2]);
-    let record = fixture.snapshot("k").await.expect("a record").record;
+    let record = fixture.snapshot("k").await.expect("record should exist").record;
     assert_eq!((record.state, record.attempts), (State::Completed, 2));
 }
 
@@ -168,7 +168,7 @@ async fn fenced_owner_reports_failed_or_unknown_takeover() {
 #[tokio::test(start_paused = true)]
 async fn fenced_owner_never_gets_response_of_different_request() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
-    let id = fixture.snapshot("k").await.expect("a record").record.identity.id();
+    let id = fixture.snapshot("k").await.expect("record should exist").record.identity.id();
     assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
     assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "first 2");
     gate.open();

@@ -36,7 +36,7 @@ async fn drain_timeout_marks_executions_unknown() {
     assert_eq!(join(streaming).await, "first 2");
     assert_eq!(engine.shutdown(Duration::from_secs(1)).await, 1, "the stream is recorded already");
     assert_eq!(join(hanging).await, "unknown");
-    assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, State::Unknown);
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, State::Unknown);
     assert_eq!(send(&other, upstream.call("k")).await, "unknown");
 }
 
@@ -92,5 +92,5 @@ async fn shutdown_flushes_replay_counts() {
         engine.run(upstream.call("k")).await;
     }
     engine.shutdown(DRAIN).await;
-    assert_eq!(fixture.snapshot("k").await.expect("a record").record.replays, 2);
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.replays, 2);
 }

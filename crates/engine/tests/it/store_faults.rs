@@ -44,7 +44,7 @@ async fn undecryptable_record_is_never_reexecuted() {
                 upstream.call("k").fingerprint
             };
             granted(&fixture.store.claim(claim.clone()).await);
-            fixture.store.heartbeat(claim.owner, Duration::from_mins(1)).await.expect("a heartbeat");
+            fixture.store.heartbeat(claim.owner, Duration::from_mins(1)).await.expect("heartbeat should succeed");
             let waiting = encrypts_fingerprint.then(|| spawn(&engine, upstream.call("k")));
             run_until_idle().await;
             let response = (event != Event::MarkUnknown).then(|| Arc::clone(&encrypted));

@@ -138,7 +138,7 @@ async fn late_outcome_is_recorded_without_takeover() {
     let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     fixture.clock.advance(Duration::from_secs(631));
     fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.expect("the store responds");
-    assert_eq!(fixture.snapshot("k").await.expect("a record").record.state, State::Unknown);
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, State::Unknown);
     gate.open();
     assert_eq!(join(first).await, "first 1");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");

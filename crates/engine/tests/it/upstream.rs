@@ -151,7 +151,7 @@ impl Upstream {
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         self.attempts.lock().push(attempt.number);
         if let Some(transaction) = &attempt.transaction {
-            let buffer = transaction.0.downcast_ref::<RowBuffer>().expect("a scripted transaction");
+            let buffer = transaction.0.downcast_ref::<RowBuffer>().expect("handle should be a RowBuffer");
             if !matches!(behavior, Behavior::Defer(_) | Behavior::DeferPanic) {
                 buffer.write(format!("row {number}"));
             }
@@ -171,7 +171,10 @@ impl Upstream {
             Behavior::Disconnect => ExecutionResult::Ambiguous("the connection was lost".to_owned()),
             Behavior::Panic => panic!("test panic"),
             Behavior::Defer(class) => ExecutionResult::Deferred(Box::new(move |connection| {
-                connection.downcast_ref::<RowBuffer>().expect("a buffer").write(format!("row {number}"));
+                connection
+                    .downcast_ref::<RowBuffer>()
+                    .expect("handle should be a RowBuffer")
+                    .write(format!("row {number}"));
                 ExecutionResult::Responded { first: number, response, class }
             })),
             Behavior::DeferPanic => ExecutionResult::Deferred(Box::new(|_| panic!("test panic"))),

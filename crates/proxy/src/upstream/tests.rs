@@ -58,7 +58,7 @@ impl Fixture {
         Self::with_options(authority, |_| {})
     }
 
-    /// Creates a client for an upstream that the test plays itself.
+    /// Creates a client for an upstream that the test controls.
     fn scripted(http: HttpVersion) -> (Self, Listener) {
         Self::scripted_with(http, |_| {})
     }

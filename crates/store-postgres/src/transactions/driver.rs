@@ -44,7 +44,7 @@ pub(super) trait Connection: Sized + Send + 'static {
     fn release(self) -> impl Future<Output = ()> + Send;
 }
 
-/// A connection on loan to a handler.
+/// A connection borrowed by a handler.
 pub(super) trait BorrowedConnection: Send + Sync + 'static {
     type Connection: Connection;
 

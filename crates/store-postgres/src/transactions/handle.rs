@@ -16,7 +16,7 @@ use super::pooled::PooledClient;
 
 type Parameter<'a> = &'a (dyn ToSql + Sync);
 
-/// A connection on loan to a handler.
+/// A connection borrowed by a handler.
 pub(super) struct BorrowedClient {
     client: RwLock<Option<PooledClient>>,
     conflicted: AtomicBool,

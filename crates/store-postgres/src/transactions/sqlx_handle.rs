@@ -21,7 +21,7 @@ use super::error::is_retryable_conflict;
 use super::extract::{NoTransactionError, downcast_handle};
 use super::sqlx::PooledTransaction;
 
-/// A connection on loan to a handler.
+/// A connection borrowed by a handler.
 pub(super) struct BorrowedTransaction {
     connection: Arc<Mutex<SqlxConnection>>,
     conflicted: Arc<AtomicBool>,

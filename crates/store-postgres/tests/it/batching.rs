@@ -174,12 +174,12 @@ async fn duplicate_writes_nothing() {
     let (store, db) = store_and_client().await;
     let claim = store.grant("k").await;
     let row = "SELECT (ctid, xmin, xmax)::text FROM idempotency_keys";
-    let before: String = db.client.query_one(row, &[]).await.expect("a row").get(0);
+    let before: String = db.client.query_one(row, &[]).await.expect("query should succeed").get(0);
     for _ in 0..10 {
         let duplicate = samples::claim(&claim.identity, samples::owner());
         assert!(matches!(store.claim(duplicate).await.expect("call succeeds"), ClaimResult::Exists(_)));
     }
-    let after: String = db.client.query_one(row, &[]).await.expect("a row").get(0);
+    let after: String = db.client.query_one(row, &[]).await.expect("query should succeed").get(0);
     assert_eq!(after, before);
 }
 

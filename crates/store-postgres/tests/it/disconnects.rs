@@ -146,9 +146,11 @@ async fn next_sweep_finishes_interrupted_sweep() {
         let marked = if at == CutPoint::AfterCommit { State::Unknown } else { State::Processing };
         assert_eq!(state(&overdue).await, Some(marked), "{at:?}");
         // Rows stay locked until the server notices the disconnect, and sweeps skip locked rows.
-        let mut marked_count = harness.rival.sweep(harness.clock.now(), 100).await.expect("a sweep").marked_unknown;
+        let mut marked_count =
+            harness.rival.sweep(harness.clock.now(), 100).await.expect("sweep should succeed").marked_unknown;
         while state(&overdue).await == Some(State::Processing) {
-            marked_count += harness.rival.sweep(harness.clock.now(), 100).await.expect("a sweep").marked_unknown;
+            marked_count +=
+                harness.rival.sweep(harness.clock.now(), 100).await.expect("sweep should succeed").marked_unknown;
         }
         assert_eq!(marked_count, u64::from(marked == State::Processing), "{at:?}");
         assert_eq!(state(&overdue).await, Some(State::Unknown));
@@ -157,9 +159,9 @@ async fn next_sweep_finishes_interrupted_sweep() {
 
         harness.clock.advance(expiring.lifetimes.ttl);
         harness.cut(DELETE, at, harness.store.sweep(harness.clock.now(), 100)).await;
-        let mut deleted = harness.rival.sweep(harness.clock.now(), 100).await.expect("a sweep").deleted;
+        let mut deleted = harness.rival.sweep(harness.clock.now(), 100).await.expect("sweep should succeed").deleted;
         while state(&expiring).await.is_some() {
-            deleted += harness.rival.sweep(harness.clock.now(), 100).await.expect("a sweep").deleted;
+            deleted += harness.rival.sweep(harness.clock.now(), 100).await.expect("sweep should succeed").deleted;
         }
         assert_eq!(deleted > 0, at == CutPoint::BeforeCommit, "{at:?}");
     }

@@ -46,7 +46,7 @@ async fn open_via_proxy(proxy: &FaultProxy, database: &str, time_limit: Duration
     PostgresStore::open(options).await.expect("opens")
 }
 
-/// The connection drops during the commit. A retry with the same token succeeds, and a rival is kept out.
+/// The connection drops during the commit. A retry with the same token succeeds, and a competing claim is denied.
 #[tokio::test]
 async fn claim_survives_lost_acknowledgement() {
     let database = migrated(&POSTGRES_15).await;
@@ -175,7 +175,7 @@ async fn control_crash_loses_asynchronous_commits() {
 async fn open_distinguishes_misconfigured_from_unavailable() {
     let database = migrated(&POSTGRES_15).await;
     let sql = format!("CREATE ROLE {database}_guest LOGIN; REVOKE ALL ON SCHEMA public FROM {database}_guest");
-    POSTGRES_15.execute(&database, &sql).await.expect("a role");
+    POSTGRES_15.execute(&database, &sql).await.expect("role should be created");
     let misconfigured = [
         POSTGRES_15.url("no_such_database"),
         POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_nobody@")),
@@ -186,7 +186,7 @@ async fn open_distinguishes_misconfigured_from_unavailable() {
         let result = PostgresStore::open(options(&url)).await;
         assert!(matches!(result, Err(StoreError::Misconfigured(_))), "{url}: {result:?}");
     }
-    let unused_address = oncekey_testkit::free_address().expect("an address");
+    let unused_address = oncekey_testkit::free_address().expect("address should be available");
     let result = PostgresStore::open(options(&PostgresServer::url_at(unused_address, &database))).await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
 }
@@ -199,7 +199,7 @@ async fn login_failure_after_open_is_retryable() {
     let grant = "GRANT ALL ON ALL TABLES IN SCHEMA public TO";
     let create_role =
         format!("CREATE ROLE {role} LOGIN; {grant} {role}; GRANT USAGE ON SEQUENCE idempotency_claims TO {role}");
-    POSTGRES_15.execute(&database, &create_role).await.expect("a role");
+    POSTGRES_15.execute(&database, &create_role).await.expect("role should be created");
     let url = POSTGRES_15.url(&database).replace("postgres@", &format!("{role}@"));
     let store = open(&url, clock()).await;
     let own = store.grant("k").await;
@@ -254,7 +254,7 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     let clock = clock();
     let store = open_with_lock_timeout(&POSTGRES_15.url(&database), clock.clone(), TEST_TIMEOUT).await;
     let owned = claim_for("k");
-    store.heartbeat(owned.owner, Duration::from_secs(30)).await.expect("a heartbeat");
+    store.heartbeat(owned.owner, Duration::from_secs(30)).await.expect("heartbeat should succeed");
     granted(&store.claim(owned.clone()).await);
     clock.advance(Duration::from_secs(31));
 

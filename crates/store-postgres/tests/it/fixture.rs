@@ -28,14 +28,14 @@ pub(crate) fn clock() -> Arc<ManualClock> {
 }
 
 pub(crate) fn options(url: &str) -> PostgresOptions {
-    PostgresOptions::from_url(url).expect("a URL")
+    PostgresOptions::from_url(url).expect("URL should be valid")
 }
 
 /// Creates a database with the current schema and returns its name.
 pub(crate) async fn migrated(server: &Postgres) -> String {
     let migrate_template =
         |template: String| async move { _ = migrate(&options(&server.url(&template))).await.expect("migrated") };
-    server.database_like(migrate_template).await.expect("a new database")
+    server.database_like(migrate_template).await.expect("new database should be created")
 }
 
 pub(crate) async fn open(url: &str, clock: Arc<dyn Clock>) -> PostgresStore {
@@ -68,7 +68,7 @@ pub(crate) fn start_server(release: Release, settings: &str) -> Arc<PostgresServ
 /// Crashes, stops or starts a server while the store's tasks keep running.
 pub(crate) async fn run_blocking(server: &Arc<PostgresServer>, action: fn(&PostgresServer) -> std::io::Result<()>) {
     let server = server.clone();
-    spawn_blocking(move || action(&server)).await.expect("no panic").expect("server command succeeds");
+    spawn_blocking(move || action(&server)).await.expect("task should not panic").expect("server command succeeds");
 }
 
 /// Builds the next attempt on an unexpired record that `previous` left in `state`.
@@ -132,7 +132,7 @@ impl SqlClient {
 
     /// Runs a query that returns one integer.
     pub(crate) async fn count(&self, sql: &str) -> i64 {
-        self.client.query_one(sql, &[]).await.expect("a row").get(0)
+        self.client.query_one(sql, &[]).await.expect("query should succeed").get(0)
     }
 
     /// Reads a statistics counter once it includes all earlier statements. Sessions report their

@@ -42,7 +42,7 @@ fn rows() -> String {
 }
 
 async fn get(store: &PostgresStore, account: &str, key: &str) -> RecordSnapshot {
-    store.get(samples::identity(account, key).id()).await.expect("readable").expect("a record")
+    store.get(samples::identity(account, key).id()).await.expect("readable").expect("record should exist")
 }
 
 fn body(found: &RecordSnapshot) -> Option<&[u8]> {
@@ -73,9 +73,9 @@ async fn assert_records(store: &PostgresStore) {
     assert_eq!(done.record.fingerprint.recipe().to_string(), format!("seed {}", "ab".repeat(32)));
     assert_eq!(done.record.fingerprint.digest(), &[0xab; 32]);
     assert_eq!(body(&done), Some("{\"a\": \"é\", \"b\": 1.0}".as_bytes()));
-    let response: &RecordedResponse = done.response.as_deref().expect("a response");
+    let response: &RecordedResponse = done.response.as_deref().expect("response should exist");
     assert_eq!(response.headers["content-type"], "application/json");
-    let remaining = done.record.times.expires.expect("an expiry").since(done.now);
+    let remaining = done.record.times.expires.expect("expiry should exist").since(done.now);
     assert!(remaining > Duration::from_hours(23) && remaining <= Duration::from_hours(24), "{remaining:?}");
     assert_eq!(body(&get(store, "acc-2", "done").await), Some(&b"null"[..]));
     let empty = get(store, "acc-1", "empty").await;
@@ -87,7 +87,7 @@ async fn assert_records(store: &PostgresStore) {
     for key in ["answerless", "running", "odd"] {
         let unknown = get(store, "acc-1", key).await;
         assert_eq!((unknown.record.state, &unknown.response), (State::Unknown, &None), "{key}");
-        let remaining = unknown.record.times.expires.expect("an expiry").since(unknown.now);
+        let remaining = unknown.record.times.expires.expect("expiry should exist").since(unknown.now);
         assert!(remaining > Duration::from_hours(29 * 24), "{key}: {remaining:?}");
     }
     let failed = get(store, "acc-1", "broken").await;
@@ -136,7 +136,7 @@ async fn incompatible_table_is_described_and_untouched() {
     ] {
         let table = LEGACY_TABLE.replace(from, to);
         assert_ne!(table, LEGACY_TABLE);
-        let table = table.split("CREATE INDEX").next().expect("a table");
+        let table = table.split("CREATE INDEX").next().expect("table should exist");
         let database = database_with(table).await;
         for error in startup_errors(&database).await {
             assert!(matches!(schema_error(&error), SchemaError::Incompatible { .. }), "{error:?}");

@@ -47,7 +47,7 @@ async fn leaves_no_state_in_pooled_sessions() {
     for db in [&one, &other] {
         db.execute("BEGIN").await;
         let session_state = "SELECT (SELECT count(*) FROM pg_prepared_statements WHERE name <> '')::text || current_setting('enable_seqscan')";
-        let row = db.client.query_typed(session_state, &[]).await.expect("a row");
+        let row = db.client.query_typed(session_state, &[]).await.expect("query should succeed");
         assert_eq!(row[0].get::<_, &str>(0), "0on");
     }
     for db in [&one, &other] {

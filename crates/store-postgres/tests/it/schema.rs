@@ -15,7 +15,7 @@ use crate::fixture::{StoreExt, migrated, open_with_server_clock, options};
 
 /// Creates an unmigrated database and runs `sql` in it.
 pub(crate) async fn database_with(sql: &str) -> String {
-    let database = POSTGRES_15.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("new database should be created");
     POSTGRES_15.execute(&database, sql).await.expect(sql);
     database
 }
@@ -28,14 +28,14 @@ pub(crate) async fn startup_errors(database: &str) -> [StoreError; 2] {
 
 pub(crate) fn schema_error(error: &StoreError) -> &SchemaError {
     match error {
-        StoreError::Misconfigured(cause) => cause.downcast_ref().expect("a schema error"),
+        StoreError::Misconfigured(cause) => cause.downcast_ref().expect("cause should be a SchemaError"),
         other => panic!("{other:?}"),
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_migrations_succeed() {
-    let database = POSTGRES_15.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("new database should be created");
     let mut nodes = JoinSet::new();
     for n in 0..8 {
         let url = if n % 2 == 0 { POSTGRES_15.url(&database) } else { PGBOUNCER.url(&database) };
@@ -59,7 +59,7 @@ async fn migration_sql_creates_schema() {
 
 #[tokio::test]
 async fn open_fails_without_schema() {
-    let database = POSTGRES_15.database().await.expect("a new database");
+    let database = POSTGRES_15.database().await.expect("new database should be created");
     let error = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected");
     assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: 5 });
 }
@@ -96,12 +96,12 @@ async fn role_without_ddl_can_serve() {
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app; \
          GRANT SELECT, UPDATE ON SEQUENCE idempotency_turns TO {database}_app"
     );
-    POSTGRES_15.execute(&database, &role).await.expect("a role");
+    POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     migrate(&options).await.expect("nothing to do");
     let store = PostgresStore::open(options.clone()).await.expect("opens");
     let claim = claim_for("k");
-    let now = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
+    let now = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("heartbeat should succeed");
     granted(&store.claim(claim).await);
     store.sweep(now, 10).await.expect("swept");
     store.stats().await.expect("counted");
@@ -155,7 +155,7 @@ async fn sweep_trims_audit_log() {
     let skip_ahead = format!("ALTER TABLE idempotency_audit ALTER COLUMN no RESTART WITH {}", MAX_AUDIT_ENTRIES + 2);
     POSTGRES_15.execute(&database, &skip_ahead).await.expect("sequence advanced");
     store.log_sweep(SweepStats::default(), &samples::operator("third")).await.expect("logged");
-    let now = store.heartbeat(samples::owner(), samples::LIFETIMES.ttl).await.expect("a heartbeat");
+    let now = store.heartbeat(samples::owner(), samples::LIFETIMES.ttl).await.expect("heartbeat should succeed");
     while store.sweep(now, 1).await.expect("swept").has_more {}
     let remaining = store.audit_log(&AuditFilter::default(), None, 10).await.expect("listed").entries;
     assert_eq!(remaining.iter().map(|entry| &*entry.operator.call_id).collect::<Vec<_>>(), ["third"]);

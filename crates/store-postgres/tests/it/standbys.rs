@@ -38,12 +38,12 @@ async fn guarantee_follows_server_settings() {
     assert_eq!(first.level, GuaranteeLevel::BestEffort);
     assert!(first.limits.len() == 1 && first.limits[0].contains("`fsync`"), "{first:?}");
 
-    server.execute(&database, "ALTER SYSTEM SET fsync = on").await.expect("set");
+    server.execute(&database, "ALTER SYSTEM SET fsync = on").await.expect("command should succeed");
     run_blocking(&server, PostgresServer::crash).await;
     assert_eq!(guarantee().await.level, GuaranteeLevel::AtMostOnce);
 
     let off = format!("ALTER DATABASE {database} SET synchronous_commit = off");
-    server.execute(&database, &off).await.expect("set");
+    server.execute(&database, &off).await.expect("command should succeed");
     let weak = guarantee().await;
     assert_eq!(weak.level, GuaranteeLevel::BestEffort);
     assert!(weak.limits[0].contains("`synchronous_commit` is off"), "{weak:?}");
@@ -192,7 +192,7 @@ async fn synchronous_failover_keeps_claims() {
         let store = cluster.open().await;
         cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
         for sql in ["ALTER SYSTEM SET synchronous_standby_names = 'second'", "SELECT pg_reload_conf()"] {
-            cluster.primary.execute(&cluster.database, sql).await.expect("set");
+            cluster.primary.execute(&cluster.database, sql).await.expect("command should succeed");
         }
         cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnce).await;
         // Commits wait only after the checkpointer reloads its settings, which CHECKPOINT forces.

@@ -330,7 +330,7 @@ async fn role_without_step_privileges_is_rejected() {
          GRANT SELECT ON oncekey_schema, idempotency_steps TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app"
     );
-    POSTGRES_15.execute(&database, &role).await.expect("a role");
+    POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     let store = PostgresStore::open(options).await.expect("opens");
     let rejected = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect_err("rejected");

@@ -14,7 +14,8 @@ use crate::fixture::{SqlClient, StoreExt, migrated, options};
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::new(Vec::new()).expect("parameters");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("an authority")
+    CertifiedIssuer::self_signed(params, KeyPair::generate().expect("key should be valid"))
+        .expect("authority should be valid")
 }
 
 #[tokio::test]
@@ -27,13 +28,13 @@ async fn ssl_modes_verify_as_documented() {
 /// Runs against a server with a certificate for `localhost`.
 async fn check_modes(release: Release) {
     let (trusted, untrusted) = (authority(), authority());
-    let key = KeyPair::generate().expect("a key");
+    let key = KeyPair::generate().expect("key should be valid");
     let params = CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
-    let certificate = params.signed_by(&key, &trusted).expect("a certificate");
+    let certificate = params.signed_by(&key, &trusted).expect("certificate should be valid");
     let (certificate, key) = (certificate.pem(), key.serialize_pem());
     let files = [("server.crt", certificate.as_bytes()), ("server.key", key.as_bytes())];
     let server = PostgresServer::start_with(release, "ssl = on", &files).expect("PostgreSQL starts");
-    let directory = scratch_dir().expect("a directory");
+    let directory = scratch_dir().expect("directory should be available");
     for (name, authority) in [("ours.pem", &trusted), ("other.pem", &untrusted)] {
         fs::write(directory.path().join(name), authority.pem()).expect("written");
     }

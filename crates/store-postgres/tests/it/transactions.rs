@@ -174,13 +174,13 @@ async fn transactions(
 ) -> Result<Arc<dyn TransactionalStore>, StoreError> {
     Ok(match driver {
         Driver::TokioPostgres => {
-            let manager = Manager::new(url.parse().expect("a URL"), NoTls);
-            let pool = Pool::builder(manager).max_size(size as usize).build().expect("a pool");
+            let manager = Manager::new(url.parse().expect("URL should be valid"), NoTls);
+            let pool = Pool::builder(manager).max_size(size as usize).build().expect("pool should be created");
             Arc::new(PgTransactions::with_pool(store, pool, options).await?)
         }
         Driver::Sqlx => {
             // Required by PgBouncer in transaction mode.
-            let connect: PgConnectOptions = url.parse().expect("a URL");
+            let connect: PgConnectOptions = url.parse().expect("URL should be valid");
             let connect = connect.statement_cache_capacity(0).extra_float_digits(None);
             let pool = PgPoolOptions::new().max_connections(size).acquire_timeout(Duration::from_mins(1));
             let pool = pool.connect_lazy_with(connect);
@@ -205,15 +205,17 @@ impl TestTransaction {
         let extensions = extensions(&*transaction);
         let handle = match driver {
             Driver::TokioPostgres => {
-                Handle::TokioPostgres(PgTransaction::from_extensions(&extensions).expect("a transaction"))
+                Handle::TokioPostgres(PgTransaction::from_extensions(&extensions).expect("transaction should exist"))
             }
-            Driver::Sqlx => Handle::Sqlx(SqlxTransaction::from_extensions(&extensions).expect("a transaction")),
+            Driver::Sqlx => {
+                Handle::Sqlx(SqlxTransaction::from_extensions(&extensions).expect("transaction should exist"))
+            }
         };
         Self { transaction, handle }
     }
 
     async fn pay(&mut self, key: &str) {
-        self.handle.run(&format!("INSERT INTO ledger (key) VALUES ('{key}')")).await.expect("a row");
+        self.handle.run(&format!("INSERT INTO ledger (key) VALUES ('{key}')")).await.expect("query should succeed");
     }
 
     /// Drops the handle first, as a returning handler does.

@@ -62,7 +62,7 @@ async fn records_use_server_time() {
     let database = migrated(&POSTGRES_15).await;
     let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     let claim = claim_for("k");
-    let heartbeat_at = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("a heartbeat");
+    let heartbeat_at = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("heartbeat should succeed");
     granted(&store.claim(claim.clone()).await);
     let found = store.snapshot(&claim).await;
     assert!(heartbeat_at <= found.record.times.started && found.record.times.started <= found.now);

@@ -35,7 +35,7 @@ async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
         ("unknown", samples::unknown()),
     ] {
         let mut claim = samples::claim_for(key);
-        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("a recipe");
+        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("recipe should be valid");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);

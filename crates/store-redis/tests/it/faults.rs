@@ -103,7 +103,7 @@ async fn claim_waits_for_loading_server() {
     let persisted = samples::claim_for("kept");
     granted(&store.claim(persisted.clone()).await);
     for number in 0..50 {
-        server.command(&["SET", &format!("filler-{number}"), &"x".repeat(2000)]).expect("set");
+        server.command(&["SET", &format!("filler-{number}"), &"x".repeat(2000)]).expect("command should succeed");
     }
     server.command(&["BGREWRITEAOF"]).expect("rewriting");
     server.wait_for("persistence", "aof_rewrite_in_progress:0").expect("rewritten");

@@ -128,7 +128,7 @@ async fn other_layout_version_is_rejected() {
     assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 2, to: 2 });
     open(options.clone()).await;
     for other in ["1", "3"] {
-        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("set");
+        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("command should succeed");
         for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
             assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
         }

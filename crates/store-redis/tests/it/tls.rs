@@ -20,12 +20,13 @@ static SECURED: LazyLock<RedisServer> = LazyLock::new(|| {
     let authority = |name: &str| {
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("parameters");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("an authority")
+        CertifiedIssuer::self_signed(params, KeyPair::generate().expect("key should be valid"))
+            .expect("authority should be valid")
     };
     let (trusted, other) = (authority("ours"), authority("other"));
-    let key = KeyPair::generate().expect("a key");
+    let key = KeyPair::generate().expect("key should be valid");
     let params = CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
-    let certificate = params.signed_by(&key, &trusted).expect("a certificate").pem();
+    let certificate = params.signed_by(&key, &trusted).expect("certificate should be valid").pem();
     let settings = format!(
         "tls-port PORT\ntls-cert-file DIR/cert.pem\ntls-key-file DIR/key.pem\ntls-ca-cert-file DIR/cert.pem\n\
          tls-auth-clients no\nuser default off\nuser oncekey on >p@ss ~{{test-* &test-* {PERMISSIONS}\n\

@@ -43,8 +43,8 @@ pub(crate) struct TestDatabase(TempDir);
 
 impl TestDatabase {
     pub(crate) fn new() -> Self {
-        let database = Self(tempfile::tempdir().expect("a temporary directory"));
-        migrate(&database.options()).expect("a new database");
+        let database = Self(tempfile::tempdir().expect("temporary directory should be created"));
+        migrate(&database.options()).expect("new database should be created");
         database
     }
 
@@ -58,13 +58,15 @@ impl TestDatabase {
 
     /// Opens a connection that bypasses the store.
     pub(crate) fn connect(&self) -> Connection {
-        Connection::open(self.0.path().join("records.db")).expect("a connection")
+        Connection::open(self.0.path().join("records.db")).expect("connection should be available")
     }
 
     /// Returns the contents of all database files.
     pub(crate) fn dump(&self) -> Vec<u8> {
-        let files = std::fs::read_dir(self.0.path()).expect("a directory");
-        files.flat_map(|file| std::fs::read(file.expect("an entry").path()).expect("readable")).collect()
+        let files = std::fs::read_dir(self.0.path()).expect("directory should be available");
+        files
+            .flat_map(|file| std::fs::read(file.expect("entry should be readable").path()).expect("readable"))
+            .collect()
     }
 }
 
@@ -74,7 +76,7 @@ pub(crate) fn clock() -> Arc<ManualClock> {
 
 pub(crate) fn transactions() -> TransactionFixture {
     let database = TestDatabase::new();
-    database.connect().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("a table");
+    database.connect().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("table should exist");
     let rows = Arc::new(BeforeCommitRows(database.0.path().join("records.db")));
     let stores = Mutex::new(Vec::new());
     let base = Fixture::shared(database, |database, clock| {
@@ -105,16 +107,16 @@ impl Rows for BeforeCommitRows {
         let row = row.to_owned();
         let before_commit = move |connection: &dyn std::any::Any| {
             let connection: &Connection = connection.downcast_ref().expect("SQLite's connection");
-            connection.execute("INSERT INTO rows VALUES (?1)", [row]).expect("a row");
+            connection.execute("INSERT INTO rows VALUES (?1)", [row]).expect("query should succeed");
             action
         };
         transaction.finish(TransactionAction::BeforeCommit(Box::new(before_commit))).await
     }
 
     async fn count(&self, row: &str) -> u64 {
-        let connection = Connection::open(&self.0).expect("a connection");
+        let connection = Connection::open(&self.0).expect("connection should be available");
         let count = "SELECT count(*) FROM rows WHERE row = ?1";
-        let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("a count");
-        u64::try_from(count).expect("a count")
+        let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("query should succeed");
+        u64::try_from(count).expect("query should succeed")
     }
 }

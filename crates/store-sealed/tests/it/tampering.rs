@@ -12,9 +12,9 @@ fn describe(found: Result<RecordSnapshot, StoreError>) -> String {
     let response = match found {
         Err(StoreError::Corrupt(_)) => return "unreadable".to_owned(),
         Ok(found) if found.is_encrypted() => return "unreadable".to_owned(),
-        found => found.expect("call succeeds").response.expect("a response"),
+        found => found.expect("call succeeds").response.expect("response should exist"),
     };
-    String::from_utf8_lossy(response.body.stored_bytes().expect("a body")).into_owned()
+    String::from_utf8_lossy(response.body.stored_bytes().expect("body should exist")).into_owned()
 }
 
 /// Describes records `one` and `two`. Panics unless reading and claiming find the same record.
@@ -105,7 +105,7 @@ async fn response_of_earlier_attempt_is_unreadable() {
     let outcome = |body| Outcome { event: Event::Fail, response: Some(samples::response(body)) };
     written(&store.record_outcome(id, first.token, outcome("early")).await);
     let body: Vec<u8> =
-        database.connect().query_row("SELECT body FROM responses", [], |row| row.get(0)).expect("a body");
+        database.connect().query_row("SELECT body FROM responses", [], |row| row.get(0)).expect("body should exist");
 
     let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let second = samples::retry(&first.identity, samples::owner(), replaces);

@@ -159,7 +159,7 @@ mod tests {
             let steps = Arc::new(AtomicU64::new(0));
             let counter = steps.clone();
             let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
-            connection.progress_handler(1, Some(count)).expect("a handler");
+            connection.progress_handler(1, Some(count)).expect("progress handler should be set");
             let clock: Arc<dyn Clock> = Arc::new(ManualClock::at(START));
             connection.execute_batch("BEGIN").expect("begin");
             work(&mut Transaction::new(&connection, &*clock, &Sandbox::new(clock.clone())));
@@ -185,7 +185,7 @@ mod tests {
                  iif(seq % 2, seq, NULL), iif(seq % 2, NULL, {far} + seq) FROM records WHERE seq >= 1000;",
             far = START.after(FOREVER).as_micros(),
         );
-        database.open().execute_batch(&fill).expect("filled");
+        database.open().execute_batch(&fill).expect("backlog should be inserted");
         [
             database.steps(|transaction| {
                 let reserved = RESERVE_TEN.run(transaction).expect("reserve");

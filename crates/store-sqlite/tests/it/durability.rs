@@ -79,7 +79,7 @@ async fn sweep_trims_oversized_audit_log() {
     for call in ["first", "second", "third"] {
         store.log_sweep(SweepStats::default(), &samples::operator(call)).await.expect("log sweep");
     }
-    let newest = i64::try_from(MAX_AUDIT_ENTRIES).expect("a number") + 2;
+    let newest = i64::try_from(MAX_AUDIT_ENTRIES).expect("value should fit") + 2;
     database.raw().execute("UPDATE audit SET no = ?1 WHERE call = 'third'", [newest]).expect("renumber entry");
     while store.sweep(START, 1).await.expect("sweep").has_more {}
     let remaining = store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries;

@@ -106,7 +106,7 @@ fn foreign_database_is_not_modified() {
         ("PRAGMA application_id = 42;", "foreign application ID without tables"),
     ] {
         let database = TestDatabase::empty();
-        database.raw().execute_batch(sql).expect("a foreign database");
+        database.raw().execute_batch(sql).expect("foreign database should be created");
         let before = fs::read(database.path()).expect("read");
         assert!(matches!(schema_error(&migrate(&database.options())), SchemaError::Foreign(_)), "{name}");
         assert!(matches!(open_error(&database), SchemaError::Foreign(_)), "{name}");
@@ -126,7 +126,7 @@ fn non_database_file_is_not_modified() {
 #[test]
 fn newer_schema_is_rejected() {
     let database = TestDatabase::migrated();
-    database.raw().pragma_update(None, "user_version", 4).expect("a later version");
+    database.raw().pragma_update(None, "user_version", 4).expect("version should be set");
     for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
         assert!(matches!(error, SchemaError::Newer { found: 4, supported: 3, .. }), "{error:?}");
     }

@@ -53,7 +53,7 @@ impl TestDatabase {
 
     /// Opens a connection that bypasses the store.
     pub(crate) fn raw(&self) -> Connection {
-        Connection::open(self.path()).expect("a connection")
+        Connection::open(self.path()).expect("connection should be available")
     }
 }
 
@@ -104,7 +104,7 @@ impl Rows for CallbackRows {
     }
 
     async fn count(&self, row: &str) -> u64 {
-        let connection = Connection::open(&self.0).expect("a connection");
+        let connection = Connection::open(&self.0).expect("connection should be available");
         let count = "SELECT count(*) FROM rows WHERE row = ?1";
         let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("count");
         u64::try_from(count).expect("count")

@@ -118,8 +118,12 @@ pub async fn claims_on_distinct_keys_are_all_granted(f: Fixture) {
 /// Namespace, scope source, scope and key are separate, case-sensitive parts of the identity.
 pub async fn identities_do_not_collide(f: Fixture) {
     let new_identity = |namespace: &str, source: &str, scope: &str, key: &str| {
-        let namespace = namespace.parse::<Namespace>().expect("a namespace");
-        Identity::new(namespace, Scope::new(source, scope).expect("a scope"), Key::from_decoded(key).expect("a key"))
+        let namespace = namespace.parse::<Namespace>().expect("namespace should be valid");
+        Identity::new(
+            namespace,
+            Scope::new(source, scope).expect("scope should be valid"),
+            Key::from_decoded(key).expect("key should be valid"),
+        )
     };
     let identities = [
         new_identity("default", "header:X-Account-Id", "a:b", "c"),

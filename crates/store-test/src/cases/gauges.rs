@@ -36,7 +36,8 @@ pub async fn scope_count_matches_exact_scope(f: Fixture) {
         f.claimed("acc-1", key).await;
     }
     f.claimed("acc-2", "a").await;
-    let other_namespace = samples::identity("acc-1", "d").with_namespace("other".parse().expect("a namespace"));
+    let other_namespace =
+        samples::identity("acc-1", "d").with_namespace("other".parse().expect("namespace should be valid"));
     let other_source = samples::with_scope(&samples::identity("acc-1", "e"), "jwt:sub", "acc-1");
     for identity in [&other_namespace, &other_source] {
         granted(&f.store.claim(samples::claim(identity, f.owner().await)).await);

@@ -85,7 +85,7 @@ pub async fn renewed_lease_blocks_reclaim(f: Fixture) {
     f.clock.advance(LEASE);
     let expected = ExpectedRecord { token: first.token, state: State::Processing, expired: false };
     let second = samples::retry(&first.identity, f.owner().await, expected);
-    f.store.heartbeat(first.owner, LEASE).await.expect("a late heartbeat");
+    f.store.heartbeat(first.owner, LEASE).await.expect("late heartbeat should succeed");
     assert_eq!(existing_record(f.store.claim(second.clone()).await).record.token, first.token);
     f.clock.advance(LEASE);
     assert_eq!(granted(&f.store.claim(second).await), 2, "the lease has expired again");

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use crate::{Fixture, samples, written};
 
 fn reencryption(claim: &Claim, state: State, body: Option<&'static str>) -> Reencryption {
-    let recipe: Recipe = "v2 ignore=/at".parse().expect("a recipe");
+    let recipe: Recipe = "v2 ignore=/at".parse().expect("recipe should be valid");
     let fingerprint = Fingerprint::from_parts([9; 32], recipe);
     Reencryption { token: claim.token, state, fingerprint, response: body.map(samples::response) }
 }

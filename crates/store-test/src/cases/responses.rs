@@ -52,7 +52,7 @@ pub async fn headers_round_trip(f: Fixture) {
     for link in ["</1>; rel=a", "</2>; rel=b", "</1>; rel=a"] {
         headers.append(http::header::LINK, HeaderValue::from_static(link));
     }
-    headers.insert(http::header::ETAG, HeaderValue::from_bytes(b"\"\xe9\xff\"").expect("a value"));
+    headers.insert(http::header::ETAG, HeaderValue::from_bytes(b"\"\xe9\xff\"").expect("value should be valid"));
     headers.insert(HeaderName::from_static("x-empty"), HeaderValue::from_static(""));
     headers.append(HeaderName::from_static("x-tab"), HeaderValue::from_static("a\tb, c: d"));
     let body = RecordedBody::Stored(Bytes::from_static(b"{}"));
@@ -66,7 +66,9 @@ pub async fn headers_round_trip(f: Fixture) {
 pub async fn trailers_round_trip(f: Fixture) {
     let mut response = RecordedResponse::clone(&samples::response("x"));
     for sum in ["2", "1", "2", "\u{e9}"] {
-        response.trailers.append(HeaderName::from_static("x-sum"), HeaderValue::from_str(sum).expect("a value"));
+        response
+            .trailers
+            .append(HeaderName::from_static("x-sum"), HeaderValue::from_str(sum).expect("value should be valid"));
     }
     response.trailers.insert(HeaderName::from_static("grpc-message"), HeaderValue::from_static(""));
     round_trip(&f, "trailers", Event::Complete, Arc::new(response.clone())).await;
@@ -88,7 +90,7 @@ pub async fn trace_context_round_trips(f: Fixture) {
 pub async fn statuses_round_trip(f: Fixture) {
     for status in [200, 201, 204, 302, 304, 404, 422, 500, 599, 799] {
         let mut response = RecordedResponse::clone(&samples::response("x"));
-        response.status = StatusCode::from_u16(status).expect("a status");
+        response.status = StatusCode::from_u16(status).expect("status should be valid");
         round_trip(&f, &format!("status-{status}"), Event::Complete, Arc::new(response)).await;
     }
 }

@@ -140,7 +140,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
         let expected = ExpectedRecord { token: old.token, state: State::Completed, expired: true };
         let claim = samples::retry(&old.identity, owner, expected);
         claimants.spawn(async move {
-            let result = store.claim(claim.clone()).await.expect("a claim");
+            let result = store.claim(claim.clone()).await.expect("claim should succeed");
             assert!(
                 matches!(result, ClaimResult::Granted { attempt: 1, .. }),
                 "the claim should be granted whether or not the record was swept"

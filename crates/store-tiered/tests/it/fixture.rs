@@ -16,7 +16,7 @@ use oncekey_testkit::{Postgres, TEST_TIMEOUT, free_address};
 const MAX_STALENESS: Duration = Duration::from_secs(1);
 
 pub(crate) fn redis(url: &str, prefix: &str) -> RedisOptions {
-    RedisOptions::from_url(url).expect("a URL").with_subprefix(prefix)
+    RedisOptions::from_url(url).expect("URL should be valid").with_subprefix(prefix)
 }
 
 /// For tests that need a cache hit even on a busy machine.
@@ -86,7 +86,7 @@ pub(crate) fn postgres_18_valkey_9() -> Fixture {
 
 /// Nothing listens on the Redis address.
 pub(crate) fn postgres_15_without_redis() -> Fixture {
-    let unused_address = free_address().expect("a free port");
+    let unused_address = free_address().expect("free port should be available");
     on_postgres(&POSTGRES_15, &format!("redis://{unused_address}"))
 }
 
@@ -99,14 +99,14 @@ struct TestDatabase {
 impl TestDatabase {
     fn new(server: &'static Postgres) -> Self {
         let migrate_template = |template: String| async move {
-            let options = PostgresOptions::from_url(&server.url(&template)).expect("a URL");
+            let options = PostgresOptions::from_url(&server.url(&template)).expect("URL should be valid");
             migrate(&options).await.expect("migrated");
         };
-        Self { server, name: block_on(server.database_like(migrate_template)).expect("a new database") }
+        Self { server, name: block_on(server.database_like(migrate_template)).expect("new database should be created") }
     }
 
     fn open(&self, clock: Arc<dyn Clock>) -> Arc<PostgresStore> {
-        let options = PostgresOptions::from_url(&self.server.url(&self.name)).expect("a URL");
+        let options = PostgresOptions::from_url(&self.server.url(&self.name)).expect("URL should be valid");
         Arc::new(block_on(PostgresStore::open(options.with_clock(clock))).expect("the store opens"))
     }
 }

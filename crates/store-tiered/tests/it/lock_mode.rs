@@ -38,7 +38,7 @@ impl LockMode {
     /// Creates a running claim with a valid lease.
     async fn claimed(&self, key: &str, replaces: Option<ExpectedRecord>) -> Claim {
         let owner = samples::owner();
-        self.store.heartbeat(owner, LEASE).await.expect("a heartbeat");
+        self.store.heartbeat(owner, LEASE).await.expect("heartbeat should succeed");
         let claim = Claim { replaces, ..samples::claim(&samples::identity("acc-1", key), owner) };
         granted(&self.store.claim(claim.clone()).await);
         claim

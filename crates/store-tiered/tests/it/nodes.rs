@@ -38,7 +38,7 @@ impl Nodes {
             .map(|(url, timeouts)| tiered(timeouts, durable.clone(), redis(url, prefix), clock.clone()));
         // The cache is used only after the durable tier has reported its time.
         for node in [&a, &b] {
-            node.heartbeat(samples::owner(), LEASE).await.expect("a heartbeat");
+            node.heartbeat(samples::owner(), LEASE).await.expect("heartbeat should succeed");
         }
         let cache = RecordCache::new(redis(url_a, prefix)).expect("cache client");
         Self { durable, a, b, clock, cache, prefix: prefix.to_owned() }
@@ -47,7 +47,7 @@ impl Nodes {
     /// Claims `key` on node `a`.
     pub(crate) async fn claimed(&self, key: &str) -> Claim {
         let owner = samples::owner();
-        self.a.heartbeat(owner, LEASE).await.expect("a heartbeat");
+        self.a.heartbeat(owner, LEASE).await.expect("heartbeat should succeed");
         let claim = samples::claim(&samples::identity("acc-1", key), owner);
         assert_eq!(granted(&self.a.claim(claim.clone()).await), 1);
         claim

@@ -31,7 +31,7 @@ async fn enqueue(nodes: &Nodes) -> Claim {
 async fn start(nodes: &Nodes) -> Claim {
     let reserved = nodes.b.reserve_due(1, LEASE).await.expect("reserve succeeds").pop().expect("operation is queued");
     let owner = samples::owner();
-    nodes.b.heartbeat(owner, LEASE).await.expect("a heartbeat");
+    nodes.b.heartbeat(owner, LEASE).await.expect("heartbeat should succeed");
     let record = &reserved.snapshot.record;
     let expected = ExpectedRecord { token: record.token, state: record.state, expired: false };
     let claim = samples::retry(&record.identity, owner, expected);

@@ -211,7 +211,7 @@ async fn late_cache_write_is_rejected() {
 async fn own_claim_bypasses_cache() {
     let nodes = Nodes::new().await;
     let owner = samples::owner();
-    nodes.a.heartbeat(owner, LEASE).await.expect("a heartbeat");
+    nodes.a.heartbeat(owner, LEASE).await.expect("heartbeat should succeed");
     let claim = samples::claim(&samples::identity("acc-1", "k"), owner);
     nodes.durable.fail_next(Op::Claim, Fault::ReplyLost);
     nodes.a.claim(claim.clone()).await.expect_err("reply is lost");
@@ -292,7 +292,7 @@ async fn full_redis_still_serves_and_invalidates() {
     let server = RedisServer::start(RedisRelease::Redis7).expect("Redis 7 starts");
     let nodes = Nodes::with_url(&server.url()).await;
     let claim = nodes.cached("k").await;
-    server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("set");
+    server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("command should succeed");
     let other = nodes.cached("other").await;
     assert_eq!(nodes.kind(other.identity.id()).await, None);
     assert!(nodes.is_cache_hit(&claim).await, "existing entries are still served");

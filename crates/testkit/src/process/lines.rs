@@ -16,7 +16,7 @@ const MAX_ECHOED_LINES: usize = 500;
 pub struct Lines(watch::Receiver<Vec<String>>);
 
 impl Lines {
-    /// Reads a stream to its end, in a task of `readers`.
+    /// Reads a stream until EOF, in a task of `readers`.
     ///
     /// Under nextest, lines are also copied to the test's output after `label`, so that a failure
     /// or a timeout shows the program's log.

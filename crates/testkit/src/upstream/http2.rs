@@ -17,7 +17,7 @@ use super::state::State;
 use crate::CloseMode;
 use crate::frames::{encode_frame, kind};
 
-/// What to do with the connection after a stream finishes.
+/// The action to apply to the connection after a stream finishes.
 enum ConnectionAction {
     KeepOpen,
     Close(CloseMode),

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 ///
 /// The handler calls [`begin`](Self::begin), moves the [`CompletionHandle`] to a task and returns
 /// an interim response, usually a 202 with a status URL. The interim response is not recorded, and
-/// retries are told that the operation is in progress.
+/// retries receive an in-progress response.
 ///
 /// The final response is classified and recorded as usual. It must arrive within `upstream_timeout`
 /// of the start of the request. If the process exits or the handle is dropped first, the outcome is

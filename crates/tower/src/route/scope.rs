@@ -58,7 +58,7 @@ impl InvalidScope {
 
     /// Creates an error for a rejected credential, such as an expired token.
     ///
-    /// The client is told to keep its key (`retry` is `same-key`). The request is valid with a
+    /// The client should reuse its key (`retry` is `same-key`). The request is valid with a
     /// fresh credential and may be a retry of one that already executed.
     pub fn credential(detail: impl Into<String>) -> Self {
         Self { detail: detail.into(), is_credential: true }

@@ -1,4 +1,4 @@
-//! Shadow mode: forwards requests unchanged and works out the outcome they would have had.
+//! Shadow mode: forwards requests unchanged and determines the outcome they would have had.
 //!
 //! The request body is copied for fingerprinting as it streams, and the response is observed until
 //! it ends. Neither is delayed. If the copy exceeds the memory budget, the request is counted as

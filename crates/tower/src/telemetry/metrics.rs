@@ -23,7 +23,7 @@ pub(crate) enum OutcomeLabel {
     Mismatch,
     /// The request was queued, or the handler responded before finishing.
     Accepted,
-    /// The client was told to retry later, or disconnected before the response was ready.
+    /// The client received an in-progress response, or disconnected before the response was ready.
     InProgress,
     /// The operation may or may not have taken effect.
     Unknown,

@@ -177,7 +177,7 @@ async fn stream_completes_after_client_times_out() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn waiter_on_retryable_stream_is_told_to_retry() {
+async fn waiter_on_retryable_stream_must_retry() {
     let busy = || Response::builder().status(429).body(full("slow down")).unwrap();
     let (gate, upstream) = gated(move |number| Ok(if number == 0 { busy() } else { created("done") }));
     let harness = Setup::with_policy(|policy| policy.recording.stream = true).start(upstream).await;

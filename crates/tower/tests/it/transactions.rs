@@ -191,7 +191,7 @@ async fn failed_commit_never_returns_success() {
         fixture.transactions.fail_finish(fault);
         let first = fixture.send(order("k")).await;
         assert_eq!((problem(&first), header_values(&first, "X-Theirs").len()), (Some(code), 0));
-        assert_eq!(header_values(&first, "Retry-After").len(), 1, "the client is told to retry");
+        assert_eq!(header_values(&first, "Retry-After").len(), 1, "response should have Retry-After");
         assert_eq!(replayed(&fixture.send(order("k")).await), recorded);
         assert_eq!(fixture.effects().await, (1, true, if recorded { 1 } else { 2 }));
     }

@@ -177,7 +177,7 @@ async fn disconnect_during_response_preserves_outcome() {
             scenario.fixture.history.record_disconnect(&key);
         }
         scenario.retry(&key).await;
-        let replay = scenario.fixture.send(scenario.gateway.address, &key, &[]).await.expect("a replay");
+        let replay = scenario.fixture.send(scenario.gateway.address, &key, &[]).await.expect("replay should arrive");
         assert_eq!(replay.body, payload(serial, LENGTH), "{mode:?}");
     }
     let stats = scenario.check().await.expect("history should be consistent");

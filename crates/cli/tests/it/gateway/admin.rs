@@ -90,7 +90,8 @@ async fn resolving_as_completed_replays_given_response() {
     let response =
         json!({ "status": 201, "headers": [["X-Found", "a"], ["X-Found", "b"]], "body": "{\"order_id\":7}" });
     std::fs::write(&file, response.to_string()).expect("write file");
-    let resolve = ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("a path")];
+    let resolve =
+        ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("path should be valid")];
     let dry = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
     let retry = "The next retry gets the given response (status 201).";
     let expected = json!({ "matched": 1, "changed": 0, "ids": [id], "more": false, "retry": retry });

@@ -234,7 +234,7 @@ async fn backlog_is_fair_and_not_held_in_memory() {
     let first = arrivals[..expected].iter();
     let from_small_scopes =
         first.filter(|arrival| arrival.headers["x-account-id"].as_bytes().starts_with(b"few-")).count();
-    assert_eq!(from_small_scopes, 10 * few, "of the first {expected}");
+    assert_eq!(from_small_scopes, 10 * few, "small scopes should finish within the first {expected} requests");
     eprintln!("{many} queued operations; the second half added {growth} bytes");
     assert!(growth < 24 * 1024 * 1024, "memory grew by {growth} bytes for {many} queued operations");
 }

@@ -39,7 +39,7 @@ fn commands(banner: &[String]) -> Vec<String> {
 
 fn address_of(banner: &[String], service: &str) -> std::net::SocketAddr {
     let line = banner.iter().find(|line| line.trim_start().starts_with(service)).expect("address in banner");
-    let rest = line.split_once("http://").expect("a URL").1;
+    let rest = line.split_once("http://").expect("URL should be valid").1;
     rest.split_whitespace().next().expect("address").parse().expect("address")
 }
 

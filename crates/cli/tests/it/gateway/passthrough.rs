@@ -35,7 +35,7 @@ async fn upgrade_tunnels_both_directions() {
     assert!(head.starts_with("http/1.1 101") && head.contains("upgrade: echo"), "{head}");
     for message in ["one", "GET / HTTP/1.1\r\n\r\n", "three"] {
         client.write(message).await.expect("send");
-        assert_eq!(client.read_until(message).await.expect("an echo"), message.as_bytes());
+        assert_eq!(client.read_until(message).await.expect("echo should arrive"), message.as_bytes());
     }
     client.finish().await.expect("half-close");
     assert_eq!(client.read_to_end().await.expect("peer should close the connection"), b"");

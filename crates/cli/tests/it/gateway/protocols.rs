@@ -144,7 +144,7 @@ async fn tls_upgrade_does_not_offer_http2() {
     let head = raw.read_until("\r\n\r\n").await.expect("response head");
     assert!(head.starts_with(b"HTTP/1.1 101 "), "{}", String::from_utf8_lossy(&head));
     raw.write("ping").await.expect("send");
-    raw.read_until("ping").await.expect("an echo");
+    raw.read_until("ping").await.expect("echo should arrive");
     drop(raw);
     gateway.stop().await;
 

@@ -184,7 +184,7 @@ async fn admin_call(gateway: &Gateway, call: TestRequest, token: &str) -> TestRe
 async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
     let listed =
         admin_call(gateway, TestRequest::get("/api/records?state=unknown&limit=1000"), READ_TOKEN).await.json();
-    let id = listed["records"][0]["id"].as_str().expect("an unknown record").to_owned();
+    let id = listed["records"][0]["id"].as_str().expect("unknown record should exist").to_owned();
     let resolve = |path: String| {
         let response = r#"{"status":201,"headers":{"location":"/canary-location"},"body":"canary-body"}"#;
         TestRequest::post(path).json(format!(r#"{{"as":"completed","reason":"canary-reason","response":{response}}}"#))

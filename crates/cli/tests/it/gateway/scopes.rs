@@ -106,7 +106,7 @@ async fn jwt_scope_survives_token_renewal() {
     for (call, expected) in [(forged, "does not match any known key"), (expired, "the token has expired")] {
         let response = gateway.send(&call).await;
         assert_eq!(response.problem(), Some("scope-invalid"), "should not fall back to the header");
-        assert!(response.json()["detail"].as_str().expect("a detail").contains(expected));
+        assert!(response.json()["detail"].as_str().expect("detail should exist").contains(expected));
         assert_eq!(response.json()["retry"], "same-key", "client should retry with the same key");
     }
     assert!(!gateway.send(&order("k")).await.is_replay(), "header scope should be separate");
@@ -116,7 +116,10 @@ async fn jwt_scope_survives_token_renewal() {
     let named = |source: &str, scope: &str| (source.to_owned(), scope.to_owned());
     assert_eq!(scopes, [named("header:X-Account-Id", "acc-1"), named("jwt:sub", "acc-1"), named("jwt:sub", "acc-2")]);
     let logs = gateway.process.stderr().all().join("\n");
-    assert!(!logs.contains(&token) && !logs.contains(token.rsplit('.').next().expect("a signature")), "{logs}");
+    assert!(
+        !logs.contains(&token) && !logs.contains(token.rsplit('.').next().expect("signature should exist")),
+        "{logs}"
+    );
 }
 
 #[tokio::test]

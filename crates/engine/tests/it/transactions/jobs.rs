@@ -10,8 +10,8 @@ use oncekey_store_test::{FinishFault, RowBuffer, ScriptedTransactions};
 use crate::fixture::Fixture;
 
 fn write(attempt: &Attempt) {
-    let transaction = attempt.transaction.as_ref().expect("a transaction");
-    transaction.0.downcast_ref::<RowBuffer>().expect("a scripted transaction").write("row");
+    let transaction = attempt.transaction.as_ref().expect("transaction should exist");
+    transaction.0.downcast_ref::<RowBuffer>().expect("handle should be a RowBuffer").write("row");
 }
 
 #[tokio::test(start_paused = true)]
@@ -19,7 +19,7 @@ async fn job_rows_and_record_commit_atomically() {
     let fixture = Fixture::new();
     let jobs = fixture.jobs().await;
     let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-    let job = || Job::new("book", "acc-1", "m-1").expect("a job").transactional(transactions.clone());
+    let job = || Job::new("book", "acc-1", "m-1").expect("job should be valid").transactional(transactions.clone());
 
     let fails = |attempt: Attempt| async move {
         write(&attempt);
@@ -57,6 +57,6 @@ async fn leaked_transaction_handle_rolls_back() {
         *slot.lock() = Some(attempt);
         async { Ok::<_, io::Error>("booked") }
     };
-    let job = Job::new("book", "acc-1", "m-1").expect("a job").transactional(transactions);
+    let job = Job::new("book", "acc-1", "m-1").expect("job should be valid").transactional(transactions);
     assert_eq!(jobs.run(job, handler).await, Err(JobError::NotExecuted));
 }

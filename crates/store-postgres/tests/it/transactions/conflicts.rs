@@ -58,13 +58,20 @@ async fn unrelated_requests_serialize(driver: Driver, target: Target) {
             continue;
         }
         if by_default {
-            let name =
-                harness.url.rsplit('/').next().expect("a database").split('?').next().expect("a name").to_owned();
+            let name = harness
+                .url
+                .rsplit('/')
+                .next()
+                .expect("database should be available")
+                .split('?')
+                .next()
+                .expect("name should exist")
+                .to_owned();
             let sql = format!("ALTER DATABASE \"{name}\" SET default_transaction_isolation = serializable");
             harness.db.execute(&sql).await;
             harness.transactions = transactions(driver, &harness.store, &harness.url, 5, TransactionOptions::default())
                 .await
-                .expect("transactions");
+                .expect("transactional store should open");
         }
         let mut pending = Vec::new();
         for n in 0..5 {

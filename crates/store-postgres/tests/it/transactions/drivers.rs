@@ -15,11 +15,14 @@ use super::{Driver, Harness, Target, assert_recorded, extensions};
 async fn tokio_postgres_handle_mirrors_client() {
     let harness = Harness::new(Driver::TokioPostgres, Target::Postgres15).await;
     let (_, transaction) = expect_open(harness.transactions.begin(claim_for("order")).await);
-    let tx = PgTransaction::from_extensions(&extensions(&*transaction)).expect("a transaction");
+    let tx = PgTransaction::from_extensions(&extensions(&*transaction)).expect("transaction should exist");
     let insert = tx.prepare("INSERT INTO ledger (key, amount) VALUES ($1, $2)").await.expect("prepared");
-    assert_eq!(tx.execute(&insert, &[&"order", &7]).await.expect("a row"), 1);
-    let amount: i32 =
-        tx.query_one("SELECT amount FROM ledger WHERE key = $1", &[&"order"]).await.expect("a row").get(0);
+    assert_eq!(tx.execute(&insert, &[&"order", &7]).await.expect("query should succeed"), 1);
+    let amount: i32 = tx
+        .query_one("SELECT amount FROM ledger WHERE key = $1", &[&"order"])
+        .await
+        .expect("query should succeed")
+        .get(0);
     assert_eq!(amount, 7);
     assert!(tx.query_opt("SELECT FROM ledger WHERE key = 'none'", &[]).await.expect("call succeeds").is_none());
     // Clones can be used concurrently.
@@ -28,21 +31,21 @@ async fn tokio_postgres_handle_mirrors_client() {
     let (one, two) = tokio::join!(one.query(count, &[]), two.query(count, &[]));
     assert_eq!((one.expect("rows").len(), two.expect("rows").len()), (1, 1));
 
-    let committed = tx.savepoint("kept \"one\"").await.expect("a savepoint");
+    let committed = tx.savepoint("kept \"one\"").await.expect("savepoint should be created");
     committed.execute("UPDATE ledger SET amount = amount + 1", &[]).await.expect("updated");
     committed.commit().await.expect("committed");
-    let rolled_back = tx.savepoint("undone").await.expect("a savepoint");
+    let rolled_back = tx.savepoint("undone").await.expect("savepoint should be created");
     rolled_back.execute("SELECT 1 / 0", &[]).await.expect_err("rejected");
     rolled_back.rollback().await.expect("rolled back");
     {
-        let dropped = tx.savepoint("dropped").await.expect("a savepoint");
+        let dropped = tx.savepoint("dropped").await.expect("savepoint should be created");
         let inner = dropped.savepoint("inner").await.expect("a savepoint in it");
         inner.execute("DELETE FROM ledger", &[]).await.expect("deleted");
     }
-    let amount: i32 = tx.query_one("SELECT amount FROM ledger", &[]).await.expect("a row").get(0);
+    let amount: i32 = tx.query_one("SELECT amount FROM ledger", &[]).await.expect("query should succeed").get(0);
     assert_eq!(amount, 8);
     // A dropped savepoint rolls back even if no statement follows.
-    let dropped = tx.savepoint("last").await.expect("a savepoint");
+    let dropped = tx.savepoint("last").await.expect("savepoint should be created");
     dropped.execute("DELETE FROM ledger", &[]).await.expect("deleted");
     drop(dropped);
     assert_recorded(&transaction.finish(TransactionAction::Commit(samples::completed("done"))).await);
@@ -54,7 +57,7 @@ async fn sqlx_handle_derefs_to_executor() {
     let harness = Harness::new(Driver::Sqlx, Target::Postgres15).await;
     let (_, transaction) = expect_open(harness.transactions.begin(claim_for("order")).await);
     let extensions = extensions(&*transaction);
-    let mut tx = SqlxTransaction::from_extensions(&extensions).expect("a transaction");
+    let mut tx = SqlxTransaction::from_extensions(&extensions).expect("transaction should exist");
     assert_eq!(
         SqlxTransaction::from_extensions(&extensions).expect_err("already extracted"),
         NoTransactionError::InUse
@@ -64,21 +67,22 @@ async fn sqlx_handle_derefs_to_executor() {
         .bind(7)
         .execute(&mut *tx)
         .await
-        .expect("a row");
+        .expect("query should succeed");
     let amounts: Vec<i32> = sqlx::query_scalar("SELECT amount FROM ledger").fetch_all(&mut *tx).await.expect("rows");
     assert_eq!(amounts, [7]);
 
-    let mut committed = tx.begin().await.expect("a savepoint");
+    let mut committed = tx.begin().await.expect("savepoint should be created");
     sqlx::query("UPDATE ledger SET amount = amount + 1").execute(&mut *committed).await.expect("updated");
     committed.commit().await.expect("committed");
-    let mut dropped = tx.begin().await.expect("a savepoint");
+    let mut dropped = tx.begin().await.expect("savepoint should be created");
     sqlx::query("DELETE FROM ledger").execute(&mut *dropped).await.expect("deleted");
     drop(dropped);
-    let amount: i32 = sqlx::query_scalar("SELECT amount FROM ledger").fetch_one(&mut *tx).await.expect("a row");
+    let amount: i32 =
+        sqlx::query_scalar("SELECT amount FROM ledger").fetch_one(&mut *tx).await.expect("query should succeed");
     assert_eq!(amount, 8);
-    sqlx::query("SELECT").execute(tx.connection().expect("the connection")).await.expect("executed");
+    sqlx::query("SELECT").execute(tx.connection().expect("connection should be available")).await.expect("executed");
     // A dropped savepoint rolls back even if no statement follows.
-    let mut last = tx.begin().await.expect("a savepoint");
+    let mut last = tx.begin().await.expect("savepoint should be created");
     sqlx::query("DELETE FROM ledger").execute(&mut *last).await.expect("deleted");
     drop(last);
     drop(tx);
@@ -100,5 +104,5 @@ async fn missing_transaction_returns_500() {
     parts.extensions.insert(TransactionHandle(transaction.handle()));
     let error = PgTransaction::from_request_parts(&mut parts, &()).await.expect_err("wrong driver");
     assert_eq!(error, NoTransactionError::WrongDriver);
-    SqlxTransaction::from_request_parts(&mut parts, &()).await.expect("the transaction");
+    SqlxTransaction::from_request_parts(&mut parts, &()).await.expect("transaction should exist");
 }

@@ -113,6 +113,6 @@ async fn existing_record_is_not_replaced(driver: Driver, target: Target) {
     assert_eq!(harness.existing(claim_for("order")).await.record.token, first.token);
     // Replacing fails if the state differs or the owner's lease is valid.
     harness.existing(retry_of(&first, State::Failed)).await;
-    harness.store.heartbeat(first.owner, samples::LIFETIMES.run).await.expect("a heartbeat");
+    harness.store.heartbeat(first.owner, samples::LIFETIMES.run).await.expect("heartbeat should succeed");
     harness.existing(retry_of(&first, State::Processing)).await;
 }

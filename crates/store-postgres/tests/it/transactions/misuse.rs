@@ -67,7 +67,8 @@ async fn leaked_handle_returns_errors(driver: Driver, target: Target) {
     }
     handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
     if let Handle::TokioPostgres(_) = handle {
-        let late = oncekey_store_postgres::PgTransaction::from_extensions(&extensions).expect("a transaction");
+        let late =
+            oncekey_store_postgres::PgTransaction::from_extensions(&extensions).expect("transaction should exist");
         assert_eq!(late.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
     }
     assert_eq!(harness.inconsistencies().await, 0);
@@ -86,7 +87,7 @@ async fn deallocate_causes_one_retry(driver: Driver, target: Target) {
         let mut tx = harness.open(&claim_for("order")).await;
         if let (Handle::TokioPostgres(handle), true) = (&tx.handle, runs_again) {
             let count = "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '%INSERT INTO idempotency' || '_keys%'";
-            assert_eq!(handle.query_one(count, &[]).await.expect("a count").get::<_, i64>(0), 1);
+            assert_eq!(handle.query_one(count, &[]).await.expect("query should succeed").get::<_, i64>(0), 1);
         }
         tx.pay("order").await;
         tx.handle.run("DEALLOCATE ALL").await.expect("statement succeeds");
@@ -114,9 +115,9 @@ async fn handler_settings_do_not_affect_record(driver: Driver, target: Target) {
         let claim = claim_for(&key);
         let mut tx = harness.open(&claim).await;
         let sql = format!("SET {scope} ROLE {role}; SET {scope} statement_timeout = '10min'");
-        tx.handle.run(&sql).await.expect("set");
+        tx.handle.run(&sql).await.expect("command should succeed");
         tx.pay(&key).await;
-        tx.handle.run(&format!("SET {scope} search_path = elsewhere")).await.expect("set");
+        tx.handle.run(&format!("SET {scope} search_path = elsewhere")).await.expect("command should succeed");
         assert_recorded(&tx.commit().await);
         assert_eq!((harness.state(&claim).await, harness.inconsistencies().await), (Some(State::Completed), 0));
     }
@@ -148,7 +149,7 @@ async fn commit_restores_synchronous_commit(driver: Driver, target: Target) {
     harness.db.execute(sql).await;
     for scope in ["LOCAL", "SESSION"] {
         let mut tx = harness.open(&claim_for(scope)).await;
-        tx.handle.run(&format!("SET {scope} synchronous_commit = off")).await.expect("set");
+        tx.handle.run(&format!("SET {scope} synchronous_commit = off")).await.expect("command should succeed");
         tx.pay(scope).await;
         assert_recorded(&tx.commit().await);
     }
@@ -181,8 +182,11 @@ async fn leaked_savepoint_is_rolled_back() {
         let mut tx = harness.open(&claim_for(&key)).await;
         let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
         for _ in 0..2 {
-            let mut forgotten = handle.begin().await.expect("a savepoint");
-            sqlx::query("INSERT INTO ledger VALUES ('forgotten')").execute(&mut *forgotten).await.expect("a row");
+            let mut forgotten = handle.begin().await.expect("savepoint should be created");
+            sqlx::query("INSERT INTO ledger VALUES ('forgotten')")
+                .execute(&mut *forgotten)
+                .await
+                .expect("query should succeed");
             std::mem::forget(forgotten);
         }
         let rolls_back = matches!(action, TransactionAction::RollBack);
@@ -248,7 +252,12 @@ async fn leaked_handle_does_not_hold_pool_slot() {
     harness.db.wait_for_session("wait_event = 'PgSleep'").await;
     let result = tx.commit().await;
     assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
-    sleeps.join_next().await.expect("a task").expect("no panic").expect_err("its session was ended");
+    sleeps
+        .join_next()
+        .await
+        .expect("task should exist")
+        .expect("task should not panic")
+        .expect_err("its session was ended");
     assert_recorded(&harness.open_and_pay(&claim_for("next")).await.commit().await);
     assert_eq!(leaked.batch_execute("SELECT 1").await.expect_err("ended").to_string(), ENDED);
 }

@@ -75,7 +75,7 @@ async fn misconfigured_pool_is_rejected(driver: Driver, target: Target) {
         };
     let other = migrated(target.server()).await;
     assert!(open_error(&target.url(&other)).await.contains("different tables"));
-    let empty = target.server().database().await.expect("a database");
+    let empty = target.server().database().await.expect("database should be available");
     assert!(open_error(&target.url(&empty)).await.contains("cannot see oncekey's tables"));
     let database_id = harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await;
     let role = format!("bare_{database_id}");
@@ -100,8 +100,8 @@ async fn pool_check_survives_concurrent_sweep() {
             Ok(())
         })
     });
-    let manager = Manager::new(POSTGRES_15.url(&database).parse().expect("a URL"), NoTls);
-    let pool = Pool::builder(manager).post_create(sweep).build().expect("a pool");
+    let manager = Manager::new(POSTGRES_15.url(&database).parse().expect("URL should be valid"), NoTls);
+    let pool = Pool::builder(manager).post_create(sweep).build().expect("pool should be created");
     let result = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await;
     assert!(result.is_ok(), "{:?}", result.err());
 }
@@ -109,14 +109,21 @@ async fn pool_check_survives_concurrent_sweep() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn owned_pool_resets_session_state() {
     let harness = Harness::new(Driver::TokioPostgres, Target::Postgres15).await;
-    let own = PgTransactions::open(&harness.store, 1, TransactionOptions::default()).await.expect("a pool");
+    let own =
+        PgTransactions::open(&harness.store, 1, TransactionOptions::default()).await.expect("pool should be created");
     let harness = Harness { transactions: Arc::new(own), ..harness };
     let application_name = "SELECT application_name FROM pg_stat_activity WHERE pid = pg_backend_pid()";
     for key in ["one", "two"] {
         let tx = harness.open(&claim_for(key)).await;
         let super::Handle::TokioPostgres(handle) = &tx.handle else { panic!("tokio-postgres") };
-        assert_eq!(handle.query_one(application_name, &[]).await.expect("a name").get::<_, &str>(0), "oncekey");
-        handle.batch_execute("SET application_name = 'dirty'; CREATE TEMP TABLE left_behind ()").await.expect("set");
+        assert_eq!(
+            handle.query_one(application_name, &[]).await.expect("name should exist").get::<_, &str>(0),
+            "oncekey"
+        );
+        handle
+            .batch_execute("SET application_name = 'dirty'; CREATE TEMP TABLE left_behind ()")
+            .await
+            .expect("command should succeed");
         assert_recorded(&tx.finish(TransactionAction::Commit(samples::completed("done"))).await);
     }
 }

@@ -33,7 +33,7 @@ impl Rows for Ledger {
 
     async fn count(&self, row: &str) -> u64 {
         let count = self.db.count(&format!("SELECT count(*) FROM ledger WHERE key = '{row}'")).await;
-        u64::try_from(count).expect("a count")
+        u64::try_from(count).expect("query should succeed")
     }
 }
 
@@ -42,12 +42,14 @@ fn fixture(driver: Driver, target: Target) -> TransactionFixture {
     let url = target.url(&database.name);
     let direct = target.server().url(&database.name);
     let db = block_on(SqlClient::connect_to(&direct));
-    block_on(db.client.batch_execute("CREATE TABLE ledger (key TEXT NOT NULL)")).expect("a table");
+    block_on(db.client.batch_execute("CREATE TABLE ledger (key TEXT NOT NULL)")).expect("table should exist");
     let stores = Mutex::new(Vec::new());
     let base = Fixture::shared(database, |_, clock| -> Arc<dyn Store> {
         let store = block_on(open(&url, clock));
         let options = TransactionOptions::default().with_acquire_timeout(Duration::from_mins(1));
-        stores.lock().push(block_on(transactions(driver, &store, &url, 5, options)).expect("transactions"));
+        stores
+            .lock()
+            .push(block_on(transactions(driver, &store, &url, 5, options)).expect("transactional store should open"));
         Arc::new(store)
     });
     let Ok([transactions, other]) = <[_; 2]>::try_from(stores.into_inner()) else { panic!("expected two stores") };

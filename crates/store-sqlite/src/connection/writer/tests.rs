@@ -216,7 +216,8 @@ fn callback_job(
     work: impl FnOnce(&Connection) -> TransactionAction + Send + 'static,
 ) -> (Box<dyn Job>, Reply<TransactionResult>) {
     let claim = samples::claim_for(key);
-    let callback = Box::new(|connection: &dyn Any| work(connection.downcast_ref().expect("a connection")));
+    let callback =
+        Box::new(|connection: &dyn Any| work(connection.downcast_ref().expect("connection should be available")));
     job(FinishTransaction::new(claim, TransactionAction::BeforeCommit(callback), Duration::from_secs(1)))
 }
 

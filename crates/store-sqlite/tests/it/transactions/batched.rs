@@ -97,7 +97,7 @@ async fn aborting_callback_commits_nothing_and_others_recover() {
     assert_committed(&database, &["after", "there"], &["after", "plain", "there"]);
 }
 
-/// The caller was told that a record exists. Even if that record is deleted, retrying the batch
+/// The caller received an existing record. Even if that record is deleted, retrying the batch
 /// must not write a new one.
 #[tokio::test]
 async fn replied_operation_is_skipped_when_batch_is_retried() {

@@ -90,7 +90,9 @@ async fn postgres_dump_contains_no_plaintext() {
 
 /// Concatenates all files under `directory`.
 fn read_files(directory: &Path) -> Vec<u8> {
-    let entries = std::fs::read_dir(directory).expect("list directory").map(|entry| entry.expect("an entry").path());
+    let entries = std::fs::read_dir(directory)
+        .expect("list directory")
+        .map(|entry| entry.expect("entry should be readable").path());
     entries
         .flat_map(|path| if path.is_dir() { read_files(&path) } else { std::fs::read(path).unwrap_or_default() })
         .collect()

@@ -70,7 +70,7 @@ async fn unary_call_is_replayed_with_trailers() {
             assert_eq!((response.get_ref().number, &*response.get_ref().sku), (1, "tea"));
             assert_eq!(response.metadata().contains_key("idempotent-replayed"), replayed);
             // tonic merges trailers into the metadata.
-            assert_eq!(response.metadata().get("x-sum").expect("a trailer"), "42");
+            assert_eq!(response.metadata().get("x-sum").expect("trailer should exist"), "42");
         }
         let mismatch = client.place(keyed("k", "coffee")).await.expect_err("key reuse should fail");
         assert_eq!((mismatch.code(), problem(&mismatch)), (Code::FailedPrecondition, Some("key-reused")));
@@ -87,7 +87,7 @@ async fn unary_call_is_replayed_with_trailers() {
             client.place(late).await.expect_err("call should time out");
         }
         shop.open();
-        let response = client.place(keyed("late", "wait")).await.expect("the outcome");
+        let response = client.place(keyed("late", "wait")).await.expect("call should succeed");
         assert!(response.metadata().contains_key("idempotent-replayed"));
         assert_eq!(shop.runs(), 3);
         gateway.stop().await;
@@ -105,12 +105,12 @@ async fn bidirectional_stream_passes_through() {
         for sku in ["tea", "coffee"] {
             orders.send(Order { sku: sku.to_owned() }).expect("send order");
             // Each response must arrive before the next order is sent.
-            assert_eq!(placed.next().await.expect("response").expect("a message").sku, sku);
+            assert_eq!(placed.next().await.expect("response").expect("message should arrive").sku, sku);
         }
         drop(orders);
         assert!(placed.next().await.is_none());
         let trailers = placed.trailers().await.expect("end of stream").expect("trailers");
-        assert_eq!(trailers.get("x-sum").expect("a trailer"), "42");
+        assert_eq!(trailers.get("x-sum").expect("trailer should exist"), "42");
         gateway.stop().await;
     }
 }

@@ -30,7 +30,7 @@ impl Fixture {
 async fn states(gateway: &Gateway) -> Vec<String> {
     let records = gateway.admin_get("/api/records").await.json();
     let records = records["records"].as_array().expect("array").clone();
-    records.iter().map(|record| record["state"].as_str().expect("a state").to_owned()).collect()
+    records.iter().map(|record| record["state"].as_str().expect("state should exist").to_owned()).collect()
 }
 
 fn is_unreachable(response: &TestResponse) -> bool {
