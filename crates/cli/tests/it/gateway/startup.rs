@@ -53,7 +53,7 @@ fn local_store_in_kubernetes_requires_single_node() {
         &[],
         &kubernetes,
     );
-    assert!(!stderr(&output).contains("single_node = true"), "{output:?}");
+    assert!(!stderr(&output).contains("single_node"), "{output:?}");
     assert_ne!(output.status.code(), Some(0));
 }
 
