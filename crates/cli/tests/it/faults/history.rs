@@ -116,7 +116,10 @@ impl History {
             return Err(format!("the upstream executed {unexpected:?}, which no client sent"));
         }
         let mut stats = Stats { keys: events.len(), executions: upstream.total(), ..Stats::default() };
-        for (key, key_events) in &mut *events {
+        // Report duplicates first, so that a lesser violation on another key cannot hide them.
+        let mut keys: Vec<_> = events.iter_mut().collect();
+        keys.sort_by_cached_key(|(key, _)| upstream.effects(SCOPE, key) <= 1);
+        for (key, key_events) in keys {
             key_events.sort_by_key(|event| event.time);
             let observations: Vec<_> = key_events.iter().map(|event| event.observation.clone()).collect();
             let (executions, effects) = (upstream.executions(SCOPE, key), upstream.effects(SCOPE, key));
@@ -256,15 +259,16 @@ pub(super) fn all_created(responses: &[Observation]) -> bool {
     responses.iter().all(|response| response.as_ref().is_some_and(|response| response.status == 201))
 }
 
-/// Like [`assert_caught`], for a negative control whose fault hits the vulnerable moment by chance.
+/// Asserts that an operation takes effect more than once, in a negative control whose fault hits the
+/// vulnerable moment by chance. The number of duplicates depends on timing.
 ///
 /// Repeats the scenario until it reports a violation. Never repeat a scenario that must pass.
-pub(super) async fn assert_eventually_caught(scenario: impl AsyncFn() -> Result<Stats, String>, expected: &str) {
+pub(super) async fn assert_eventually_duplicates(scenario: impl AsyncFn() -> Result<Stats, String>) {
     const ATTEMPTS: u32 = 5;
     for attempt in 1..=ATTEMPTS {
         let result = scenario().await;
         if result.is_err() || attempt == ATTEMPTS {
-            return assert_caught(result, expected);
+            return assert_caught(result, "took effect");
         }
     }
 }

@@ -9,7 +9,7 @@ use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::{Http2Client, by_tier};
 
 use super::fixture::{Fixture, Gateway, Records};
-use super::history::{SCOPE, Stats, assert_caught, assert_eventually_caught};
+use super::history::{SCOPE, Stats, assert_caught, assert_eventually_duplicates};
 
 /// Kills per kill point on SQLite. Eight rounds interrupt each key with both sequential and
 /// concurrent requests.
@@ -245,7 +245,7 @@ async fn control_executing_expired_claim() {
     let cases = [(KillPoint::Sent, 0), (KillPoint::Sent, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
         join_all(cases.map(|(point, number)| run_round(point, number, "execute_lapsed"))),
-        assert_eventually_caught(async || run_round(KillPoint::Load, 0, "execute_lapsed").await, "executed 2 times"),
+        assert_eventually_duplicates(async || run_round(KillPoint::Load, 0, "execute_lapsed").await),
     );
     for result in results {
         assert_caught(result, "executed 2 times");

@@ -6,7 +6,7 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CloseMode, Direction, FaultProxy};
 
 use super::fixture::Fixture;
-use super::history::{Stats, assert_eventually_caught};
+use super::history::{Stats, assert_eventually_duplicates};
 
 /// Number of keys. Each is sent to both gateways concurrently.
 const KEYS: usize = 60;
@@ -49,5 +49,5 @@ async fn store_disconnects_cause_no_duplicates() {
 
 #[tokio::test]
 async fn control_executing_without_claim() {
-    assert_eventually_caught(async || cut_repeatedly("execute_unclaimed").await, "executed 2 times").await;
+    assert_eventually_duplicates(async || cut_repeatedly("execute_unclaimed").await).await;
 }

@@ -9,7 +9,7 @@ use oncekey_testkit::{PostgresServer, by_tier};
 use super::load;
 use crate::command::assert_failure;
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{Stats, assert_eventually_caught};
+use crate::faults::history::{Stats, assert_eventually_duplicates};
 use crate::gateway::harness::serve_to_exit;
 use crate::server::{blocking, start_postgres};
 
@@ -99,5 +99,5 @@ async fn crash_during_execution_causes_no_duplicates() {
 
 #[tokio::test]
 async fn control_losing_claims_in_crash() {
-    assert_eventually_caught(async || crash_during_execution(ASYNC_COMMIT).await, "executed 2 times").await;
+    assert_eventually_duplicates(async || crash_during_execution(ASYNC_COMMIT).await).await;
 }
