@@ -35,8 +35,8 @@ pub enum TransitionError {
 
 /// Returns the state after `event`, or the reason it is rejected.
 ///
-/// `from` is the stored state, or `None` if there is no record. A record that is only effectively
-/// unknown needs [`Event::ExpireClaim`] before it can be resolved.
+/// `from` is the stored state, or `None` if there is no record. A `Processing` record whose claim
+/// has expired needs [`Event::ExpireClaim`] before it can be resolved.
 ///
 /// `matches` tells whether the writer's token equals the record's. For a claim, the observed state
 /// must also match. Otherwise the claim could overwrite a late outcome written with the same token.

@@ -136,30 +136,30 @@ pub enum ExecutionResult<A> {
     /// The handler returned a complete response.
     Responded {
         /// The response for the original caller.
-        first: A,
+        original: A,
         /// The response to record and replay.
         response: RecordedResponse,
         /// The classification that determines the record's state.
         class: ResponseClass,
     },
-    /// The response is streamed. It is recorded without its body before `first` is returned.
+    /// The response is streamed. It is recorded without its body before `original` is returned.
     Streaming {
         /// The response for the original caller.
-        first: A,
+        original: A,
         /// The response to record, without a body.
         response: RecordedResponse,
         /// The classification of the response head.
         class: ResponseClass,
-        /// Reads the rest of the response. Runs to completion even if `first` is dropped.
-        rest: BoxFuture<'static, ()>,
+        /// Reads the rest of the response. Runs to completion even if `original` is dropped.
+        continuation: BoxFuture<'static, ()>,
     },
     /// The handler responded early and keeps running. Its final result is recorded. A transaction
     /// cannot stay open for this and treats it as ambiguous.
     Continuing {
         /// The immediate response for the original caller.
-        first: A,
+        original: A,
         /// The rest of the execution, within the same `upstream_timeout`.
-        rest: BoxFuture<'static, ExecutionResult<A>>,
+        continuation: BoxFuture<'static, ExecutionResult<A>>,
     },
     /// A callback produces the response inside the transaction
     /// ([`oncekey_store::TransactionAction::BeforeCommit`]). Without a transaction, it never runs
@@ -181,12 +181,12 @@ pub enum CallOutcome<A> {
     /// This call's handler responded early and is still running. Retries get its final outcome.
     Started {
         /// The early response.
-        first: A,
+        original: A,
     },
     /// This call's handler ran and responded.
     Executed {
         /// The original response.
-        first: A,
+        original: A,
         /// The classification of the response.
         class: ResponseClass,
     },

@@ -95,7 +95,7 @@ pub(crate) async fn acquire_claim(
                 return Ok(result);
             }
             Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
-                if fault::broken("another_token") {
+                if fault::broken("retry_with_new_token") {
                     claim.token = random::token();
                 }
                 tracing::warn!(operation = %id, %error, "claim acknowledgement lost; retrying");
@@ -175,7 +175,7 @@ impl Drop for ClaimGuard<'_> {
             self.recorder.execution_finished(execution);
         }
         if let Some(action) = self.on_drop
-            && !fault::broken("keep_lost_claims")
+            && !fault::broken("skip_mark_unknown")
         {
             self.recorder.abandon_claim(self.id, self.token, action);
         }

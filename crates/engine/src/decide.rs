@@ -93,7 +93,7 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         (Processing, _) => Decision::WaitForOwner,
 
         // Only a new call applies the `on_unknown` policy (protocol rule E7).
-        (Unknown, _) if fault::broken("execute_lapsed") => Decision::Reclaim(expected),
+        (Unknown, _) if fault::broken("execute_unknown") => Decision::Reclaim(expected),
         (Unknown, _) if cx.waited => unknown(policy.can_recover(record.attempts)),
         (Unknown, _) => match policy.recovery_action(record, found.now, cx.trust_clock) {
             RecoveryAction::Execute => Decision::Reclaim(expected),

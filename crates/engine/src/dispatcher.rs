@@ -72,7 +72,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         let (leader, mut receiver) = Leader::new(Arc::clone(&self.node), guard, call, arrived, Span::current());
         // Boxed early because spawning would copy this large future several times.
         let leader = Box::pin(leader.run(None));
-        if fault::broken("tie_to_client") {
+        if fault::broken("cancel_on_disconnect") {
             leader.await;
         } else {
             self.node.executions.spawn(leader);

@@ -114,6 +114,11 @@ impl Jobs {
         R: Into<Bytes> + 'static,
         E: Into<Box<dyn Error + Send + Sync>> + 'static,
     {
+        if let Some(transactions) = &job.transactions
+            && transactions.is_encrypted() != self.dispatcher.node.store.is_encrypted()
+        {
+            return Err(JobError::PartialEncryption);
+        }
         let handler = Arc::new(handler);
         let call = Call {
             identity: self.identity(&job),
@@ -129,7 +134,7 @@ impl Jobs {
             wait_timer: Arc::default(),
         };
         match self.dispatcher.run(call).await {
-            CallOutcome::Executed { first, .. } => Ok(JobOutput { result: Some(first), replayed: false }),
+            CallOutcome::Executed { original, .. } => Ok(JobOutput { result: Some(original), replayed: false }),
             CallOutcome::Shared(outcome) => shared_result(outcome),
             CallOutcome::Started { .. } | CallOutcome::FailOpen(_) => {
                 unreachable!("jobs neither respond early nor fail open")
@@ -345,6 +350,9 @@ pub enum JobError {
     /// The record is corrupt or its encryption key is missing.
     #[error("the job's record cannot be read")]
     Unreadable,
+    /// Only one of the store and the job's transactions is encrypted. The job did not start.
+    #[error("cannot run the job: use `EncryptedStore` and `EncryptedTransactions` together, or neither")]
+    PartialEncryption,
 }
 
 impl JobError {
@@ -355,7 +363,7 @@ impl JobError {
                 true
             }
             Self::Unknown { recoverable } => *recoverable,
-            Self::Mismatch | Self::Unreadable => false,
+            Self::Mismatch | Self::Unreadable | Self::PartialEncryption => false,
         }
     }
 }
@@ -385,7 +393,7 @@ where
         trailers: HeaderMap::new(),
         trace: None,
     };
-    ExecutionResult::Responded { first: result, response, class: ResponseClass::Completed }
+    ExecutionResult::Responded { original: result, response, class: ResponseClass::Completed }
 }
 
 fn classify_error(error: &(dyn Error + Send + Sync + 'static)) -> ExecutionResult<Bytes> {

@@ -200,7 +200,7 @@ impl<A: Send + 'static> Leader<A> {
     /// Stores the record and its request for a worker (protocol rule L2).
     async fn enqueue(&self, request: QueuedRequest, retry: &RetryState) -> Next<A> {
         let accepted = SharedOutcome::Accepted { newly_queued: true };
-        if fault::broken("accept_unkept") {
+        if fault::broken("accept_without_storing") {
             return Next::reply(accepted);
         }
         let claim = Claim { owner: OwnerId::UNASSIGNED, ..self.new_claim(retry) };

@@ -125,7 +125,7 @@ impl<A> SingleFlight<A> {
     /// Joins the record's flight, or starts one as its leader.
     pub(crate) fn join(self: &Arc<Self>, id: RecordId, fingerprint: &Fingerprint) -> Role<A> {
         let mut by_id = self.by_id.lock();
-        if fault::broken("no_flights") {
+        if fault::broken("disable_single_flight") {
             by_id.remove(&id);
         }
         match by_id.entry(id) {

@@ -18,7 +18,7 @@ use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Reencryption,
 };
 
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::{self, notifications};
 use crate::schema::keys;
@@ -30,7 +30,7 @@ const MAX_ATTEMPTS: u32 = 5;
 
 /// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) async fn apply(
-    servers: &Servers,
+    servers: &RedisClient,
     ids: &[RecordId],
     command: &AdminCommand,
 ) -> Result<Vec<ActionResult>, Error> {
@@ -43,7 +43,7 @@ pub(crate) async fn apply(
 }
 
 async fn apply_one(
-    servers: &Servers,
+    servers: &RedisClient,
     id: RecordId,
     command: &AdminCommand,
     attempts: u32,
@@ -133,7 +133,7 @@ fn fallback_subject(id: RecordId, raw: &RawRecord) -> AuditSubject {
 }
 
 /// See [`oncekey_store::StoreAdmin::reencrypt`].
-pub(crate) async fn reencrypt(servers: &Servers, id: RecordId, update: &Reencryption) -> Result<bool, Error> {
+pub(crate) async fn reencrypt(servers: &RedisClient, id: RecordId, update: &Reencryption) -> Result<bool, Error> {
     let [status, head, has_body, body] = response_arguments(update.response.as_deref());
     let arguments: [&[u8]; 8] = [
         &servers.time_override(),

@@ -13,7 +13,7 @@ use oncekey_core::{RecordId, Timestamp, Token};
 use oncekey_store::StoreError;
 
 use crate::connection::value::Value;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::options::RedisOptions;
 use crate::records::notifications::{self, CompletionListener};
@@ -71,14 +71,14 @@ pub struct CacheLookup {
 
 /// A Redis cache of another store's records.
 pub struct RecordCache {
-    servers: Arc<Servers>,
+    servers: Arc<RedisClient>,
     listener: CompletionListener,
 }
 
 impl RecordCache {
     /// Creates a cache without connecting. Calls are retried until the [timeout](RedisOptions::with_timeout).
     pub fn new(options: RedisOptions) -> Result<Self, StoreError> {
-        Ok(Self { servers: Arc::new(Servers::new(options)?), listener: CompletionListener::default() })
+        Ok(Self { servers: Arc::new(RedisClient::new(options)?), listener: CompletionListener::default() })
     }
 
     /// Returns the connection options.

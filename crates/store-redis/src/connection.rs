@@ -29,7 +29,7 @@ const COMMAND_ARGUMENTS: usize = 32;
 const COMMAND_BYTES: usize = 1024;
 
 /// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
-pub(crate) struct Servers {
+pub(crate) struct RedisClient {
     options: RedisOptions,
     connect_options: ConnectOptions,
     sentinels: Vec<Arc<Node>>,
@@ -77,7 +77,7 @@ impl Call {
     }
 }
 
-impl Servers {
+impl RedisClient {
     /// Creates a client without connecting.
     pub(crate) fn new(options: RedisOptions) -> Result<Self, Error> {
         let connect_options = ConnectOptions::for_masters(&options)?;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use oncekey_core::GuaranteeLevel;
 use oncekey_store::Guarantee;
 
-use crate::connection::Servers;
+use crate::connection::RedisClient;
 use crate::connection::node::Node;
 use crate::connection::value::Value;
 use crate::error::Error;
@@ -54,7 +54,7 @@ struct Settings {
 }
 
 /// See [`oncekey_store::Store::guarantee`].
-pub(crate) async fn guarantee(servers: &Servers) -> Result<Guarantee, Error> {
+pub(crate) async fn guarantee(servers: &RedisClient) -> Result<Guarantee, Error> {
     let mut settings = Vec::new();
     for master in servers.masters().await? {
         settings.push(read_settings(&master).await?);

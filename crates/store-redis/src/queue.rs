@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::connection::value::{Fields, Value};
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::{self, BUCKETS};
 use crate::schema::record::{self, METADATA_FIELDS, RawRecord};
@@ -49,7 +49,7 @@ impl Scheduler {
     /// when they are stale or yield fewer than `limit` operations.
     pub(crate) async fn reserve_due(
         &self,
-        servers: &Servers,
+        servers: &RedisClient,
         limit: u32,
         reserve_for: Duration,
     ) -> Result<Vec<ReservedOperation>, Error> {
@@ -75,7 +75,7 @@ impl Scheduler {
     }
 
     /// Reads the queue lengths. A bucket that does not reply counts as empty.
-    async fn refresh(&self, servers: &Servers) -> Result<(), Error> {
+    async fn refresh(&self, servers: &RedisClient) -> Result<(), Error> {
         let keys = servers.keys();
         let time = servers.time_override();
         // The queues are usually empty, so try a cheap EXISTS before running a script.
@@ -99,7 +99,7 @@ impl Scheduler {
     /// Reserves up to `limit` operations based on the cached queue lengths.
     async fn fetch(
         &self,
-        servers: &Servers,
+        servers: &RedisClient,
         limit: u64,
         reserve_for: Duration,
         reserved: &mut Vec<ReservedOperation>,
@@ -143,12 +143,12 @@ impl SchedulerState {
     }
 }
 
-async fn run_call(servers: &Servers, call: Call) -> (u8, Result<Value, Error>) {
+async fn run_call(servers: &RedisClient, call: Call) -> (u8, Result<Value, Error>) {
     (call.bucket, servers.run(call).await)
 }
 
 /// Runs the calls concurrently and returns the replies that arrive within [`POLL_TIMEOUT`].
-async fn poll_buckets(servers: &Servers, calls: impl Iterator<Item = Call>) -> Result<Vec<(u8, Value)>, Error> {
+async fn poll_buckets(servers: &RedisClient, calls: impl Iterator<Item = Call>) -> Result<Vec<(u8, Value)>, Error> {
     let timed_out =
         || Error::Unreachable { address: servers.options().location(), cause: "timed out waiting for a reply".into() };
     let polls = calls.map(|call| async {
@@ -189,7 +189,7 @@ fn decode_id(value: Value) -> Result<[u8; 16], Error> {
 /// See [`oncekey_store::OperationQueue::reschedule`]. Returns `false` if the request was discarded, since no
 /// worker could execute it.
 pub(crate) async fn reschedule(
-    servers: &Servers,
+    servers: &RedisClient,
     id: RecordId,
     token: Token,
     schedule: RetrySchedule,
@@ -207,7 +207,7 @@ pub(crate) async fn reschedule(
 }
 
 /// See [`oncekey_store::OperationQueue::discard`].
-pub(crate) async fn discard(servers: &Servers, id: RecordId, queue_token: Token) -> Result<(), Error> {
+pub(crate) async fn discard(servers: &RedisClient, id: RecordId, queue_token: Token) -> Result<(), Error> {
     let arguments = [Vec::new(), queue_token.as_bytes().to_vec()];
     servers.run(Call::script(&DISCARD, keys::bucket(id), servers.keys().for_record(id), arguments)).await.map(drop)
 }

@@ -13,13 +13,13 @@ use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
 use oncekey_store::RecordSnapshot;
 
 use crate::connection::value::{Fields, Value};
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::{self, BUCKETS};
 use crate::schema::record::{self, METADATA_FIELDS, RawRecord};
 use crate::scripts::{GET, HEARTBEAT, REPLAYS};
 
-fn get_call(servers: &Servers, id: RecordId, fields: &[&str]) -> Call {
+fn get_call(servers: &RedisClient, id: RecordId, fields: &[&str]) -> Call {
     let arguments = std::iter::once(servers.time_override()).chain(fields.iter().map(|name| name.as_bytes().to_vec()));
     Call::script(&GET, keys::bucket(id), servers.keys().for_record(id), arguments)
 }
@@ -35,19 +35,19 @@ pub(crate) fn parse_reply(reply: Value, fields: &[&str]) -> Result<Option<RawRec
 }
 
 /// Reads a record and its response.
-pub(crate) async fn get(servers: &Servers, id: RecordId) -> Result<Option<RecordSnapshot>, Error> {
+pub(crate) async fn get(servers: &RedisClient, id: RecordId) -> Result<Option<RecordSnapshot>, Error> {
     let reply = servers.run(get_call(servers, id, &[])).await?;
     parse_reply(reply, &[])?.map(|raw| raw.decode(id)).transpose()
 }
 
 /// Reads undecoded records without their responses, in the order of `ids`.
-pub(crate) async fn get_raw(servers: &Servers, ids: &[RecordId]) -> Result<Vec<Option<RawRecord>>, Error> {
+pub(crate) async fn get_raw(servers: &RedisClient, ids: &[RecordId]) -> Result<Vec<Option<RawRecord>>, Error> {
     let replies = servers.run_all(ids.iter().map(|id| get_call(servers, *id, &METADATA_FIELDS))).await;
     replies.into_iter().map(|reply| parse_reply(reply?, &METADATA_FIELDS)).collect()
 }
 
 /// Reads records without their responses, skipping missing ones.
-pub(crate) async fn get_metadata(servers: &Servers, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
+pub(crate) async fn get_metadata(servers: &RedisClient, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
     let raw = get_raw(servers, ids).await?;
     ids.iter().zip(raw).filter_map(|(id, raw)| Some(raw?.decode(*id))).collect()
 }
@@ -60,17 +60,17 @@ const EXPIRED_LEASE: &str = "0";
 ///
 /// Every bucket holds a copy of each lease, so a script can check a claim and update its record
 /// atomically. The cost of a heartbeat does not depend on the number of records.
-pub(crate) async fn heartbeat(servers: &Servers, owner: OwnerId, lease: Duration) -> Result<Timestamp, Error> {
+pub(crate) async fn heartbeat(servers: &RedisClient, owner: OwnerId, lease: Duration) -> Result<Timestamp, Error> {
     let times = write_lease(servers, owner, &servers.time_override(), &record::micros(lease).to_string()).await?;
     times.into_iter().max().ok_or(Error::UnexpectedReply)
 }
 
 /// See [`oncekey_store::Store::release_lease`].
-pub(crate) async fn release_lease(servers: &Servers, owner: OwnerId) -> Result<(), Error> {
+pub(crate) async fn release_lease(servers: &RedisClient, owner: OwnerId) -> Result<(), Error> {
     write_lease(servers, owner, EXPIRED_LEASE.as_bytes(), EXPIRED_LEASE).await.map(drop)
 }
 
-async fn write_lease(servers: &Servers, owner: OwnerId, now: &[u8], lease: &str) -> Result<Vec<Timestamp>, Error> {
+async fn write_lease(servers: &RedisClient, owner: OwnerId, now: &[u8], lease: &str) -> Result<Vec<Timestamp>, Error> {
     let call = |bucket| {
         let arguments = [now.to_vec(), owner.as_bytes().to_vec(), lease.as_bytes().to_vec()];
         Call::script(&HEARTBEAT, bucket, servers.keys().for_bucket(bucket), arguments)
@@ -80,7 +80,7 @@ async fn write_lease(servers: &Servers, owner: OwnerId, now: &[u8], lease: &str)
 
 /// See [`oncekey_store::Store::count_scope`]. Each bucket maintains its own counters.
 pub(crate) async fn count_scope(
-    servers: &Servers,
+    servers: &RedisClient,
     namespace: &Namespace,
     scope: &Scope,
     limit: u64,
@@ -102,7 +102,7 @@ pub(crate) async fn count_scope(
 const REPLAY_BATCH_SIZE: usize = 256;
 
 /// See [`oncekey_store::Store::add_replays`]. A lost reply is not retried, to avoid counting twice.
-pub(crate) async fn add_replays(servers: &Servers, replays: &[(RecordId, u32)]) -> Result<(), Error> {
+pub(crate) async fn add_replays(servers: &RedisClient, replays: &[(RecordId, u32)]) -> Result<(), Error> {
     let mut buckets: [Vec<Vec<u8>>; BUCKETS as usize] = std::array::from_fn(|_| Vec::new());
     for (id, count) in replays {
         buckets[usize::from(keys::bucket(*id))].extend([id.as_bytes().to_vec(), count.to_string().into_bytes()]);

@@ -8,7 +8,7 @@ use oncekey_store::StoreError;
 
 use crate::RedisOptions;
 use crate::connection::value::Value;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::record::LAYOUT_VERSION;
 
@@ -25,7 +25,7 @@ pub struct MigrationReport {
 ///
 /// Returns `Misconfigured` if the store has a different layout version.
 pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreError> {
-    let servers = Servers::new(options)?;
+    let servers = RedisClient::new(options)?;
     let existed = check(&servers).await?;
     if !existed {
         let mut command = redis::cmd("SET");
@@ -41,7 +41,7 @@ const BUCKET: u8 = 0;
 const NAME: &str = "layout";
 
 /// Returns whether the marker exists (a flushed server has none). Fails on a different version.
-pub(crate) async fn check(servers: &Servers) -> Result<bool, Error> {
+pub(crate) async fn check(servers: &RedisClient) -> Result<bool, Error> {
     let mut command = redis::cmd("GET");
     command.arg(servers.keys().index(BUCKET, NAME));
     match servers.run(Call::plain(BUCKET, command)).await? {

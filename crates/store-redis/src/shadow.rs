@@ -10,7 +10,7 @@ use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
 use oncekey_store::shadow::{SHADOW_RETENTION_DAYS, first_retained_day};
 
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::scripts::SHADOW;
 
@@ -21,11 +21,11 @@ const KEY_TTL: Duration = Duration::from_hours((SHADOW_RETENTION_DAYS as u64 + 2
 
 const SCAN_COUNT: usize = 1000;
 
-fn index(servers: &Servers) -> Vec<u8> {
+fn index(servers: &RedisClient) -> Vec<u8> {
     servers.keys().index(BUCKET, "shadow")
 }
 
-fn day_key(servers: &Servers, day: &str) -> Vec<u8> {
+fn day_key(servers: &RedisClient, day: &str) -> Vec<u8> {
     servers.keys().index(BUCKET, &format!("shadow:{day}"))
 }
 
@@ -42,7 +42,11 @@ fn decode_field(field: &[u8]) -> Option<(&str, &str)> {
 }
 
 /// See [`oncekey_store::ShadowStats::save_shadow_counts`].
-pub(crate) async fn save_shadow_counts(servers: &Servers, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), Error> {
+pub(crate) async fn save_shadow_counts(
+    servers: &RedisClient,
+    owner: OwnerId,
+    counts: &[ShadowCount],
+) -> Result<(), Error> {
     let Some(first_day) = first_retained_day(counts) else { return Ok(()) };
     let mut days: BTreeMap<(u32, &str), Vec<Vec<u8>>> = BTreeMap::new();
     for count in counts {
@@ -61,7 +65,7 @@ pub(crate) async fn save_shadow_counts(servers: &Servers, owner: OwnerId, counts
 
 /// See [`oncekey_store::ShadowStats::load_shadow_counts`].
 pub(crate) async fn load_shadow_counts(
-    servers: &Servers,
+    servers: &RedisClient,
     namespace: &Namespace,
     since: u32,
 ) -> Result<Vec<ShadowCount>, Error> {
@@ -83,7 +87,7 @@ pub(crate) async fn load_shadow_counts(
 }
 
 /// Reads one day's counters into a map, because HSCAN can return a field twice.
-async fn scan_day(servers: &Servers, name: &str) -> Result<HashMap<Vec<u8>, u64>, Error> {
+async fn scan_day(servers: &RedisClient, name: &str) -> Result<HashMap<Vec<u8>, u64>, Error> {
     let mut all = HashMap::new();
     let mut cursor = "0".to_owned();
     loop {

@@ -14,7 +14,7 @@ use oncekey_store::{
 };
 
 use crate::admin::{self, audit_log, gauges, listing};
-use crate::connection::Servers;
+use crate::connection::RedisClient;
 use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
 use crate::records::notifications::CompletionListener;
@@ -24,7 +24,7 @@ use crate::{guarantee, schema, shadow};
 /// A store backed by Redis or Valkey. Dropping it closes its connections, but does not cancel
 /// commands that were already sent.
 pub struct RedisStore {
-    servers: Arc<Servers>,
+    servers: Arc<RedisClient>,
     listener: CompletionListener,
     scheduler: Scheduler,
 }
@@ -35,7 +35,7 @@ impl RedisStore {
     /// Returns `NotApplied` if no master is available, and `Misconfigured` if the credentials,
     /// certificate file or layout version are invalid.
     pub async fn open(options: RedisOptions) -> Result<Self, StoreError> {
-        let servers = Servers::new(options)?;
+        let servers = RedisClient::new(options)?;
         schema::check(&servers).await?;
         Ok(Self {
             servers: Arc::new(servers),

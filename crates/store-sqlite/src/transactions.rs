@@ -235,7 +235,7 @@ impl FinishTransaction {
             if connection.is_autocommit() {
                 return Err(Error::BatchAborted);
             }
-            if fault::broken("record_apart") {
+            if fault::broken("commit_record_separately") {
                 connection.execute_batch("RELEASE oncekey; COMMIT; BEGIN IMMEDIATE; SAVEPOINT oncekey")?;
             }
             match action {

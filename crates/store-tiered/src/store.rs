@@ -82,7 +82,7 @@ impl TieredStore {
         };
         let result = self.observe_time(durable_claim, now).await?;
         if let (ClaimResult::Exists(found), Some(lookup)) = (&result, lookup) {
-            if lookup.entry.is_none() && fault::broken("grant_from_fast") {
+            if lookup.entry.is_none() && fault::broken("grant_on_cache_miss") {
                 return Ok(ClaimResult::Granted { attempt: found.record.attempts, now: found.now });
             }
             self.cache.put(lookup.at, found).await;
@@ -127,7 +127,7 @@ impl TieredStore {
         ids: &[RecordId],
         change: impl Future<Output = Result<T, StoreError>> + Send,
     ) -> Result<T, StoreError> {
-        if fault::broken("keep_copies") {
+        if fault::broken("skip_cache_invalidation") {
             return change.await;
         }
         self.cache.invalidate(ids).await;

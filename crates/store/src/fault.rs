@@ -28,34 +28,34 @@
 //!
 //! | Rule | Bug (protocol rule violated) |
 //! |---|---|
-//! | `execute_lapsed` | Reclaims and executes unknown records (E7) |
+//! | `execute_unknown` | Reclaims and executes unknown records (E7) |
 //! | `send_after_lease` | Skips the claim age check before the first byte (E10) |
-//! | `answer_before_record` | Responds before the outcome is recorded (E2) |
-//! | `tie_to_client` | Cancels execution when the client disconnects (E3) |
-//! | `no_flights` | Does not coalesce duplicates within a process (W1) |
+//! | `respond_before_record` | Responds before the outcome is recorded (E2) |
+//! | `cancel_on_disconnect` | Cancels execution when the client disconnects (E3) |
+//! | `disable_single_flight` | Does not coalesce duplicates within a process (W1) |
 //! | `grant_every_claim` | Treats a rejected claim as granted (E1) |
 //! | `execute_unclaimed` | Treats a failed claim as granted (D1) |
 //! | `grant_lost_claims` | Treats an unacknowledged claim as granted (D2) |
-//! | `another_token` | Retries an unacknowledged claim with a new token (D2) |
+//! | `retry_with_new_token` | Retries an unacknowledged claim with a new token (D2) |
 //! | `forget_outcomes` | Drops an outcome if the first write fails (D3) |
 //! | `endless_attempts` | Ignores `max_attempts` under `retry` (E7) |
 //! | `probe_early` | Trusts a probe's "not found" before `probe_settle` (E7) |
 //! | `log_urls` | Logs the URL of a failed probe (P2) |
-//! | `keep_lost_claims` | Does not mark a lost execution unknown (E4) |
+//! | `skip_mark_unknown` | Does not mark a lost execution unknown (E4) |
 //! | `refused_is_ambiguous` | Treats a refused HTTP/2 stream as unknown (E6) |
-//! | `cancel_is_proof` | Treats a stream reset with CANCEL as not executed (E7) |
-//! | `grant_from_fast` | Grants a claim on a miss in the cache tier (E1) |
-//! | `keep_copies` | Does not invalidate the cache tier after admin changes (A3) |
-//! | `accept_unkept` | Accepts a request without storing it (L2) |
+//! | `assume_cancel_not_executed` | Treats a stream reset with CANCEL as not executed (E7) |
+//! | `grant_on_cache_miss` | Grants a claim on a miss in the cache tier (E1) |
+//! | `skip_cache_invalidation` | Does not invalidate the cache tier after admin changes (A3) |
+//! | `accept_without_storing` | Accepts a request without storing it (L2) |
 //! | `no_drain` | Does not wait for running executions at shutdown (D4) |
 //! | `commit_errors` | Commits a transaction after a retryable response (G3) |
-//! | `unsettled_commits` | Treats an ambiguous commit as successful (G3) |
-//! | `keep_declined_rows` | Commits the handler's rows with a recorded error response (G3) |
-//! | `record_apart` | Commits the handler's rows and the record separately (G3) |
+//! | `assume_commit_succeeded` | Treats an ambiguous commit as successful (G3) |
+//! | `commit_rows_on_error` | Commits the handler's rows with a recorded error response (G3) |
+//! | `commit_record_separately` | Commits the handler's rows and the record separately (G3) |
 //! | `shadow_claims_are_real` | Makes shadow claims in the real namespace |
 //! | `trust_content_length` | Ignores `Transfer-Encoding` (H1) |
 //! | `leave_unread_body` | Ignores `Content-Length` and parses the body as a request (H3) |
-//! | `admit_anything` | Accepts any syntactically valid HTTP request (H1) |
+//! | `skip_request_validation` | Accepts any syntactically valid HTTP request (H1) |
 
 /// Marks a fault point. Does nothing in this build.
 #[cfg(not(feature = "fault-points"))]

@@ -180,17 +180,18 @@ where
                 shared.metrics[route_index].record_request(OutcomeLabel::NoKey, &span);
                 pass_through(inner, request)
             }
-            KeyExtraction::Rejected(problem, sent) => {
-                let rejection = RequestContext { shared, route_index, is_grpc, span }.reject(&problem, sent.as_ref());
+            KeyExtraction::Rejected(problem, sent_key) => {
+                let rejection =
+                    RequestContext { shared, route_index, is_grpc, span }.reject(&problem, sent_key.as_ref());
                 Box::pin(async move { Ok(rejection) })
             }
-            KeyExtraction::Keyed { identity, sent } => {
+            KeyExtraction::Keyed { identity, sent_key } => {
                 let context = RequestContext { shared, route_index, is_grpc, span };
                 // A ready service may hold a concurrency permit. Release it, since this request may
                 // never execute. Readiness is polled again before execution.
                 let unready = inner.clone();
                 drop(inner);
-                Box::pin(async move { Ok(context.handle(unready, request, identity, sent).await) })
+                Box::pin(async move { Ok(context.handle(unready, request, identity, sent_key).await) })
             }
         }
     }

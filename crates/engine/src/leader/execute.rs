@@ -20,7 +20,7 @@ pub(super) struct Completion<A> {
     caller: CallOutcome<A>,
     waiters: SharedOutcome,
     /// Reads the rest of a streamed response.
-    rest: Option<BoxFuture<'static, ()>>,
+    continuation: Option<BoxFuture<'static, ()>>,
 }
 
 impl<A> Completion<A> {
@@ -30,9 +30,11 @@ impl<A> Completion<A> {
             Self::without_response(Event::MarkUnknown, cx.guard.unknown_outcome())
         };
         match result {
-            ExecutionResult::Responded { first, response, class } => Self::with_response(cx, first, response, class),
-            ExecutionResult::Streaming { first, response, class, rest } => {
-                Self { rest: Some(rest), ..Self::with_response(cx, first, response, class) }
+            ExecutionResult::Responded { original, response, class } => {
+                Self::with_response(cx, original, response, class)
+            }
+            ExecutionResult::Streaming { original, response, class, continuation } => {
+                Self { continuation: Some(continuation), ..Self::with_response(cx, original, response, class) }
             }
             ExecutionResult::NotExecuted(proof) => {
                 tracing::warn!(operation = %cx.id(), reason = %proof, "nothing was executed");
@@ -44,7 +46,7 @@ impl<A> Completion<A> {
         }
     }
 
-    fn with_response(cx: &Context<A>, first: A, response: RecordedResponse, class: ResponseClass) -> Self {
+    fn with_response(cx: &Context<A>, original: A, response: RecordedResponse, class: ResponseClass) -> Self {
         let response = Arc::new(response);
         let retryable = class == ResponseClass::Failed;
         let replayed = SharedOutcome::Replayed { response: Arc::clone(&response), waited: true, retryable };
@@ -55,14 +57,14 @@ impl<A> Completion<A> {
         };
         Self {
             record: Outcome { event, response },
-            caller: CallOutcome::Executed { first, class },
+            caller: CallOutcome::Executed { original, class },
             waiters,
-            rest: None,
+            continuation: None,
         }
     }
 
     fn without_response(event: Event, waiters: SharedOutcome) -> Self {
-        Self { record: Outcome { event, response: None }, caller: waiters.clone().into(), waiters, rest: None }
+        Self { record: Outcome { event, response: None }, caller: waiters.clone().into(), waiters, continuation: None }
     }
 
     pub(super) fn may_have_run(&self) -> bool {
@@ -92,10 +94,14 @@ pub(super) async fn run<A>(cx: &mut Context<A>, handler: Handler<A>, attempt: At
     let span = spans::execute(&cx.span, cx.id(), &cx.policy.route, attempt.number);
     let deadline = cx.execution_deadline();
     let mut result = cx.run_handler(handler, attempt, deadline).instrument(span.clone()).await;
-    if let ExecutionResult::Continuing { first, rest } = result {
+    if let ExecutionResult::Continuing { original, continuation } = result {
         // The caller gets the early response and fetches the final one from the record later.
-        cx.caller.send(CallOutcome::Started { first });
-        result = cx.supervise(deadline, rest).instrument(span.clone()).await.unwrap_or_else(ExecutionResult::Ambiguous);
+        cx.caller.send(CallOutcome::Started { original });
+        result = cx
+            .supervise(deadline, continuation)
+            .instrument(span.clone())
+            .await
+            .unwrap_or_else(ExecutionResult::Ambiguous);
     }
     spans::on_execute(&span, &result);
     span.in_scope(|| Completion::new(cx, result))
@@ -104,19 +110,19 @@ pub(super) async fn run<A>(cx: &mut Context<A>, handler: Handler<A>, attempt: At
 /// Records the outcome before the reply is sent. After `record_timeout`, replies anyway and keeps
 /// retrying the write (protocol rules E2, D3).
 pub(super) async fn record<A>(cx: &mut Context<A>, token: Token, completion: Completion<A>) -> Next<A> {
-    let Completion { record: mut outcome, caller, mut waiters, rest } = completion;
+    let Completion { record: mut outcome, caller, mut waiters, continuation } = completion;
     let mut caller = Some(caller);
     let id = cx.id();
     let recorder = &cx.node.recorder;
     let span = spans::record(&cx.span, id, outcome.event);
-    if let Some(reply) = caller.take_if(|_| fault::broken("answer_before_record")) {
+    if let Some(reply) = caller.take_if(|_| fault::broken("respond_before_record")) {
         cx.caller.send(reply);
     }
     fault::point("before_record").await;
     let first_write = timeout(cx.policy.timing.record_timeout, recorder.write(id, token, outcome.clone()));
     let first_write = first_write.instrument(span.clone()).await;
-    if let Some(rest) = rest {
-        cx.node.spawn_abortable(rest);
+    if let Some(continuation) = continuation {
+        cx.node.spawn_abortable(continuation);
     }
     let result = if let Ok(result) = first_write {
         result

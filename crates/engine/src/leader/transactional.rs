@@ -76,9 +76,9 @@ impl Contention {
 /// An [`ExecutionResult`] reduced to the cases that exist in a transaction.
 enum HandlerOutcome<A> {
     Responded {
-        first: A,
+        original: A,
         /// Reads the rest of a streamed response.
-        rest: Option<BoxFuture<'static, ()>>,
+        continuation: Option<BoxFuture<'static, ()>>,
         response: Arc<RecordedResponse>,
         /// Never [`ResponseClass::Unknown`].
         class: ResponseClass,
@@ -91,14 +91,14 @@ enum HandlerOutcome<A> {
 
 impl<A> HandlerOutcome<A> {
     fn new(result: ExecutionResult<A>, id: RecordId) -> Self {
-        let responded = |first, rest, response, class| {
+        let responded = |original, continuation, response, class| {
             let class = if class == ResponseClass::Unknown { ResponseClass::Failed } else { class };
-            Self::Responded { first, rest, response: Arc::new(response), class }
+            Self::Responded { original, continuation, response: Arc::new(response), class }
         };
         match result {
-            ExecutionResult::Responded { first, response, class } => responded(first, None, response, class),
-            ExecutionResult::Streaming { first, response, class, rest } => {
-                responded(first, Some(rest), response, class)
+            ExecutionResult::Responded { original, response, class } => responded(original, None, response, class),
+            ExecutionResult::Streaming { original, response, class, continuation } => {
+                responded(original, Some(continuation), response, class)
             }
             ExecutionResult::NotExecuted(proof) => {
                 tracing::warn!(operation = %id, reason = %proof, "nothing was executed");
@@ -131,7 +131,7 @@ impl<A> HandlerOutcome<A> {
         let outcome = Outcome { event: Event::Complete, response: Some(Arc::clone(response)) };
         match class {
             ResponseClass::Completed => TransactionAction::Commit(outcome),
-            ResponseClass::Declined if fault::broken("keep_declined_rows") => TransactionAction::Commit(outcome),
+            ResponseClass::Declined if fault::broken("commit_rows_on_error") => TransactionAction::Commit(outcome),
             ResponseClass::Declined => TransactionAction::CommitRecord(outcome),
             ResponseClass::Failed | ResponseClass::Unknown if fault::broken("commit_errors") => {
                 TransactionAction::Commit(outcome)
@@ -193,10 +193,10 @@ pub(super) async fn run<A: Send + 'static>(
     let result = cx.run_handler(handler, attempt, cx.execution_deadline()).instrument(span.clone()).await;
     let slot = Slot::default();
     let action = choose_action(result, id, span, Arc::clone(&slot));
-    if fault::broken("answer_before_record")
-        && let Some(HandlerOutcome::Responded { first, class, .. }) = slot.lock().take()
+    if fault::broken("respond_before_record")
+        && let Some(HandlerOutcome::Responded { original, class, .. }) = slot.lock().take()
     {
-        cx.caller.send(CallOutcome::Executed { first, class });
+        cx.caller.send(CallOutcome::Executed { original, class });
     }
 
     let span = spans::finish_transaction(&cx.span, id);
@@ -230,7 +230,9 @@ pub(super) async fn run<A: Send + 'static>(
             tracing::error!(operation = %id, "transaction was rolled back instead of committed");
             Next::reply(SharedOutcome::NotExecuted)
         }
-        Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("unsettled_commits") => on_commit(cx, outcome),
+        Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("assume_commit_succeeded") => {
+            on_commit(cx, outcome)
+        }
         Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
             tracing::error!(operation = %id, %error, "cannot determine whether the transaction committed");
             Next::reply(SharedOutcome::Unknown { recoverable: true })
@@ -271,7 +273,9 @@ fn choose_action<A: Send + 'static>(
 
 fn on_commit<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>) -> Next<A> {
     match outcome {
-        Some(HandlerOutcome::Responded { first, rest, response, class }) => respond(cx, first, rest, response, class),
+        Some(HandlerOutcome::Responded { original, continuation, response, class }) => {
+            respond(cx, original, continuation, response, class)
+        }
         // Only an injected fault or a store bug gets here. A retry reads the record.
         Some(HandlerOutcome::NotExecuted | HandlerOutcome::Aborted) | None => {
             Next::reply(SharedOutcome::Unknown { recoverable: true })
@@ -281,8 +285,8 @@ fn on_commit<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>) -> Next<A> 
 
 fn on_rollback<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>) -> Next<A> {
     match outcome {
-        Some(HandlerOutcome::Responded { first, rest, response, .. }) => {
-            respond(cx, first, rest, response, ResponseClass::Failed)
+        Some(HandlerOutcome::Responded { original, continuation, response, .. }) => {
+            respond(cx, original, continuation, response, ResponseClass::Failed)
         }
         Some(HandlerOutcome::NotExecuted) => Next::HandOver(None),
         Some(HandlerOutcome::Aborted) | None => Next::reply(SharedOutcome::NotExecuted),
@@ -306,14 +310,14 @@ fn on_conflict<A>(cx: &Context<A>, outcome: Option<HandlerOutcome<A>>, contentio
 /// Gives the handler's response to the caller and its recorded form to the waiters.
 fn respond<A>(
     cx: &Context<A>,
-    first: A,
-    rest: Option<BoxFuture<'static, ()>>,
+    original: A,
+    continuation: Option<BoxFuture<'static, ()>>,
     response: Arc<RecordedResponse>,
     class: ResponseClass,
 ) -> Next<A> {
-    if let Some(rest) = rest {
-        cx.node.spawn_abortable(rest);
+    if let Some(continuation) = continuation {
+        cx.node.spawn_abortable(continuation);
     }
     let waiters = SharedOutcome::Replayed { response, waited: true, retryable: class == ResponseClass::Failed };
-    Next::Finish(Replies { caller: Some(CallOutcome::Executed { first, class }), waiters })
+    Next::Finish(Replies { caller: Some(CallOutcome::Executed { original, class }), waiters })
 }

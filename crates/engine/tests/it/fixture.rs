@@ -126,8 +126,8 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 /// Summarizes an outcome for assertions.
 pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
     match outcome {
-        CallOutcome::Executed { first, .. } => format!("first {first}"),
-        CallOutcome::Started { first } => format!("started {first}"),
+        CallOutcome::Executed { original, .. } => format!("first {original}"),
+        CallOutcome::Started { original } => format!("started {original}"),
         CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
         CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
         CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),

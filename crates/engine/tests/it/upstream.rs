@@ -158,15 +158,15 @@ impl Upstream {
         }
         let response = Arc::unwrap_or_clone(samples::with_body(format!("run {number}").into()));
         if let Behavior::Continue = behavior {
-            let rest = Box::pin(async move {
+            let continuation = Box::pin(async move {
                 gate.pass().await;
-                ExecutionResult::Responded { first: number, response, class: ResponseClass::Completed }
+                ExecutionResult::Responded { original: number, response, class: ResponseClass::Completed }
             });
-            return ExecutionResult::Continuing { first: number, rest };
+            return ExecutionResult::Continuing { original: number, continuation };
         }
         gate.pass().await;
         let result = match behavior {
-            Behavior::Respond(class) => ExecutionResult::Responded { first: number, response, class },
+            Behavior::Respond(class) => ExecutionResult::Responded { original: number, response, class },
             Behavior::Refuse => ExecutionResult::NotExecuted(NotExecuted::because("connection refused")),
             Behavior::Disconnect => ExecutionResult::Ambiguous("the connection was lost".to_owned()),
             Behavior::Panic => panic!("test panic"),
@@ -175,17 +175,22 @@ impl Upstream {
                     .downcast_ref::<RowBuffer>()
                     .expect("handle should be a RowBuffer")
                     .write(format!("row {number}"));
-                ExecutionResult::Responded { first: number, response, class }
+                ExecutionResult::Responded { original: number, response, class }
             })),
             Behavior::DeferPanic => ExecutionResult::Deferred(Box::new(|_| panic!("test panic"))),
             Behavior::Hang | Behavior::Continue => std::future::pending().await,
-            Behavior::Stream(rest) => {
+            Behavior::Stream(continuation) => {
                 let response = response.without_body();
-                let rest = Box::pin(async move {
-                    rest.pass().await;
+                let continuation = Box::pin(async move {
+                    continuation.pass().await;
                     self.finished.fetch_add(1, Ordering::SeqCst);
                 });
-                return ExecutionResult::Streaming { first: number, response, class: ResponseClass::Completed, rest };
+                return ExecutionResult::Streaming {
+                    original: number,
+                    response,
+                    class: ResponseClass::Completed,
+                    continuation,
+                };
             }
         };
         self.finished.fetch_add(1, Ordering::SeqCst);

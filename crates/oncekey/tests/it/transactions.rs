@@ -184,10 +184,17 @@ async fn store_and_transactions_must_agree_on_encryption() {
         |store: StoreHandle, route| Oncekey::builder(store, ScopeExtractor::authorization()).route(route).build();
 
     let plain_transactions = build(store.clone(), Route::all().transactional(sqlite.clone())).await;
-    let plain_store = build(sqlite.into(), Route::all().transactional(transactions.clone())).await;
+    let plain_store = build(sqlite.clone().into(), Route::all().transactional(transactions.clone())).await;
     for result in [plain_transactions, plain_store] {
         let error = result.unwrap_err().to_string();
         assert!(error.contains("EncryptedTransactions"), "{error}");
     }
-    build(store, Route::all().transactional(transactions)).await.unwrap().shutdown().await;
+    let oncekey = build(store, Route::all().transactional(transactions.clone())).await.unwrap();
+
+    let jobs = oncekey.jobs();
+    let job = || oncekey::Job::new("invoice", "acc-1", "m-1").unwrap();
+    let handler = |_| async { Ok::<_, Infallible>("sent") };
+    assert_eq!(jobs.run(job().transactional(sqlite), handler).await, Err(oncekey::JobError::PartialEncryption));
+    assert!(!jobs.run(job().transactional(transactions), handler).await.unwrap().is_replayed());
+    oncekey.shutdown().await;
 }

@@ -166,7 +166,7 @@ impl<S: HttpService> Server<S> {
             .header_read_timeout(None)
             .max_buf_size(self.options.max_header_bytes.max(MIN_BUFFER_SIZE))
             // A client that half-closes after the request still gets the response.
-            .half_close(!fault::broken("tie_to_client"));
+            .half_close(!fault::broken("cancel_on_disconnect"));
         if self.options.max_headers != HYPER_DEFAULT_MAX_HEADERS {
             http.max_headers(self.options.max_headers);
         }

@@ -144,7 +144,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
             self.roll_back(connection, conflicted).await?;
             return Err(PgError::Other("an outcome must be completed, failed or unknown").not_applied());
         };
-        if fault::broken("record_apart") {
+        if fault::broken("commit_record_separately") {
             let _ = connection.run(&self.script.split_commit()).await;
         }
         let commit = Commit {

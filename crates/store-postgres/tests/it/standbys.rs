@@ -71,7 +71,7 @@ impl Harness {
 
     /// Returns once commits block. Server processes reload their settings asynchronously.
     async fn require_standby(&self) {
-        self.execute("ALTER SYSTEM SET synchronous_standby_names = 'nobody'").await;
+        self.execute("ALTER SYSTEM SET synchronous_standby_names = 'missing_standby'").await;
         self.execute("SELECT pg_reload_conf()").await;
         let is_applied = Cell::new(false);
         let commits = async {

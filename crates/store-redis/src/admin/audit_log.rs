@@ -8,7 +8,7 @@ use oncekey_store::{
 
 use crate::admin::index_scan::IndexScan;
 use crate::connection::value::Value;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::sweep;
 use crate::scripts::LOG_SWEEP;
@@ -113,7 +113,7 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
 }
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
-pub(crate) async fn log_sweep(servers: &Servers, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
+pub(crate) async fn log_sweep(servers: &RedisClient, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
     let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
     let entry = AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change };
     let arguments = [servers.time_override(), bucket_marker(SWEEP_BUCKET), encode(&entry)];
@@ -123,7 +123,7 @@ pub(crate) async fn log_sweep(servers: &Servers, stats: SweepStats, operator: &O
 
 /// See [`oncekey_store::StoreAdmin::audit_log`].
 pub(crate) async fn list(
-    servers: &Servers,
+    servers: &RedisClient,
     filter: &AuditFilter,
     cursor: Option<Cursor>,
     limit: u32,
@@ -148,7 +148,7 @@ pub(crate) async fn list(
 }
 
 /// Deletes up to `limit` entries that exceed the age or size limit, and returns their count.
-pub(crate) async fn trim(servers: &Servers, now: Timestamp, limit: usize) -> Result<usize, Error> {
+pub(crate) async fn trim(servers: &RedisClient, now: Timestamp, limit: usize) -> Result<usize, Error> {
     let index = |bucket| servers.keys().index(bucket, "trail");
     let counts =
         servers.run_per_bucket(|bucket| Call::plain(bucket, redis::cmd("ZCARD").arg(index(bucket)).to_owned()));

@@ -6,7 +6,7 @@ use oncekey_core::{OwnerId, State, Timestamp};
 use oncekey_store::Gauges;
 
 use crate::connection::value::Value;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::MEMBER_LEN;
 use crate::scripts::GAUGES;
@@ -25,7 +25,7 @@ struct Totals {
 }
 
 /// See [`oncekey_store::StoreAdmin::gauges`].
-pub(crate) async fn gauges(servers: &Servers) -> Result<Gauges, Error> {
+pub(crate) async fn gauges(servers: &RedisClient) -> Result<Gauges, Error> {
     let call = |bucket| {
         let keys = servers.keys();
         let arguments = [

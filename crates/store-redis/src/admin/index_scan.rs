@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use oncekey_core::Timestamp;
 use oncekey_store::Cursor;
 
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::BUCKETS;
 
@@ -51,7 +51,7 @@ impl Position {
 
 /// Yields index members from newest to oldest.
 pub(crate) struct IndexScan<'a> {
-    servers: &'a Servers,
+    servers: &'a RedisClient,
     index: &'static str,
     tiebreak_len: usize,
     scans: Vec<BucketScan>,
@@ -67,7 +67,7 @@ struct BucketScan {
 impl<'a> IndexScan<'a> {
     /// Starts a scan after `cursor`. The first `tiebreak_len` bytes order members with equal times.
     pub(crate) fn new(
-        servers: &'a Servers,
+        servers: &'a RedisClient,
         index: &'static str,
         tiebreak_len: usize,
         cursor: Option<&Cursor>,

@@ -3,7 +3,7 @@
 use oncekey_store::{Cursor, Filter, ListedRecord, Page};
 
 use crate::admin::index_scan::IndexScan;
-use crate::connection::Servers;
+use crate::connection::RedisClient;
 use crate::error::Error;
 use crate::records;
 use crate::schema::keys;
@@ -15,7 +15,7 @@ const BATCH_SIZE: usize = 64;
 
 /// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) async fn list(
-    servers: &Servers,
+    servers: &RedisClient,
     filter: &Filter,
     cursor: Option<Cursor>,
     limit: u32,

@@ -4,7 +4,7 @@ use oncekey_core::{RecordId, State, Timestamp, Token};
 use oncekey_store::queue::FOREVER;
 use oncekey_store::{Claim, ClaimResult, QueuedRequest};
 
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::{self, notifications};
 use crate::schema::{keys, record};
@@ -12,7 +12,7 @@ use crate::scripts::{CLAIM, WITHDRAW};
 
 /// Implements [`oncekey_store::Store::claim`], or [`oncekey_store::OperationQueue::enqueue`] if `request` is given.
 pub(crate) async fn claim(
-    servers: &Servers,
+    servers: &RedisClient,
     claim: &Claim,
     request: Option<&QueuedRequest>,
 ) -> Result<ClaimResult, Error> {
@@ -26,14 +26,14 @@ pub(crate) async fn claim(
 }
 
 /// See [`RedisStore::withdraw`](crate::RedisStore::withdraw).
-pub(crate) async fn withdraw(servers: &Servers, id: RecordId, token: Token) -> Result<(), Error> {
+pub(crate) async fn withdraw(servers: &RedisClient, id: RecordId, token: Token) -> Result<(), Error> {
     let mut arguments = vec![Vec::new(), token.as_bytes().to_vec()];
     arguments.extend(notifications::script_arguments(servers.keys(), id));
     servers.run(Call::script(&WITHDRAW, keys::bucket(id), servers.keys().for_record(id), arguments)).await.map(drop)
 }
 
 /// Builds the call to `scripts/claim.lua`.
-fn claim_call(servers: &Servers, claim: &Claim, request: Option<&QueuedRequest>) -> Call {
+fn claim_call(servers: &RedisClient, claim: &Claim, request: Option<&QueuedRequest>) -> Call {
     let id = claim.identity.id();
     let lifetimes = &claim.lifetimes;
     let replace_mode = match claim.replaces {

@@ -13,7 +13,7 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::connection::Servers;
+use crate::connection::RedisClient;
 use crate::error::Error;
 use crate::schema::keys::Keys;
 
@@ -45,7 +45,11 @@ impl Default for CompletionListener {
 
 impl CompletionListener {
     /// Resolves when a notification arrives for one of `ids`, or when notifications were dropped.
-    pub(crate) fn watch(&self, servers: &Arc<Servers>, ids: &[RecordId]) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    pub(crate) fn watch(
+        &self,
+        servers: &Arc<RedisClient>,
+        ids: &[RecordId],
+    ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let mut completions = self.completions.subscribe();
         let ids = ids.to_vec();
         {
@@ -68,7 +72,7 @@ impl CompletionListener {
 }
 
 /// Listens until idle. One subscription is enough, since a cluster forwards messages to all nodes.
-async fn listen(servers: Arc<Servers>, completions: broadcast::Sender<RecordId>) {
+async fn listen(servers: Arc<RedisClient>, completions: broadcast::Sender<RecordId>) {
     let reconnect_loop = async {
         loop {
             if let Err(failure) = listen_once(&servers, &completions).await {
@@ -93,7 +97,7 @@ async fn wait_until_idle(completions: &broadcast::Sender<RecordId>) {
     }
 }
 
-async fn listen_once(servers: &Servers, completions: &broadcast::Sender<RecordId>) -> Result<(), Error> {
+async fn listen_once(servers: &RedisClient, completions: &broadcast::Sender<RecordId>) -> Result<(), Error> {
     let masters = servers.masters().await?;
     let Some(master) = masters.first() else { return Ok(()) };
     let mut pubsub = master.connect_pubsub().await?;

@@ -4,7 +4,7 @@ use oncekey_core::{Event, RecordId, State, Timestamp, Token, transition};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
 
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::{self, notifications};
 use crate::schema::keys;
@@ -13,7 +13,7 @@ use crate::scripts::OUTCOME;
 
 /// See [`oncekey_store::Store::record_outcome`].
 pub(crate) async fn record_outcome(
-    servers: &Servers,
+    servers: &RedisClient,
     id: RecordId,
     token: Token,
     outcome: &Outcome,

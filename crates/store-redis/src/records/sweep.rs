@@ -8,7 +8,7 @@ use oncekey_store::SweepStats;
 
 use crate::admin::audit_log;
 use crate::connection::value::Value;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::notifications;
 use crate::schema::keys::{self, BUCKETS};
@@ -22,7 +22,7 @@ const SCAN_SIZE: usize = 500;
 pub(crate) type DueMember = (Timestamp, u8, Vec<u8>);
 
 /// See [`oncekey_store::Store::sweep`].
-pub(crate) async fn sweep(servers: &Servers, now: Timestamp, limit: u32) -> Result<SweepStats, Error> {
+pub(crate) async fn sweep(servers: &RedisClient, now: Timestamp, limit: u32) -> Result<SweepStats, Error> {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     // Expire claims first, so that a very old claim is also deleted in the same sweep.
     let (overdue, more_overdue) = find_due(servers, &["running"], now, limit).await?;
@@ -47,7 +47,7 @@ pub(crate) async fn sweep(servers: &Servers, now: Timestamp, limit: u32) -> Resu
 
 /// Returns up to `limit` due members, oldest first, and whether there may be more.
 pub(crate) async fn find_due(
-    servers: &Servers,
+    servers: &RedisClient,
     indexes: &[&str],
     now: Timestamp,
     limit: usize,
@@ -78,7 +78,7 @@ pub(crate) async fn find_due(
 
 /// Runs `script` on each record and counts the replies that equal `success`.
 async fn run_script(
-    servers: &Servers,
+    servers: &RedisClient,
     script: &'static Script,
     now: Timestamp,
     due: &[DueMember],
@@ -100,7 +100,7 @@ async fn run_script(
 /// Returns up to `limit` claims whose lease has expired, the dead owners, and whether the search
 /// was complete. In the usual case all leases are valid and no claims are read.
 async fn find_abandoned(
-    servers: &Servers,
+    servers: &RedisClient,
     now: Timestamp,
     limit: usize,
 ) -> Result<(Vec<DueMember>, Vec<(u8, OwnerId)>, bool), Error> {
@@ -140,14 +140,14 @@ async fn find_abandoned(
     Ok((found, dead_owners, true))
 }
 
-async fn scan_running(servers: &Servers, bucket: u8, offset: usize) -> Result<Vec<(Vec<u8>, Value)>, Error> {
+async fn scan_running(servers: &RedisClient, bucket: u8, offset: usize) -> Result<Vec<(Vec<u8>, Value)>, Error> {
     let mut command = redis::cmd("ZRANGE");
     command.arg(servers.keys().index(bucket, "running")).arg(offset).arg(offset + SCAN_SIZE - 1).arg("WITHSCORES");
     servers.run(Call::plain(bucket, command)).await?.pairs()
 }
 
 /// Deletes expired leases. This is safe because a missing lease also counts as expired.
-async fn delete_leases(servers: &Servers, now: Timestamp, dead_owners: &[(u8, OwnerId)]) -> Result<(), Error> {
+async fn delete_leases(servers: &RedisClient, now: Timestamp, dead_owners: &[(u8, OwnerId)]) -> Result<(), Error> {
     let calls = dead_owners.iter().map(|(bucket, owner)| {
         let arguments = [encode_time(now).into_bytes(), owner.as_bytes().to_vec()];
         Call::script(&DELETE_LEASE, *bucket, servers.keys().for_bucket(*bucket), arguments)

@@ -4,7 +4,7 @@ use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::StoreError;
 
 use crate::RedisOptions;
-use crate::connection::{Call, Servers};
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::BUCKETS;
 use crate::scripts::PREFLIGHT;
@@ -21,7 +21,7 @@ pub struct PreflightReport {
 /// Reads the server time and checks the user's permissions. Each command runs on a temporary key
 /// that is deleted afterwards.
 pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreError> {
-    let servers = Servers::new(options)?;
+    let servers = RedisClient::new(options)?;
     let mut report = PreflightReport { now: Timestamp::from_micros(0), missing: Vec::new() };
     for bucket in 0..BUCKETS {
         let id = RecordId::from_bytes([bucket; 16]);

@@ -73,7 +73,7 @@ async fn preflight_reports_missing_permissions() {
 async fn wrong_password_or_certificate_is_rejected() {
     for (user, host, roots, is_permanent) in [
         ("oncekey:wrong", "localhost", "ours.pem", true),
-        ("nobody:p%40ss", "localhost", "ours.pem", true),
+        ("unknown-user:p%40ss", "localhost", "ours.pem", true),
         ("oncekey:p%40ss", "localhost", "none.pem", true),
         // A bad server certificate is retryable, since it can be fixed on the server.
         ("oncekey:p%40ss", "localhost", "other.pem", false),

@@ -268,9 +268,10 @@ async fn resolve_invalidates_cache() {
     let claim = nodes.claimed("k").await;
     nodes.send_duplicate(&claim).await;
     nodes.durable.release_lease(claim.owner).await.expect("lease released");
-    let resolution = Resolution::Completed { response: samples::response("by hand"), token: samples::token() };
+    let resolution =
+        Resolution::Completed { response: samples::response("resolved manually"), token: samples::token() };
     assert_eq!(nodes.a.resolve(claim.identity.id(), resolution).await.expect("resolved"), ResolveResult::Done);
-    assert_eq!(nodes.send_duplicate(&claim).await.response, Some(samples::response("by hand")));
+    assert_eq!(nodes.send_duplicate(&claim).await.response, Some(samples::response("resolved manually")));
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ pub(crate) enum KeyExtraction {
     /// The request is invalid. Includes the key if the key itself is valid.
     Rejected(Problem, Option<SentKey>),
     /// The request has a valid key and scope.
-    Keyed { identity: Identity, sent: SentKey },
+    Keyed { identity: Identity, sent_key: SentKey },
 }
 
 pub(crate) fn extract_key(head: &request::Parts, route: &Route, namespace: &Namespace) -> KeyExtraction {
@@ -36,14 +36,14 @@ pub(crate) fn extract_key(head: &request::Parts, route: &Route, namespace: &Name
         Ok(key) => key,
         Err(error) => return KeyExtraction::Rejected(Problem::key_invalid(error), None),
     };
-    let sent = SentKey { header: route.key_header.clone(), value: value.clone() };
+    let sent_key = SentKey { header: route.key_header.clone(), value: value.clone() };
     if requests_upgrade(&head.headers) {
         let detail = "A request with an idempotency key cannot switch protocols; send it without an upgrade.";
-        return KeyExtraction::Rejected(Problem::with_detail(Code::RequestInvalid, detail), Some(sent));
+        return KeyExtraction::Rejected(Problem::with_detail(Code::RequestInvalid, detail), Some(sent_key));
     }
     match route.scope.extract(head) {
-        Ok(scope) => KeyExtraction::Keyed { identity: Identity::new(namespace.clone(), scope, key), sent },
-        Err(problem) => KeyExtraction::Rejected(problem, Some(sent)),
+        Ok(scope) => KeyExtraction::Keyed { identity: Identity::new(namespace.clone(), scope, key), sent_key },
+        Err(problem) => KeyExtraction::Rejected(problem, Some(sent_key)),
     }
 }
 
@@ -79,7 +79,9 @@ impl Routes {
         let route = self.get(index);
         match extract_key(head, route, namespace) {
             KeyExtraction::NoKey => Inspection::NoKey(route),
-            KeyExtraction::Rejected(problem, sent) => Inspection::Rejected(route, problem, sent.map(|sent| sent.value)),
+            KeyExtraction::Rejected(problem, sent_key) => {
+                Inspection::Rejected(route, problem, sent_key.map(|sent_key| sent_key.value))
+            }
             KeyExtraction::Keyed { identity, .. } => Inspection::Keyed(route, identity),
         }
     }

@@ -21,7 +21,7 @@ pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a
 /// The first byte of an encoded request. To change the encoding, add a format, so that requests
 /// queued before an upgrade can still be decoded.
 const FORMAT_ONE_URI: u8 = 1;
-/// The URI that the layer saw is followed by the different one that the client sent.
+/// Stores the rewritten URI, then the client's original URI.
 const FORMAT_TWO_URIS: u8 = 2;
 
 /// Encodes a request for the queue. `Prefer` is dropped because its preferences are either already

@@ -143,7 +143,7 @@ impl<S: InnerService> Executor<S> {
     ) -> ExecutionResult<Response<ResponseBody>> {
         let body = trailers::filter_body(body, context.key_header.clone());
         let responses = self.responses.clone();
-        let rest = async move {
+        let continuation = async move {
             let Ok(response) = completion.await else {
                 return ExecutionResult::Ambiguous(
                     "the handler dropped its completion handle without finishing".to_owned(),
@@ -154,8 +154,8 @@ impl<S: InnerService> Executor<S> {
             ResponseHead::new(head, context).into_buffered(bytes, HeaderMap::new(), permit)
         };
         ExecutionResult::Continuing {
-            first: original_response(response_head.head, ResponseBody::streaming(body)),
-            rest: Box::pin(rest),
+            original: original_response(response_head.head, ResponseBody::streaming(body)),
+            continuation: Box::pin(continuation),
         }
     }
 
@@ -231,9 +231,10 @@ impl<S: InnerService> Executor<S> {
         true
     }
 
-    /// Waits for memory for half of the remaining time. After that, the response is streamed and
-    /// not stored. Missing the deadline would make the outcome unknown, which is worse for the
-    /// client than `response-not-stored`.
+    /// Acquires a memory permit, waiting at most half the time until `deadline`.
+    ///
+    /// If the wait times out, the response is streamed to the client and is not stored. Missing the
+    /// deadline would make the outcome unknown, which is worse than `response-not-stored`.
     async fn acquire_memory(&self, bytes: u64, deadline: Instant) -> Result<Option<MemoryPermit>, BudgetTimeout> {
         let now = Instant::now();
         let wait_deadline = now + deadline.saturating_duration_since(now) / 2;
@@ -347,7 +348,7 @@ impl ResponseHead {
         let response = self.to_recorded(recorded).with_trailers(&trailers, &self.context.policy.recording);
         let body = ResponseBody::budgeted(bytes, permit);
         ExecutionResult::Responded {
-            first: original_response(self.head, body.with_trailers(trailers)),
+            original: original_response(self.head, body.with_trailers(trailers)),
             response,
             class,
         }
@@ -361,8 +362,13 @@ impl ResponseHead {
     ) -> ExecutionResult<Response<ResponseBody>> {
         let class = self.classify(None);
         let response = self.to_recorded(RecordedBody::NotStored);
-        let (body, rest) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);
-        ExecutionResult::Streaming { first: original_response(self.head, body), response, class, rest: Box::pin(rest) }
+        let (body, continuation) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);
+        ExecutionResult::Streaming {
+            original: original_response(self.head, body),
+            response,
+            class,
+            continuation: Box::pin(continuation),
+        }
     }
 }
 

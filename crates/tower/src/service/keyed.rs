@@ -64,7 +64,7 @@ impl RequestContext {
         inner: impl InnerService,
         request: Request<impl InnerBody>,
         identity: Identity,
-        sent: SentKey,
+        sent_key: SentKey,
     ) -> Response<ResponseBody> {
         let mut metrics_guard =
             MetricsGuard { metrics: self.metrics(), span: &self.span, outcome: OutcomeLabel::Rejected };
@@ -78,12 +78,12 @@ impl RequestContext {
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
         let (body, decode_permit) = match buffer::read(body, limits, &self.shared.budget.requests, read_timeout).await {
             Ok(buffered) => buffered,
-            Err(problem) => return self.problem(&problem, Some(&sent)),
+            Err(problem) => return self.problem(&problem, Some(&sent_key)),
         };
         if self.is_grpc
             && let Some(problem) = grpc::check_single_message(&body.bytes)
         {
-            return self.problem(&problem, Some(&sent));
+            return self.problem(&problem, Some(&sent_key));
         }
         let started = Instant::now();
         let (wait_timer, execution_timer) = self.metrics().stopwatches();
@@ -95,7 +95,7 @@ impl RequestContext {
         let fingerprint =
             compute_fingerprint(&request, &route.recipe, limits.decoding, decode_permit, &self.shared.budget).await;
         let Ok(fingerprint) = fingerprint else {
-            return self.problem(&Problem::decoded_too_large(max), Some(&sent));
+            return self.problem(&Problem::decoded_too_large(max), Some(&sent_key));
         };
         metrics_guard.outcome = OutcomeLabel::InProgress;
         let announce_trailers = trailers::needs_announcement(&request.head);
@@ -110,10 +110,10 @@ impl RequestContext {
             CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
                 let location = self.shared.status_url(outer_uri.as_ref(), id);
                 let mut response = accepted_response(route, &location, id, prefers_async);
-                add_identity_headers(response.headers_mut(), &sent, id);
+                add_identity_headers(response.headers_mut(), &sent_key, id);
                 (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
             }
-            result => self.build_response(result, &sent, id),
+            result => self.build_response(result, &sent_key, id),
         };
         metrics_guard.outcome = outcome;
         if let Some(event) = self.span.event() {
@@ -201,22 +201,22 @@ impl RequestContext {
     fn build_response(
         &self,
         result: CallOutcome<Response<ResponseBody>>,
-        sent: &SentKey,
+        sent_key: &SentKey,
         id: RecordId,
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let (outcome, problem) = match result {
-            CallOutcome::Executed { mut first, class } => {
-                add_identity_headers(first.headers_mut(), sent, id);
-                return (outcome_label(class), first);
+            CallOutcome::Executed { mut original, class } => {
+                add_identity_headers(original.headers_mut(), sent_key, id);
+                return (outcome_label(class), original);
             }
-            CallOutcome::Started { mut first } => {
-                add_identity_headers(first.headers_mut(), sent, id);
-                return (OutcomeLabel::Accepted, first);
+            CallOutcome::Started { mut original } => {
+                add_identity_headers(original.headers_mut(), sent_key, id);
+                return (OutcomeLabel::Accepted, original);
             }
             CallOutcome::Shared(SharedOutcome::Replayed { response: recorded, waited, retryable }) => {
                 let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
                 let replay = ReplaySpan::new(id, &self.route().policy.route, recorded.trace);
-                let (outcome, mut response) = match self.replay(&recorded, retryable, sent, id) {
+                let (outcome, mut response) = match self.replay(&recorded, retryable, sent_key, id) {
                     Ok(response) => (outcome, response),
                     Err(problem) => {
                         let outcome = match problem.code {
@@ -224,13 +224,15 @@ impl RequestContext {
                             Code::InProgress => OutcomeLabel::InProgress,
                             _ => outcome,
                         };
-                        (outcome, self.problem(&problem.with_operation_id(id), Some(sent)))
+                        (outcome, self.problem(&problem.with_operation_id(id), Some(sent_key)))
                     }
                 };
                 replay.attach(&mut response);
                 return (outcome, response);
             }
-            CallOutcome::FailOpen(result) => return (OutcomeLabel::Unguarded, self.fail_open_response(result, sent)),
+            CallOutcome::FailOpen(result) => {
+                return (OutcomeLabel::Unguarded, self.fail_open_response(result, sent_key));
+            }
             CallOutcome::Shared(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => {
                 (OutcomeLabel::InProgress, Problem::new(Code::InProgress))
             }
@@ -246,7 +248,7 @@ impl RequestContext {
             }
             CallOutcome::Shared(SharedOutcome::Overloaded) => (OutcomeLabel::Rejected, Problem::new(Code::Overloaded)),
             CallOutcome::Shared(SharedOutcome::QuotaExceeded) => {
-                return (OutcomeLabel::Rejected, self.problem(&Problem::new(Code::QuotaExceeded), Some(sent)));
+                return (OutcomeLabel::Rejected, self.problem(&Problem::new(Code::QuotaExceeded), Some(sent_key)));
             }
             CallOutcome::Shared(SharedOutcome::StoreUnavailable) => {
                 (OutcomeLabel::StoreError, Problem::new(Code::StoreUnavailable))
@@ -255,45 +257,45 @@ impl RequestContext {
                 (OutcomeLabel::StoreError, Problem::new(Code::RecordUnreadable))
             }
         };
-        (outcome, self.problem(&problem.with_operation_id(id), Some(sent)))
+        (outcome, self.problem(&problem.with_operation_id(id), Some(sent_key)))
     }
 
     fn replay(
         &self,
         recorded: &RecordedResponse,
         retryable: bool,
-        sent: &SentKey,
+        sent_key: &SentKey,
         id: RecordId,
     ) -> Result<Response<ResponseBody>, Problem> {
         // The retryable response was streamed and has no stored body, so tell the waiter to retry.
         if recorded.body == RecordedBody::NotStored && retryable {
             return Err(Problem::new(Code::InProgress));
         }
-        replay_response(recorded, &self.shared.budget.responses, Some(sent), id)
+        replay_response(recorded, &self.shared.budget.responses, Some(sent_key), id)
     }
 
     fn fail_open_response(
         &self,
         result: FailOpenResult<Response<ResponseBody>>,
-        sent: &SentKey,
+        sent_key: &SentKey,
     ) -> Response<ResponseBody> {
         let mut response = match result {
             FailOpenResult::Responded(response) => response,
             FailOpenResult::NotExecuted(_) => self.problem(&Problem::new(Code::UpstreamUnreachable), None),
             FailOpenResult::Ambiguous(_) => self.problem(&fail_open_unknown(), None),
         };
-        add_fail_open_marker(response.headers_mut(), sent);
+        add_fail_open_marker(response.headers_mut(), sent_key);
         response
     }
 
     /// Rejects a request before a record is identified.
-    pub(crate) fn reject(&self, problem: &Problem, sent: Option<&SentKey>) -> Response<ResponseBody> {
-        let response = self.problem(problem, sent);
+    pub(crate) fn reject(&self, problem: &Problem, sent_key: Option<&SentKey>) -> Response<ResponseBody> {
+        let response = self.problem(problem, sent_key);
         self.metrics().record_request(OutcomeLabel::Rejected, &self.span);
         response
     }
 
-    fn problem(&self, problem: &Problem, sent: Option<&SentKey>) -> Response<ResponseBody> {
+    fn problem(&self, problem: &Problem, sent_key: Option<&SentKey>) -> Response<ResponseBody> {
         self.metrics().record_problem(problem.code);
         let Route { response_options, policy, .. } = self.route();
         let retry_after = policy.timing.retry_after;
@@ -302,8 +304,8 @@ impl RequestContext {
         } else {
             problem_response(problem, response_options, Some(retry_after))
         };
-        if let Some(sent) = sent {
-            response.headers_mut().insert(sent.header.clone(), sent.value.clone());
+        if let Some(sent_key) = sent_key {
+            response.headers_mut().insert(sent_key.header.clone(), sent_key.value.clone());
         }
         if let Some(event) = self.span.event() {
             event.set_problem(problem.code, response.status());
@@ -331,7 +333,8 @@ pub(crate) fn resume(
         return Err(format!("the operation belongs to namespace `{}`", record.identity.namespace().as_str()));
     }
     let (head, body) = decode_request(&reserved.request).ok_or("the queued request has an unsupported format")?;
-    // The queue does not store every form of a nested path, so use the route that accepted it.
+    // Nested routers rewrite the path, and the queue omits the intermediate paths. Look up such a
+    // route by its recorded name.
     let route_index = outer_uri(&head)
         .and_then(|_| shared.routes.find_by_name(&head.method, &record.origin.route))
         .or_else(|| find_route(&shared.routes, &head))

@@ -216,7 +216,7 @@ mod control {
     use super::{Backend, CrashTest, FaultPoints};
 
     async fn detects_separate_commits(backend: Backend, fault_points: FaultPoints) {
-        let result = CrashTest::new(backend, "record_apart", fault_points).await.run(400).await;
+        let result = CrashTest::new(backend, "commit_record_separately", fault_points).await.run(400).await;
         assert!(result.is_err(), "none of 400 kills fell between the order and its record");
     }
 

@@ -56,7 +56,7 @@ async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order
         provider.ledger.lock().unwrap_or_else(PoisonError::into_inner).charge(&key, order, provider.ignores_keys);
     // Delay or withhold the response after charging.
     match card.as_str() {
-        "brisk" => tokio::time::sleep(Duration::from_millis(20)).await,
+        "short-delay" => tokio::time::sleep(Duration::from_millis(20)).await,
         "hangs" if is_first => std::future::pending().await,
         _ => {}
     }

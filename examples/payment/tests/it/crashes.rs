@@ -22,7 +22,7 @@ const CLIENTS: usize = 8;
 const LEASE: Duration = Duration::from_millis(300);
 
 /// This card delays the provider's response, so many kills fall between a charge and its response.
-const CARD: &str = "brisk";
+const CARD: &str = "short-delay";
 
 /// Each key that was sent, with the response body if the client received one.
 type ClientLog = BTreeMap<String, Option<String>>;

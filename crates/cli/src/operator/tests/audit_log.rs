@@ -29,7 +29,7 @@ async fn audit_lists_each_change_with_operator() {
     let output = records(&fixture, &format!("audit {id} --limit 1")).await;
     assert_eq!(output.stdout.lines().count(), 2, "{output:?}");
     assert!(output.stdout.contains("al'ice \\u{202e}(uid 1000)"), "not escaped: {}", output.stdout);
-    let output = records(&fixture, "audit --scope nobody").await;
+    let output = records(&fixture, "audit --scope missing-account").await;
     assert_eq!(output.streams(), ("", "No audit entries match.\n"));
 }
 

@@ -144,7 +144,7 @@ async fn filter_requires_confirmation() {
 #[tokio::test]
 async fn empty_match_succeeds_without_prompt() {
     let fixture = fixture();
-    let output = records(&fixture, "purge --scope nobody").await;
+    let output = records(&fixture, "purge --scope missing-account").await;
     assert_eq!(output.streams(), ("", "0 of 0 records changed.\n"));
 }
 

@@ -157,7 +157,7 @@ async fn disconnect_does_not_cancel_execution() {
 #[tokio::test]
 async fn control_cancelling_on_disconnect() {
     for mode in [CloseMode::Close, CloseMode::Reset] {
-        assert_caught(disconnect_during_execution("tie_to_client", &[mode]).await, "did not complete");
+        assert_caught(disconnect_during_execution("cancel_on_disconnect", &[mode]).await, "did not complete");
     }
 }
 

@@ -71,11 +71,14 @@ async fn concurrent_requests_execute_once_across_gateways() {
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
     // With single-flight disabled, every request reaches the store.
-    assert_executes_once(&Fixture::new().await, 1, 16, 20, "no_flights").await;
+    assert_executes_once(&Fixture::new().await, 1, 16, 20, "disable_single_flight").await;
 }
 
 #[tokio::test]
 async fn control_granting_every_claim() {
-    assert_caught(run_rounds(&Fixture::new().await, 1, 64, 10, "no_flights,grant_every_claim").await, "executed ");
+    assert_caught(
+        run_rounds(&Fixture::new().await, 1, 64, 10, "disable_single_flight,grant_every_claim").await,
+        "executed ",
+    );
     assert_caught(run_rounds(&Fixture::new().await, 2, 64, 10, "grant_every_claim").await, "executed ");
 }

@@ -107,5 +107,5 @@ async fn control_dropping_unrecorded_outcome() {
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    assert_caught(full_at_outcome("", "execute_lapsed").await, "executed 2 times");
+    assert_caught(full_at_outcome("", "execute_unknown").await, "executed 2 times");
 }

@@ -88,5 +88,5 @@ async fn aborted_stream_is_unknown_and_not_retried() {
 
 #[tokio::test]
 async fn control_treating_cancel_as_refusal() {
-    assert_caught(abort_and_retry(&ABORTS[..1], "cancel_is_proof").await, "executed 2 times");
+    assert_caught(abort_and_retry(&ABORTS[..1], "assume_cancel_not_executed").await, "executed 2 times");
 }

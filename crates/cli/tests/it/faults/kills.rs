@@ -237,15 +237,15 @@ async fn kill_over_http2_causes_no_duplicates() {
 
 #[tokio::test]
 async fn control_executing_expired_claim_over_http2() {
-    assert_caught(run_http2_round(KillPoint::Sent, 0, "execute_lapsed").await, "executed 2 times");
+    assert_caught(run_http2_round(KillPoint::Sent, 0, "execute_unknown").await, "executed 2 times");
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
     let cases = [(KillPoint::Sent, 0), (KillPoint::Sent, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
-        join_all(cases.map(|(point, number)| run_round(point, number, "execute_lapsed"))),
-        assert_eventually_duplicates(async || run_round(KillPoint::Load, 0, "execute_lapsed").await),
+        join_all(cases.map(|(point, number)| run_round(point, number, "execute_unknown"))),
+        assert_eventually_duplicates(async || run_round(KillPoint::Load, 0, "execute_unknown").await),
     );
     for result in results {
         assert_caught(result, "executed 2 times");
@@ -275,7 +275,7 @@ pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn()
 
 /// Runs a negative control in which the killed gateway's successor executes expired claims.
 pub(super) async fn assert_reexecution_caught(fixture: Fixture) {
-    let result = Round::new(KillPoint::Sent, 0, fixture).run(0, "execute_lapsed").await;
+    let result = Round::new(KillPoint::Sent, 0, fixture).run(0, "execute_unknown").await;
     assert_caught(result, "executed 2 times");
 }
 
@@ -310,7 +310,7 @@ async fn remote_waiter_gets_unknown_after_owner_is_killed() {
 
 #[tokio::test]
 async fn control_waiter_executing_expired_claim() {
-    assert_caught(kill_while_peer_waits("execute_lapsed").await, "executed 2 times");
+    assert_caught(kill_while_peer_waits("execute_unknown").await, "executed 2 times");
 }
 
 /// Kills the gateway while it is blocked just before recording an outcome.
@@ -347,5 +347,5 @@ async fn outcome_is_recorded_before_response() {
 
 #[tokio::test]
 async fn control_responding_before_recording() {
-    assert_caught(kill_before_recording("answer_before_record").await, "unknown after a response was sent");
+    assert_caught(kill_before_recording("respond_before_record").await, "unknown after a response was sent");
 }

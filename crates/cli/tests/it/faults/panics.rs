@@ -36,6 +36,6 @@ async fn panic_after_recording_preserves_outcome() {
 #[tokio::test]
 async fn control_keeping_claim_after_panic() {
     for point in ["after_claim", "before_record"] {
-        assert_caught(panic_at(point, "keep_lost_claims").await, "processing");
+        assert_caught(panic_at(point, "skip_mark_unknown").await, "processing");
     }
 }

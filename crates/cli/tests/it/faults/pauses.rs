@@ -160,7 +160,7 @@ async fn late_outcome_of_expired_claim_is_replayed() {
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
+    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
     join_all(["after_check@2", "before_record"].map(async |point| {
         assert_caught(retry_during_pause(point, broken_rules).await, "executed 2 times");
     }))
@@ -191,6 +191,6 @@ async fn response_received_while_paused_is_replayed() {
 
 #[tokio::test]
 async fn control_executing_expired_claim_after_send() {
-    let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
+    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
     assert_caught(pause_after_send(broken_rules).await, "executed 2 times");
 }

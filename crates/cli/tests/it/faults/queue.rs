@@ -172,6 +172,7 @@ async fn retry_policy_completes_all_operations() {
 
 #[tokio::test]
 async fn control_acknowledging_before_storing() {
-    let error = run(&Fixture::new().await, "hold", "accept_unkept").await.expect_err("violation should be detected");
+    let error =
+        run(&Fixture::new().await, "hold", "accept_without_storing").await.expect_err("violation should be detected");
     assert!(error.contains("was queued and then lost"), "unexpected violation: {error}");
 }

@@ -29,7 +29,7 @@ async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(4, 10);
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        assert_executes_once(&fixture, 2, 32, keys, "no_flights").await;
+        assert_executes_once(&fixture, 2, 32, keys, "disable_single_flight").await;
     }
 }
 

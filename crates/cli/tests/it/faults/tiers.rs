@@ -37,14 +37,14 @@ async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(4, 10);
     for variant in variants() {
         let fixture = Fixture::on_tiers(variant).await;
-        assert_executes_once(&fixture, 2, 32, keys, "no_flights").await;
+        assert_executes_once(&fixture, 2, 32, keys, "disable_single_flight").await;
     }
 }
 
 #[tokio::test]
 async fn control_granting_claims_from_cache() {
     let fixture = Fixture::on_tiers(RedisVariant::Redis).await;
-    assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_from_fast").await, "executed ");
+    assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_on_cache_miss").await, "executed ");
 }
 
 #[tokio::test]
@@ -178,7 +178,8 @@ async fn purge_clears_both_tiers() {
 #[tokio::test]
 async fn control_purging_without_invalidation() {
     // Repeat, because the gateway bypasses Redis if it is slow on a busy machine.
-    wait_until("a stale replay", async || (executions_after_purge("keep_copies").await == 1).then_some(())).await;
+    wait_until("a stale replay", async || (executions_after_purge("skip_cache_invalidation").await == 1).then_some(()))
+        .await;
 }
 
 #[tokio::test]

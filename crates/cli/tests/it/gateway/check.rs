@@ -58,14 +58,14 @@ async fn valid_setup_passes_without_modifying_store() {
 
     let before = contents(directory.path());
     let url = format!("sqlite:{}", store.display());
-    let token = [("ONCEKEY_ADMIN_TOKEN", "a-token-that-nobody-may-see")];
+    let token = [("ONCEKEY_ADMIN_TOKEN", "admin-token-with-secret-marker")];
     let output = check(&["--json", "--upstream", &upstream.url(), "--store", &url], &token).await;
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let lines = parse_checks(&output);
     for name in ["configuration", "admin token", "store rights", "store", "promise", "upstream"] {
         assert_eq!(results(&lines, name)[0].0, "ok", "{name}: {lines:?}");
     }
-    assert!(!String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains("nobody-may-see"));
+    assert!(!String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains("secret-marker"));
     assert_eq!(contents(directory.path()), before);
     assert_eq!(upstream.total(), 1, "check should not send requests");
 }

@@ -140,7 +140,7 @@ async fn control_lenient_framing() {
     for (broken_rules, prelude, expected) in [
         ("trust_content_length", Prelude::Nothing, "both framings"),
         ("leave_unread_body", Prelude::TooLarge, "a plain order (TooLarge)"),
-        ("admit_anything", Prelude::Nothing, "two hosts"),
+        ("skip_request_validation", Prelude::Nothing, "two hosts"),
     ] {
         let violations = find_violations(broken_rules, &[prelude]).await;
         assert!(

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-/// Whether a test of this binary passes while a rule is broken; an empty rule breaks nothing.
+/// Returns whether `test` passes with the bug named `rule` injected. An empty name injects none.
 fn passes(test: &str, rule: &str) -> bool {
     let binary = std::env::current_exe().expect("this binary has a path");
     let run = Command::new(binary)
@@ -18,12 +18,12 @@ fn passes(test: &str, rule: &str) -> bool {
 #[test]
 fn control_each_broken_rule_fails_its_test() {
     for (rule, test) in [
-        ("answer_before_record", "commit_precedes_response_and_survives_disconnect"),
-        ("tie_to_client", "commit_precedes_response_and_survives_disconnect"),
+        ("respond_before_record", "commit_precedes_response_and_survives_disconnect"),
+        ("cancel_on_disconnect", "commit_precedes_response_and_survives_disconnect"),
         ("commit_errors", "retryable_response_rolls_back_everything"),
-        ("keep_declined_rows", "recorded_error_rolls_back_rows"),
-        ("no_flights", "five_hundred_duplicates_hold_one_transaction"),
-        ("unsettled_commits", "finish::ambiguous_commit_is_resolved_by_retry"),
+        ("commit_rows_on_error", "recorded_error_rolls_back_rows"),
+        ("disable_single_flight", "five_hundred_duplicates_hold_one_transaction"),
+        ("assume_commit_succeeded", "finish::ambiguous_commit_is_resolved_by_retry"),
     ] {
         let test = format!("transactions::{test}");
         assert!(passes(&test, ""), "{test} must pass when no rule is broken");

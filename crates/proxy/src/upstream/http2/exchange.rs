@@ -83,7 +83,7 @@ fn not_executed(error: &Error, got_informational: bool) -> Option<NotExecuted> {
         return None;
     }
     let reset = |reason| error.is_reset() && error.reason() == Some(reason);
-    if reset(Reason::REFUSED_STREAM) || (reset(Reason::CANCEL) && fault::broken("cancel_is_proof")) {
+    if reset(Reason::REFUSED_STREAM) || (reset(Reason::CANCEL) && fault::broken("assume_cancel_not_executed")) {
         Some(NotExecuted::because("the upstream refused the stream"))
     } else if error.is_go_away() {
         Some(NotExecuted::because("the upstream sent GOAWAY before accepting the stream"))

@@ -25,7 +25,7 @@ async fn concurrent_requests_execute_once() {
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
     let keys = by_tier(6, 20);
-    assert_executes_once(&Fixture::on_postgres().await, 2, 32, keys, "no_flights").await;
+    assert_executes_once(&Fixture::on_postgres().await, 2, 32, keys, "disable_single_flight").await;
 }
 
 #[tokio::test]

@@ -24,8 +24,8 @@ const CONTROL_CUTS: u32 = 8;
 
 /// Runs load on two gateways and cuts every third matching statement.
 async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> Result<Stats, String> {
-    let cutter = CommitFaultProxy::start(POSTGRES_15.address()).await;
-    let fixture = Fixture::on_store(cutter.url(&database().await)).await;
+    let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
+    let fixture = Fixture::on_store(proxy.url(&database().await)).await;
     let mut builder = fixture.gateway().set("lease", "30s").set("sweep_every", "100ms").break_rules(broken_rules);
     let mut cuts = cut_count();
     if !broken_rules.is_empty() {
@@ -36,10 +36,10 @@ async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> R
     // Start the gateways sequentially, before any cuts are enabled.
     let (one, two) = (builder.start().await, builder.start().await);
     for statement in statements {
-        cutter.cut_every(3, statement, at);
+        proxy.cut_every(3, statement, at);
     }
-    let keys = load::run_during(&fixture, &[one.address, two.address], cutter.wait_for_cuts(cuts)).await;
-    cutter.clear_faults();
+    let keys = load::run_during(&fixture, &[one.address, two.address], proxy.wait_for_cuts(cuts)).await;
+    proxy.clear_faults();
     let retried = load::retry(&fixture, &[&one, &two], &keys).await;
     // A history violation is a more useful error than a missing response.
     let stats = fixture.check(&fixture.records())?;
@@ -97,7 +97,7 @@ async fn control_assuming_unacknowledged_claim_succeeded() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_retrying_claim_with_new_token() {
-    assert_caught(cut(&[CLAIM], CutPoint::AfterCommit, "another_token").await, "some did not complete");
+    assert_caught(cut(&[CLAIM], CutPoint::AfterCommit, "retry_with_new_token").await, "some did not complete");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -85,7 +85,7 @@ async fn late_outcome_is_recorded_after_pause() {
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    let broken_rules = BrokenRules { peer: "execute_lapsed", ..BrokenRules::default() };
+    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
     assert_caught(
         retry_during_pause_on(Fixture::on_postgres().await, "after_check@2", broken_rules).await,
         "executed 2 times",
