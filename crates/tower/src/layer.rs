@@ -15,7 +15,7 @@ use tower::{Layer, Service};
 
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
-use crate::request::auth::{ForwardAuth, remove_forged_headers};
+use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_headers};
 use crate::request::key::{has_body_key, is_keyed_write, read_head_key};
 use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
@@ -194,6 +194,7 @@ impl<S> Idempotency<S> {
         let shared = Arc::clone(&self.shared);
         let (mut head, body) = request.into_parts();
         remove_forged_headers(&mut head.headers, &shared.routes.auth_headers);
+        let body = WithoutForgedTrailers::new(body, &shared.routes.auth_headers);
         claim_header::remove(&mut head.headers);
         let path = original_uri(&head).path();
         let span = RequestSpan::current(&head.method, path, shared.observers.taps());

@@ -84,17 +84,20 @@ impl Policy {
         };
         let fails_open = self.on_store_error == OnStoreError::Open;
         let on_store_error = fails_open.then(|| limit(GuaranteeLevel::BestEffort, "on_store_error = \"open\""));
-        // An intermediary sends these statuses without knowing whether the request was executed.
-        let classes =
-            [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].map(|status| self.recording.listed_class(status));
-        let lists = [
-            (ResponseClass::Failed, "502 or 504 in retry_status"),
-            (ResponseClass::Released, "502 or 504 in release_status"),
+        // These statuses allow a second execution although the first may have taken effect. An
+        // intermediary sends 502 and 504 without knowing whether the request was executed.
+        let successes: Vec<u16> = (200..300).collect();
+        let risky_statuses = [
+            (&[502, 504][..], ResponseClass::Failed, "502 or 504 in retry_status"),
+            (&[502, 504], ResponseClass::Released, "502 or 504 in release_status"),
+            (&successes, ResponseClass::Failed, "a 2xx status in retry_status"),
+            (&successes, ResponseClass::Released, "a 2xx status in release_status"),
         ];
-        let statuses = lists
+        let listed_class = |code: u16| self.recording.listed_class(StatusCode::from_u16(code).ok()?);
+        let statuses = risky_statuses
             .into_iter()
-            .filter(|(class, _)| classes.contains(&Some(*class)))
-            .map(|(_, setting)| limit(GuaranteeLevel::BestEffort, setting));
+            .filter(|(codes, class, _)| codes.iter().any(|code| listed_class(*code) == Some(*class)))
+            .map(|(_, _, setting)| limit(GuaranteeLevel::BestEffort, setting));
         on_unknown.into_iter().chain(on_store_error).chain(statuses).collect()
     }
 }

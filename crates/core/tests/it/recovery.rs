@@ -115,13 +115,13 @@ fn outcome_header_must_be_trusted_and_valid() {
 }
 
 #[test]
-fn executing_again_after_gateway_error_limits_guarantee() {
+fn executing_again_after_success_or_gateway_error_limits_guarantee() {
     let levels = |release: &[u16], retry: &[u16], unknown: &[u16]| {
         let [release_status, retry_status, unknown_status] = [release, retry, unknown].map(StatusSet::new);
         let recording = RecordingPolicy { release_status, retry_status, unknown_status, ..RecordingPolicy::default() };
         Policy { recording, ..Policy::default() }.guarantee_limits().iter().map(|limit| limit.level).min()
     };
-    for code in [502, 504] {
+    for code in [200, 202, 299, 502, 504] {
         assert_eq!(levels(&[code], &[], &[]), Some(GuaranteeLevel::BestEffort));
         assert_eq!(levels(&[], &[code], &[]), Some(GuaranteeLevel::BestEffort));
         assert_eq!(levels(&[422], &[500, code], &[code]), None, "`unknown_status` takes precedence");

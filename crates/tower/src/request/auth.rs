@@ -1,8 +1,10 @@
 //! Forward authentication (protocol rule S6).
 
 use std::fmt;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,8 +12,10 @@ use futures_util::future::BoxFuture;
 use http::header::{AUTHORIZATION, COOKIE, HOST};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, request};
+use http_body::{Body, Frame, SizeHint};
 use oncekey_core::problem::Profile;
 use oncekey_core::response::{retain, strip_hop_by_hop, strip_reserved};
+use pin_project_lite::pin_project;
 use serde_json::{Value, json};
 
 use crate::body::{BodyError, ResponseBody};
@@ -194,5 +198,44 @@ pub(crate) fn remove_forged_headers(headers: &mut HeaderMap, reserved: &[HeaderN
     }
     for reserved in reserved {
         retain(headers, |name| !fold(name).eq(fold(reserved)));
+    }
+}
+
+pin_project! {
+    /// A request body that applies [`remove_forged_headers`] to its trailers, because some servers
+    /// merge trailers into the headers.
+    pub(crate) struct WithoutForgedTrailers<B> {
+        #[pin]
+        body: B,
+        reserved: Vec<HeaderName>,
+    }
+}
+
+impl<B> WithoutForgedTrailers<B> {
+    pub(crate) fn new(body: B, reserved: &[HeaderName]) -> Self {
+        Self { body, reserved: reserved.to_vec() }
+    }
+}
+
+impl<B: Body> Body for WithoutForgedTrailers<B> {
+    type Data = B::Data;
+    type Error = B::Error;
+
+    fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<B::Data>, B::Error>>> {
+        let this = self.project();
+        this.body.poll_frame(cx).map_ok(|mut frame| {
+            if let Some(trailers) = frame.trailers_mut() {
+                remove_forged_headers(trailers, this.reserved);
+            }
+            frame
+        })
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
     }
 }

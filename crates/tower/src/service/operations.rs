@@ -32,6 +32,10 @@ use crate::service::LayerState;
 pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
 const QUERY_PREFIX: &str = "oncekey-operation=";
 
+/// The `Cache-Control` value for polls. A shared cache could show the result to another account, and
+/// any cache could serve a stale one.
+const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
+
 /// Returns whether `path` can be the prefix of the endpoints.
 pub(crate) fn is_valid_path(path: &str) -> bool {
     path.starts_with('/') && !path.ends_with('/') && path.parse::<Uri>().is_ok_and(|uri| uri.path() == path)
@@ -251,6 +255,8 @@ impl LayerState {
                     // A response that an operator supplied may contain the route's key header,
                     // because the admin API does not know that header's name.
                     response.headers_mut().remove(&route.key_header);
+                    // The application wrote this response for a POST, which caches do not store.
+                    response.headers_mut().entry(CACHE_CONTROL).or_insert(PRIVATE);
                     return response;
                 }
                 Err(problem) => problem,
@@ -349,8 +355,7 @@ fn status_response(
     if !not_modified {
         response_headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
-    // A shared cache could show the status to another account, and any cache could serve a stale one.
-    response_headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
+    response_headers.insert(CACHE_CONTROL, PRIVATE);
     response_headers.insert(ETAG, header_value(&tag));
     response_headers.insert(OPERATION_ID, header_value(record.identity.id()));
     if in_progress {

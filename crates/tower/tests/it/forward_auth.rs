@@ -1,14 +1,17 @@
 //! Forward authentication of claims, replays and polls.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use http::{HeaderMap, Request, Response, request};
+use http_body_util::BodyExt;
 use oncekey_core::policy::OnStoreError;
 use oncekey_core::problem::Profile;
-use oncekey_tower::{AsyncMode, BuildError, ForwardAuth, Route, ScopeExtractor};
+use oncekey_tower::{AsyncMode, BuildError, ForwardAuth, RequestBody, Route, ScopeExtractor};
 use parking_lot::Mutex;
+use tower::{Layer, ServiceExt, service_fn};
 
-use crate::bodies::{TestBody, full};
+use crate::bodies::{TestBody, full, with_trailer_map};
 use crate::harness::*;
 
 /// The headers of each call to the authentication service.
@@ -114,6 +117,22 @@ async fn unprotected_requests_pass_without_the_forged_header() {
     }
     assert_eq!(users(&harness), ["", "", ""]);
     assert_eq!(calls.lock().len(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn forged_identity_is_removed_from_trailers() {
+    let route = orders().scope(ScopeExtractor::auth_header("X-User"));
+    let auth = ForwardAuth::new(|_| async { Ok(Response::builder().status(401).body("".into())?) });
+    let (layer, _) = Setup { auth: Some(auth), ..Setup::with_route(route) }.layer().await;
+    let echo =
+        service_fn(|request: Request<RequestBody>| async { Ok::<_, Infallible>(Response::new(request.into_body())) });
+    let trailers = [("x-user", "ann"), ("x_user", "ann"), ("x-sum", "1")];
+    let trailers = trailers.into_iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
+    let without_key = Request::post("/orders").body(with_trailer_map("body", trailers)).unwrap();
+
+    let echoed = layer.layer(echo).oneshot(without_key).await.unwrap().into_body().collect().await.unwrap();
+
+    assert_eq!(echoed.trailers().unwrap().keys().collect::<Vec<_>>(), ["x-sum"]);
 }
 
 #[tokio::test(start_paused = true)]
