@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use http::HeaderValue;
 use sha2::{Digest, Sha256};
 use uuid::fmt::Hyphenated;
 use uuid::{Builder, Uuid, Variant, Version};
@@ -198,6 +199,14 @@ impl RecordId {
 impl fmt::Display for RecordId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(Uuid::from_bytes_ref(&self.0).as_hyphenated(), f)
+    }
+}
+
+impl From<RecordId> for HeaderValue {
+    fn from(id: RecordId) -> Self {
+        let mut text = [0; Hyphenated::LENGTH];
+        Uuid::from_bytes(id.0).hyphenated().encode_lower(&mut text);
+        Self::from_bytes(&text).expect("a UUID is visible ASCII")
     }
 }
 

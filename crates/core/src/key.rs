@@ -1,5 +1,6 @@
 //! Parsing and validation of idempotency keys (protocol rules K2, K3 and K5).
 
+use std::borrow::Cow;
 use std::fmt;
 
 use uuid::fmt::Hyphenated;
@@ -58,7 +59,7 @@ impl Key {
     /// Surrounding spaces and tabs are trimmed.
     pub fn parse(value: &[u8], format: KeyFormat) -> Result<Self, KeyError> {
         let value = trim(value);
-        let decoded = if value.first() == Some(&b'"') { parse_quoted(value)? } else { parse_bare(value)? };
+        let decoded = if value.first() == Some(&b'"') { parse_quoted(value)?.into() } else { parse_bare(value)? };
         Self::from_decoded(&decoded)?.into_format(format)
     }
 
@@ -123,10 +124,10 @@ fn parse_quoted(value: &[u8]) -> Result<String, KeyError> {
     }
 }
 
-fn parse_bare(value: &[u8]) -> Result<String, KeyError> {
+fn parse_bare(value: &[u8]) -> Result<Cow<'_, str>, KeyError> {
     if value.contains(&b',') {
         return Err(KeyError::InvalidCharacter);
     }
     // Lossy conversion is safe because `from_decoded` rejects all non-ASCII characters.
-    Ok(String::from_utf8_lossy(value).into_owned())
+    Ok(String::from_utf8_lossy(value))
 }

@@ -79,6 +79,9 @@ impl RecordedResponse {
     /// filtering done by [`end_to_end_trailers`].
     #[must_use]
     pub fn with_trailers(self, trailers: &HeaderMap, recording: &RecordingPolicy) -> Self {
+        if trailers.is_empty() {
+            return Self { trailers: HeaderMap::new(), ..self };
+        }
         let mut trailers = end_to_end_trailers(trailers);
         retain(&mut trailers, |name| !is_never_recorded(name) && !recording.drop_headers.contains(name));
         Self { trailers, ..self }
@@ -131,7 +134,7 @@ fn end_to_end_filter(headers: &HeaderMap) -> impl Fn(&HeaderName) -> bool + use<
 /// bypass header checks (RFC 9110, section 6.5.1).
 #[must_use]
 pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
-    const FORBIDDEN: [HeaderName; 10] = [
+    static FORBIDDEN: [HeaderName; 10] = [
         AUTHORIZATION,
         CONTENT_ENCODING,
         CONTENT_LENGTH,
@@ -151,7 +154,7 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
 
 /// Removes the upstream's copies of headers that oncekey sets or consumes.
 pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
-    const RESERVED: [HeaderName; 7] = [
+    static RESERVED: [HeaderName; 7] = [
         crate::claim_header::NAME,
         HeaderName::from_static("idempotent-replayed"),
         HeaderName::from_static("oncekey-problem"),

@@ -128,8 +128,8 @@ impl Scope {
 
     /// Returns the hex SHA-256 of a credential, for use as a scope value without storing the credential.
     pub fn digest(credential: &[u8]) -> String {
-        let digest = Sha256::digest(credential);
-        digest.iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
+        let nibbles = Sha256::digest(credential).into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+        nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
     }
 
     /// The name of the source, as [`ScopeSource`] displays it.

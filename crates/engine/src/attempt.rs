@@ -101,7 +101,8 @@ impl ConfirmedClaim {
             return Ok(());
         }
         let requested_at = self.clock.elapsed();
-        let read = tokio::time::timeout(self.lease, self.read_back(id)).await;
+        // Boxed because this path is rare, and every execution's future would have to make room for it.
+        let read = Box::pin(tokio::time::timeout(self.lease, self.read_back(id))).await;
         // The process can also be paused during the read, so measure freshness from its start.
         let fresh = self.clock.elapsed().saturating_sub(requested_at) < self.lease;
         match read {

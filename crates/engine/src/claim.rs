@@ -92,7 +92,7 @@ fn send(store: &StoreHandle, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFutu
 pub(crate) async fn acquire_claim(
     store: &StoreHandle,
     recorder: &Recorder,
-    mut claim: Claim,
+    mut claim: Box<Claim>,
     mut purpose: ClaimPurpose,
     timeout: Duration,
 ) -> Result<ClaimReply, ClaimError> {
@@ -140,7 +140,8 @@ pub(crate) async fn acquire_claim(
                     // From now on, only ask whether the first write arrived. With these fields, the
                     // store can neither insert nor replace a record, so the request need not be sent
                     // again.
-                    claim = Claim { must_exist: true, replaces: None, ..claim };
+                    claim.must_exist = true;
+                    claim.replaces = None;
                     *request = QueuedRequest(Bytes::new());
                 }
             }

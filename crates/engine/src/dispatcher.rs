@@ -51,7 +51,8 @@ impl<A: Send + 'static> Dispatcher<A> {
         Self { node, flights: SingleFlight::new() }
     }
 
-    pub(crate) async fn run(&self, mut call: Call<A>) -> CallOutcome<A> {
+    /// Runs a call. It is boxed because every future that it passes through would otherwise hold a copy.
+    pub(crate) async fn run(&self, mut call: Box<Call<A>>) -> CallOutcome<A> {
         let arrived = Instant::now();
         let deadline = arrived + call.policy.timing.duplicate_wait();
         let id = call.identity.id();
@@ -64,8 +65,8 @@ impl<A: Send + 'static> Dispatcher<A> {
                 // Boxed to keep the leader's future small.
                 Role::Follower(flight) => match Box::pin(self.follow_traced(&flight, call, deadline)).await {
                     Break(outcome) => return outcome,
-                    Continue((returned, None)) => call = *returned,
-                    Continue((returned, Some(guard))) => return self.lead(guard.accept(), *returned, arrived).await,
+                    Continue((returned, None)) => call = returned,
+                    Continue((returned, Some(guard))) => return self.lead(guard.accept(), returned, arrived).await,
                 },
             }
         }
@@ -94,7 +95,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         Some(SharedOutcome::Replayed { response, waited: true, retryable: false })
     }
 
-    async fn lead(&self, guard: LeaderGuard<A>, call: Call<A>, arrived: Instant) -> CallOutcome<A> {
+    async fn lead(&self, guard: LeaderGuard<A>, call: Box<Call<A>>, arrived: Instant) -> CallOutcome<A> {
         let deadline = Instant::now() + call.policy.timing.answer_timeout;
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0) || call.transactions.is_some();
@@ -122,7 +123,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         outcome.unwrap_or(SharedOutcome::Unknown { recoverable }.into())
     }
 
-    async fn follow_traced(&self, flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+    async fn follow_traced(&self, flight: &Flight<A>, call: Box<Call<A>>, deadline: Instant) -> FollowResult<A> {
         let span = spans::wait(&Span::current(), call.identity.id());
         let result = self.follow(flight, call, deadline).instrument(span.clone()).await;
         match &result {
@@ -134,7 +135,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         result
     }
 
-    async fn follow(&self, flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+    async fn follow(&self, flight: &Flight<A>, call: Box<Call<A>>, deadline: Instant) -> FollowResult<A> {
         let compared_with = flight.fingerprint();
         if !call.matcher().matches(&compared_with) || matches!(call.mode, ExecutionMode::Enqueue(_)) {
             return follow_until_claimed(flight, call, deadline).await;
@@ -161,13 +162,13 @@ impl<A: Send + 'static> Dispatcher<A> {
                 }
                 // Either there is no outcome, or the record uses other fingerprint settings than
                 // this call was compared with. Start again and compare with the record itself.
-                Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((Box::new(call), None)),
+                Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((call, None)),
                 _ => {}
             }
             let wake_at = if is_transactional { deadline.min(Instant::now() + check_delay) } else { deadline };
             tokio::select! {
                 biased;
-                guard = &mut waiter.promotion => return Continue((Box::new(call), guard.ok())),
+                guard = &mut waiter.promotion => return Continue((call, guard.ok())),
                 // The channel closes only after the flight has finished, which the check above handles.
                 _ = phase.changed() => continue,
                 () = &mut evicted => return Break(SharedOutcome::InProgress.into()),
@@ -189,7 +190,7 @@ impl<A: Send + 'static> Dispatcher<A> {
 /// A call that differs from the leader is not rejected until the record's fingerprint is known. The
 /// record may have been fingerprinted with older settings (its *recipe*), under which the call matches.
 /// A call that wants to enqueue returns `Accepted` as soon as the operation is running.
-async fn follow_until_claimed<A>(flight: &Flight<A>, call: Call<A>, deadline: Instant) -> FollowResult<A> {
+async fn follow_until_claimed<A>(flight: &Flight<A>, call: Box<Call<A>>, deadline: Instant) -> FollowResult<A> {
     let mut phase = flight.watch();
     let _timer = call.wait_timer.start();
     loop {
@@ -203,7 +204,7 @@ async fn follow_until_claimed<A>(flight: &Flight<A>, call: Call<A>, deadline: In
                 return Break(SharedOutcome::Accepted { newly_queued: false }.into());
             }
             Phase::AwaitingPermit | Phase::Claiming | Phase::Running | Phase::FailOpen => {}
-            Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((Box::new(call), None)),
+            Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((call, None)),
         }
         if timeout_at(deadline, phase.changed()).await.is_err() {
             return Break(SharedOutcome::InProgress.into());

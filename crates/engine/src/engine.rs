@@ -50,7 +50,7 @@ impl<A: Send + 'static> Engine<A> {
     /// Returns within `wait` for a duplicate and within `answer_timeout` for the leader. A call
     /// that fails open returns when its handler finishes.
     pub fn run(&self, call: Call<A>) -> impl Future<Output = CallOutcome<A>> + Send {
-        self.dispatcher.run(call)
+        self.dispatcher.run(Box::new(call))
     }
 
     /// Returns a handle for running jobs on this node. Jobs share its store, lease and limits, and

@@ -126,7 +126,7 @@ impl Jobs {
             mode: ExecutionMode::Immediate,
             wait_timer: Arc::default(),
         };
-        match self.dispatcher.run(call).await {
+        match self.dispatcher.run(Box::new(call)).await {
             CallOutcome::Executed { original, .. } => Ok(JobOutput { result: Some(original), replayed: false }),
             CallOutcome::Shared(outcome) => shared_result(outcome),
             CallOutcome::Started { .. } | CallOutcome::FailOpen(_) => {

@@ -12,6 +12,9 @@
 //! There are two kinds of transactions. With `Call::transactions`, the engine opens one around the
 //! handler. With `Policy::transactional`, the application records the outcome in its own.
 //!
+//! Steps that a first execution does not take are boxed. A future is as large as its largest step, and
+//! one is allocated and copied for every request.
+//!
 //! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 mod admission;
@@ -61,7 +64,7 @@ const POLL_RETRY_DELAY: Duration = Duration::from_millis(100);
 pub(crate) struct Leader<A> {
     cx: Context<A>,
     /// Dropped after the last execution to free the body, because recording can take a long time.
-    call: Option<Call<A>>,
+    call: Option<Box<Call<A>>>,
 }
 
 /// A record reserved by a worker. The leader starts from it as if a claim had returned it.
@@ -104,7 +107,7 @@ impl<A: Send + 'static> Leader<A> {
     pub(crate) fn new(
         node: Arc<Node>,
         guard: LeaderGuard<A>,
-        call: Call<A>,
+        call: Box<Call<A>>,
         arrived: Instant,
         span: Span,
     ) -> (Self, oneshot::Receiver<CallOutcome<A>>) {
@@ -129,7 +132,10 @@ impl<A: Send + 'static> Leader<A> {
     }
 
     async fn round(&mut self, retry: &mut RetryState, reservation: Option<Reservation>) -> ControlFlow<Replies<A>> {
-        let permit = self.admit(retry).await?;
+        let mut permit = self.cx.node.inflight.empty_permit(self.call().identity.scope().into());
+        if !permit.try_grow(1, 1) {
+            Box::pin(self.wait_for_permit(&mut permit, retry)).await?;
+        }
         if self.cx.guard.flight.is_awaiting_permit() {
             self.cx.guard.flight.set_phase(Phase::Claiming);
         }
@@ -139,9 +145,11 @@ impl<A: Send + 'static> Leader<A> {
         };
         match next {
             Next::Finish(replies) => Break(replies),
-            Next::Decide { snapshot, requested_at } => self.on_existing(&snapshot, requested_at, retry, permit).await,
+            Next::Decide { snapshot, requested_at } => {
+                Box::pin(self.on_existing(&snapshot, requested_at, retry, permit)).await
+            }
             Next::TryFailOpen if retry.may_have_run => Break(SharedOutcome::StoreUnavailable.into()),
-            Next::TryFailOpen => Break(fail_open::run_if_allowed(&self.cx, self.call()).await),
+            Next::TryFailOpen => Break(Box::pin(fail_open::run_if_allowed(&self.cx, self.call())).await),
             Next::WaitForTransaction => {
                 drop(permit);
                 retry.claims -= 1; // Nothing was claimed. The waiters' timeouts limit these rounds.
@@ -174,14 +182,10 @@ impl<A: Send + 'static> Leader<A> {
         self.call.as_ref().expect("the call is dropped only after its last execution")
     }
 
-    /// Takes an execution permit. If none is free, reads the record first, because replays and
-    /// mismatches must not wait for one.
-    async fn admit(&self, retry: &mut RetryState) -> ControlFlow<Replies<A>, FairPermit> {
+    /// Waits for an execution permit. It reads the record first, because replays and mismatches must
+    /// not wait for one.
+    async fn wait_for_permit(&self, permit: &mut FairPermit, retry: &mut RetryState) -> ControlFlow<Replies<A>> {
         let node = &self.cx.node;
-        let mut permit = node.inflight.empty_permit(self.call().identity.scope().into());
-        if permit.try_grow(1, 1) {
-            return Continue(permit);
-        }
         let mut deadline = self.cx.caller.arrived + self.cx.policy.timing.answer_timeout;
         // Only clients get the short overload timeout. If a worker gave up, its operation would stay
         // reserved, and no other worker could start it until the reservation expired.
@@ -197,7 +201,7 @@ impl<A: Send + 'static> Leader<A> {
             }
         }
         match timeout_at(deadline, permit.grow(1)).await {
-            Ok(true) => Continue(permit),
+            Ok(true) => Continue(()),
             Ok(false) | Err(_) => Break(SharedOutcome::Overloaded.into()),
         }
     }
@@ -228,8 +232,8 @@ impl<A: Send + 'static> Leader<A> {
             };
         }
         match (&call.mode, call.transactions.clone()) {
-            (ExecutionMode::Enqueue(request), _) => self.enqueue(request.clone(), retry).await,
-            (_, Some(transactions)) => self.execute_in_transaction(&*transactions, retry).await,
+            (ExecutionMode::Enqueue(request), _) => Box::pin(self.enqueue(request.clone(), retry)).await,
+            (_, Some(transactions)) => Box::pin(self.execute_in_transaction(&*transactions, retry)).await,
             (_, None) => self.execute(retry).await,
         }
     }
@@ -246,7 +250,7 @@ impl<A: Send + 'static> Leader<A> {
         else {
             return self.on_full_queue(retry).await;
         };
-        let claim = Claim { owner: OwnerId::UNASSIGNED, ..self.new_claim(retry) };
+        let claim = Box::new(Claim { owner: OwnerId::UNASSIGNED, ..self.new_claim(retry) });
         let requested_at = self.cx.node.clock.elapsed();
         match self.request_claim(claim, ClaimPurpose::Enqueue(request)).await.map(|reply| reply.result) {
             Ok(ClaimResult::Granted { .. }) => space.keep(),
@@ -278,7 +282,7 @@ impl<A: Send + 'static> Leader<A> {
         } else {
             ClaimPurpose::Execute
         };
-        let claim = Claim { transactional: self.cx.policy.transactional, ..self.new_claim(retry) };
+        let claim = Box::new(Claim { transactional: self.cx.policy.transactional, ..self.new_claim(retry) });
         let token = claim.token;
         let abandon_action = purpose.abandon_action(&claim);
         let heartbeat_at = self.cx.node.last_heartbeat();
@@ -314,7 +318,6 @@ impl<A: Send + 'static> Leader<A> {
         let handler = Arc::clone(&self.call().handler);
         let granted = Granted { token, number, cause: retry.cause, is_dequeued, was_resent };
         let next = if self.cx.policy.transactional {
-            // Boxed to keep the future small for other routes.
             Box::pin(self.run_and_find_commit(granted, handler, attempt)).await
         } else {
             self.run_and_record(granted, handler, attempt).await
@@ -402,7 +405,7 @@ impl<A: Send + 'static> Leader<A> {
         }
     }
 
-    async fn request_claim(&self, claim: Claim, purpose: ClaimPurpose) -> Result<ClaimReply, ClaimError> {
+    async fn request_claim(&self, claim: Box<Claim>, purpose: ClaimPurpose) -> Result<ClaimReply, ClaimError> {
         let node = &self.cx.node;
         let span = spans::claim(&self.cx.span, self.cx.id());
         let pending = acquire_claim(&node.store, &node.recorder, claim, purpose, node.settings.store_timeout);

@@ -13,7 +13,8 @@ use metrics::Gauge;
 use oncekey_core::Scope;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
-use tokio_util::sync::CancellationToken;
+
+use crate::shutdown::ShutdownSignal;
 
 /// How long a request waits for an execution permit or buffer space before it is rejected.
 pub const OVERLOAD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,7 +39,7 @@ pub struct FairLimiter(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     state: Mutex<State>,
-    closed: CancellationToken,
+    closed: ShutdownSignal,
 }
 
 /// The usage and waiters of a limiter.
@@ -78,7 +79,7 @@ impl FairLimiter {
     pub fn new(capacity: u64, scope_limit: fn(u64) -> u64, gauge: Gauge) -> Self {
         let (used_by_scope, queues) = (HashMap::new(), HashMap::new());
         let state = State { capacity, scope_limit, used: 0, used_by_scope, queues, sequence: 0, gauge };
-        Self(Arc::new(Shared { state: Mutex::new(state), closed: CancellationToken::new() }))
+        Self(Arc::new(Shared { state: Mutex::new(state), closed: ShutdownSignal::default() }))
     }
 
     /// Returns a permit for `scope` that holds no units yet.

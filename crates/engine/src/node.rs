@@ -10,7 +10,6 @@ use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, Sweep
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
-use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::backlog::Backlog;
@@ -25,6 +24,7 @@ use crate::replay_cache::ReplayCache;
 use crate::replay_counts::ReplayCounts;
 use crate::settings::Settings;
 use crate::shadow::Shadow;
+use crate::shutdown::ShutdownSignal;
 use crate::store_time::StoreTime;
 use crate::waiters::WaiterLimit;
 
@@ -49,14 +49,14 @@ pub(crate) struct Node {
     /// The tasks that shutdown waits for.
     pub(crate) executions: TaskTracker,
     /// Cancelled when shutdown stops waiting.
-    pub(crate) abort: CancellationToken,
+    pub(crate) abort: ShutdownSignal,
     /// Notified when this node enqueues an operation.
     pub(crate) enqueued: Notify,
     pub(crate) backlog: Backlog,
     /// The maximum number of queued operations that this node runs at a time.
     pub(crate) workers: AtomicUsize,
     /// Cancelled when shutdown begins, so that workers stop reserving operations.
-    pub(crate) draining: CancellationToken,
+    pub(crate) draining: ShutdownSignal,
     pub(crate) store_time: Arc<StoreTime>,
     pub(crate) takeovers: Counter,
     pub(crate) integration_errors: Counter,
@@ -70,7 +70,7 @@ pub(crate) struct Node {
 /// The tasks that run as long as the process lives.
 struct Background {
     tasks: TaskTracker,
-    stop: CancellationToken,
+    stop: ShutdownSignal,
 }
 
 impl Node {
@@ -91,7 +91,7 @@ impl Node {
             // arbitrary scope now, before serving requests.
             store.count_scope(&Scope::new("static", "none").expect("scope should be valid"), limit).await?;
         }
-        let background = Background { tasks: TaskTracker::new(), stop: CancellationToken::new() };
+        let background = Background { tasks: TaskTracker::new(), stop: ShutdownSignal::default() };
         let executions = TaskTracker::new();
         let recorder =
             Recorder::new(store.clone(), executions.clone(), settings.record_time_limit(), settings.unrecorded_bytes);
@@ -111,11 +111,11 @@ impl Node {
             inflight: FairLimiter::new(settings.max_inflight as u64, |max| max - max / 128, gauge!("oncekey_inflight")),
             sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
             executions,
-            abort: CancellationToken::new(),
+            abort: ShutdownSignal::default(),
             enqueued: Notify::new(),
             backlog: Backlog::new(settings.max_queued),
             workers: AtomicUsize::new(0),
-            draining: CancellationToken::new(),
+            draining: ShutdownSignal::default(),
             store_time,
             takeovers: counter!("oncekey_takeovers_total"),
             integration_errors: counter!("oncekey_integration_errors_total"),
@@ -138,12 +138,13 @@ impl Node {
 
     pub(crate) fn spawn_background(&self, task: impl Future<Output = ()> + Send + 'static) {
         let stop = self.background.stop.clone();
-        self.background.tasks.spawn(async move { stop.run_until_cancelled_owned(task).await });
+        self.background.tasks.spawn(async move { stop.run_until_cancelled(task).await });
     }
 
     /// Spawns a task that shutdown waits for and cancels at the drain timeout.
     pub(crate) fn spawn_abortable(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.executions.spawn(self.abort.clone().run_until_cancelled_owned(task));
+        let abort = self.abort.clone();
+        self.executions.spawn(async move { abort.run_until_cancelled(task).await });
     }
 
     /// Reads a record within `store_timeout`.

@@ -316,7 +316,8 @@ impl Shadow {
         for _ in 0..MAX_CLAIMS {
             let requested_at = self.clock.elapsed();
             let time_limit = self.settings.store_timeout;
-            let result = acquire_claim(&self.store, &self.recorder, claim.clone(), ClaimPurpose::Execute, time_limit);
+            let result =
+                acquire_claim(&self.store, &self.recorder, Box::new(claim.clone()), ClaimPurpose::Execute, time_limit);
             let found = match result.await.map_err(|_| ShadowOutcome::StoreError)?.result {
                 ClaimResult::Granted { attempt, .. } => return Ok(attempt),
                 ClaimResult::Exists(found) => found,

@@ -30,11 +30,17 @@ pub(crate) enum Phase {
 pub(crate) struct Flight<A> {
     /// The fingerprint that calls must match: the leader's, or the existing record's.
     fingerprint: Mutex<Fingerprint>,
-    phase: watch::Sender<Phase>,
+    phase: Mutex<PhaseState>,
     /// The number of waiters, excluding the leader's caller.
     waiters: AtomicUsize,
     /// Waiters that may take over if nothing was executed or the key was released, in arrival order.
     successors: Mutex<Successors<A>>,
+}
+
+/// Most flights have no followers, so the channel that notifies them is created on demand.
+struct PhaseState {
+    current: Phase,
+    followers: Option<watch::Sender<Phase>>,
 }
 
 struct Successors<A> {
@@ -44,7 +50,7 @@ struct Successors<A> {
 
 impl<A> Flight<A> {
     fn new(fingerprint: Fingerprint) -> Self {
-        let (phase, _) = watch::channel(Phase::AwaitingPermit);
+        let phase = Mutex::new(PhaseState { current: Phase::AwaitingPermit, followers: None });
         let successors = Mutex::new(Successors { by_arrival: BTreeMap::new(), arrivals: 0 });
         Self { fingerprint: Mutex::new(fingerprint), phase, waiters: AtomicUsize::new(0), successors }
     }
@@ -62,19 +68,24 @@ impl<A> Flight<A> {
     }
 
     pub(crate) fn is_awaiting_permit(&self) -> bool {
-        matches!(*self.phase.borrow(), Phase::AwaitingPermit)
+        matches!(self.phase.lock().current, Phase::AwaitingPermit)
     }
 
     pub(crate) fn is_failing_open(&self) -> bool {
-        matches!(*self.phase.borrow(), Phase::FailOpen)
+        matches!(self.phase.lock().current, Phase::FailOpen)
     }
 
     pub(crate) fn watch(&self) -> watch::Receiver<Phase> {
-        self.phase.subscribe()
+        let PhaseState { current, followers } = &mut *self.phase.lock();
+        followers.get_or_insert_with(|| watch::Sender::new(current.clone())).subscribe()
     }
 
     pub(crate) fn set_phase(&self, phase: Phase) {
-        self.phase.send_replace(phase);
+        let mut state = self.phase.lock();
+        if let Some(followers) = &state.followers {
+            followers.send_replace(phase.clone());
+        }
+        state.current = phase;
     }
 
     pub(crate) fn has_waiters(&self) -> bool {

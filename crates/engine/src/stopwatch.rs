@@ -44,13 +44,6 @@ impl Stopwatch {
         StopwatchGuard(Arc::clone(self))
     }
 
-    /// Times a future from its first poll until it completes or is dropped. Takes a closure so that
-    /// the future is not stored twice.
-    pub async fn time<F: Future>(self: Arc<Self>, make_future: impl FnOnce() -> F) -> F::Output {
-        let _guard = self.start();
-        make_future().await
-    }
-
     /// Returns the total time, including a running interval.
     pub fn elapsed(&self) -> Duration {
         let state = self.state.lock();

@@ -174,7 +174,7 @@ async fn process<A: Send + 'static>(
     let in_transaction = call.transactions.is_some();
     let completes_in_sql = call.policy.transactional;
     let max_attempts = call.policy.max_attempts;
-    let (leader, receiver) = Leader::new(Arc::clone(node), guard, call, Instant::now(), Span::none());
+    let (leader, receiver) = Leader::new(Arc::clone(node), guard, Box::new(call), Instant::now(), Span::none());
     let shared = leader.run(Some(Reservation { snapshot: Box::new(reserved.snapshot.clone()), requested_at })).await;
     let outcome = receiver.await;
     match &shared {

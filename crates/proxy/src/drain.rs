@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
-use tokio_util::sync::CancellationToken;
+use oncekey_engine::ShutdownSignal;
 use tokio_util::task::TaskTracker;
 
 /// A handle for shutting down all client connections. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Drain {
     tasks: TaskTracker,
-    stop: CancellationToken,
-    abort: CancellationToken,
+    stop: ShutdownSignal,
+    abort: ShutdownSignal,
 }
 
 impl Drain {
@@ -48,10 +48,9 @@ impl Drain {
         self.tasks.spawn(task);
     }
 
-    /// Returns a token that is cancelled when the listener stops accepting. Each task gets a child
-    /// token because futures of a shared token contend for its mutex on every poll.
-    pub(crate) fn stop_token(&self) -> CancellationToken {
-        self.stop.child_token()
+    /// Returns the signal that is cancelled when the listener stops accepting.
+    pub(crate) fn stopping(&self) -> &ShutdownSignal {
+        &self.stop
     }
 
     /// Resolves when the remaining tasks must abort.

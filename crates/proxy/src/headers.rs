@@ -11,7 +11,7 @@ use http::header::{CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, TE, UPG
 use http::{Version, header};
 
 /// Headers that apply to a single connection. `Trailer` is excluded because trailers are forwarded.
-const HOP_BY_HOP: [HeaderName; 9] = [
+static HOP_BY_HOP: [HeaderName; 9] = [
     CONNECTION,
     HeaderName::from_static("keep-alive"),
     HeaderName::from_static("proxy-connection"),
@@ -49,6 +49,10 @@ impl ProtectedHeaders {
 
 /// Removes the hop-by-hop headers and any unprotected headers listed in `Connection`.
 pub(crate) fn strip_hop_by_hop(headers: &mut HeaderMap, protected: &ProtectedHeaders) {
+    // Most messages have none, and one scan is cheaper than hashing each name for its removal.
+    if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
+        return;
+    }
     let named: Vec<HeaderName> = named_by_connection(headers).filter(|name| !protected.contains(name)).collect();
     for name in named.iter().chain(&HOP_BY_HOP) {
         headers.remove(name);

@@ -57,7 +57,6 @@ pub fn serve<S: HttpService>(
 }
 
 async fn accept<S: HttpService>(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server<S>) {
-    let stopping = server.drain.stop_token();
     let accept_loop = async {
         loop {
             match listener.accept().await {
@@ -75,7 +74,7 @@ async fn accept<S: HttpService>(listener: TcpListener, tls: Option<Arc<ListenerT
     };
     tokio::select! {
         () = accept_loop => {}
-        () = stopping.cancelled() => {}
+        () = server.drain.stopping().cancelled() => {}
     }
 }
 
@@ -100,7 +99,7 @@ async fn serve_connection<S: HttpService>(
 /// Performs the handshake and serves the connection. A timeout or shutdown cancels the handshake,
 /// which is safe because no request has been read.
 async fn serve_tls<S: HttpService>(server: Server<S>, tls: Arc<ListenerTls>, stream: TcpStream, peer: SocketAddr) {
-    match server.drain.stop_token().run_until_cancelled(tls.accept(stream)).await {
+    match server.drain.stopping().run_until_cancelled(tls.accept(stream)).await {
         None => {}
         // Scanners and health checks cause this constantly, so log at debug level.
         Some(Err(error)) => tracing::debug!(%error, "client TLS handshake failed"),

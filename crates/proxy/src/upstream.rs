@@ -133,6 +133,8 @@ impl tower::Service<Request<RequestBody>> for Upstream {
         // Shadow mode attaches this flag to learn whether a failed request was never sent. Without it,
         // a refused connection would look like a request that may have executed.
         let unsent = request.extensions().get::<NotExecutedFlag>().cloned();
+        // Every future that the request passes through would hold a copy of it if it were not boxed.
+        let request = Box::new(request);
         Box::pin(async move {
             let result = shared.exchange(request).await;
             if let (Some(unsent), Err(UpstreamError::NotSent(_))) = (unsent, &result) {
@@ -144,7 +146,7 @@ impl tower::Service<Request<RequestBody>> for Upstream {
 }
 
 impl Shared {
-    async fn exchange(&self, request: Request<RequestBody>) -> Result<Response<UpstreamBody>, UpstreamError> {
+    async fn exchange(&self, request: Box<Request<RequestBody>>) -> Result<Response<UpstreamBody>, UpstreamError> {
         let PreparedRequest { mut request, attempt, upgrade } = request::prepare(request, &self.protected);
         (self.traces.inject)(request.headers_mut());
         let offer = self.offer(upgrade.is_some()).map_err(UpstreamError::NotSent)?;
@@ -180,7 +182,7 @@ impl Shared {
     /// address only if the previous one returned it unsent.
     async fn send(
         &self,
-        mut request: Request<RequestBody>,
+        mut request: Box<Request<RequestBody>>,
         attempt: Option<&Attempt>,
         offer: HttpVersion,
     ) -> Result<RawResponse, UpstreamError> {
@@ -200,7 +202,7 @@ impl Shared {
             let is_last = tried.len() + 1 == replicas.transports.len();
             let limit = if is_last { deadline } else { deadline - deadline.duration_since(Instant::now()) / 2 };
             match transport.send(transport.take_idle(offer), request, attempt, offer, limit).await {
-                Err(SendError::Unsent(unsent, reason)) => (request, last_error) = (*unsent, Some(reason)),
+                Err(SendError::Unsent(unsent, reason)) => (request, last_error) = (unsent, Some(reason)),
                 result => return Ok(result?),
             }
             tried.push(index);

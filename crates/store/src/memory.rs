@@ -10,8 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use http::HeaderValue;
-use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
+use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, Record, RecordId, Scope, State, Timestamp, Token};
 use parking_lot::Mutex;
 
 use crate::change::{self, ClaimChange, OutcomeChange};
@@ -23,7 +22,7 @@ use crate::{
     resolve_as_admin,
 };
 use shadow::Counts;
-use table::{Entry, Table, scope_of};
+use table::{EncodedResponse, Entry, Table, scope_of};
 
 /// A non-durable store whose records are lost when the process exits.
 ///
@@ -72,7 +71,7 @@ impl MemoryStore {
         if entry.is_some_and(|entry| entry.record.identity != claim.identity) {
             return Err(StoreError::Corrupt(format!("two operations share the id {id}").into()));
         }
-        let existing = entry.map(|entry| (&entry.record, table.is_alive(entry.record.owner, now)));
+        let existing = entry.map(|entry| (&*entry.record, table.is_alive(entry.record.owner, now)));
         match change::on_claim(existing, claim, now) {
             ClaimChange::Put(record) => {
                 let attempt = record.attempts;
@@ -82,7 +81,7 @@ impl MemoryStore {
                 if let Some(request) = request {
                     table.queue.add(id, claim.token, request, scope_of(&record), now);
                 }
-                table.put_claim(id, *record);
+                table.put_claim(id, record);
                 Ok(ClaimResult::Granted { attempt, now })
             }
             ClaimChange::AlreadyGranted { attempt } => Ok(ClaimResult::Granted { attempt, now }),
@@ -95,23 +94,18 @@ impl MemoryStore {
 }
 
 fn snapshot(table: &Table, entry: &Entry, now: Timestamp) -> RecordSnapshot {
+    let response = entry.response.as_ref().map(|response| Arc::new(response.decode()));
+    RecordSnapshot { response, ..metadata(table, entry, now) }
+}
+
+/// Returns a snapshot without the response.
+fn metadata(table: &Table, entry: &Entry, now: Timestamp) -> RecordSnapshot {
     RecordSnapshot {
-        record: entry.record.clone(),
-        response: entry.response.clone(),
+        record: Record::clone(&entry.record),
+        response: None,
         owner_alive: table.is_alive(entry.record.owner, now),
         now,
     }
-}
-
-/// Copies the header values, which would otherwise keep their whole read buffer alive.
-fn deep_copy(response: &RecordedResponse) -> Arc<RecordedResponse> {
-    let mut copy = response.clone();
-    for value in copy.headers.values_mut().chain(copy.trailers.values_mut()) {
-        if let Ok(owned) = HeaderValue::from_bytes(value.as_bytes()) {
-            *value = owned;
-        }
-    }
-    Arc::new(copy)
 }
 
 /// Returns the exclusive upper sequence number of a page.
@@ -130,11 +124,11 @@ impl Store for MemoryStore {
         if !outcome.event.is_outcome() {
             return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
         }
-        let response = outcome.response.as_deref().map(deep_copy);
+        let response = outcome.response.as_deref().map(EncodedResponse::new);
         let mut table = self.table.lock();
         let now = self.clock.now();
         let Some(entry) = table.get(id) else { return Ok(WriteResult::Fenced(None)) };
-        let status = response.as_ref().map(|response| response.status.as_u16());
+        let status = outcome.response.as_ref().map(|response| response.status.as_u16());
         match change::on_outcome(&entry.record, token, outcome.event, status, now) {
             OutcomeChange::Put(record) => {
                 let expires = record.times.expires.unwrap_or(now);
@@ -164,7 +158,7 @@ impl Store for MemoryStore {
         let table = self.table.lock();
         let now = self.clock.now();
         let entries = ids.iter().filter_map(|id| table.get(*id));
-        Ok(entries.map(|entry| RecordSnapshot { response: None, ..snapshot(&table, entry, now) }).collect())
+        Ok(entries.map(|entry| metadata(&table, entry, now)).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -238,7 +232,7 @@ impl StoreAdmin for MemoryStore {
                 page.next = last.map(|seq: u64| Cursor(seq.to_string()));
                 break;
             }
-            page.records.push(ListedRecord { record: entry.record.clone(), owner_alive, now });
+            page.records.push(ListedRecord { record: Record::clone(&entry.record), owner_alive, now });
             last = Some(seq);
         }
         Ok(page)
@@ -271,7 +265,7 @@ impl StoreAdmin for MemoryStore {
     }
 
     async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        Ok(self.table.lock().reencrypt(id, update))
+        Ok(self.table.lock().reencrypt(id, &update))
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {

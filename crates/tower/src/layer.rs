@@ -218,14 +218,12 @@ impl<S> Idempotency<S> {
         let is_grpc = grpc::is_grpc(&head.headers);
         if has_body_key(route) {
             let context = RequestContext { shared, route_index, is_grpc, span };
-            return Box::pin(context.handle_body_key(inner.clone(), Request::from_parts(head, body)));
+            return Box::pin(context.handle_body_key(inner.clone(), Box::new(head), body));
         }
-        let key = read_head_key(&head, route);
-        let request = Request::from_parts(head, body);
-        match key {
+        match read_head_key(&head, route) {
             Ok(None) => {
                 shared.metrics[route_index].record_request(OutcomeLabel::NoKey, &span);
-                pass_through(inner, request)
+                pass_through(inner, Request::from_parts(head, body))
             }
             Err(problem) => {
                 let rejection = RequestContext { shared, route_index, is_grpc, span }.reject(&problem);
@@ -238,7 +236,7 @@ impl<S> Idempotency<S> {
                 // its readiness before calling it.
                 let unready = inner.clone();
                 drop(inner);
-                Box::pin(async move { Ok(context.handle(unready, request, key, sent_key).await) })
+                Box::pin(context.handle(unready, Box::new(head), body, key, sent_key))
             }
         }
     }

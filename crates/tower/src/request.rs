@@ -23,14 +23,17 @@ use crate::body::budget::{MemoryBudget, MemoryPermit};
 use crate::body::buffer::BufferedBody;
 use crate::request::deferred::DeferredResponse;
 use crate::request::uri::{method_override, original_uri};
-use crate::response::{OPERATION_ID, grpc, header_value};
+use crate::response::{OPERATION_ID, clone_with_room, grpc, header_value};
 use crate::route::Route;
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
 
+/// How many headers a keyed request usually gains on its way to the upstream.
+const ADDED_HEADERS: usize = 9;
+
 /// A buffered request, shared by fingerprinting and by each execution attempt.
 pub(crate) struct KeyedRequest {
-    pub(crate) head: request::Parts,
+    pub(crate) head: Box<request::Parts>,
     pub(crate) body: BufferedBody,
     /// The maximum decoded body size, in bytes.
     pub(crate) max_decoded: u64,
@@ -75,7 +78,7 @@ impl KeyedRequest {
     /// Builds a request to forward without a claim. It has no operation ID or attempt number, and
     /// any `Oncekey-*` headers from the client are removed.
     pub(crate) fn build_fail_open(&self) -> Request<RequestBody> {
-        let mut head = self.head.clone();
+        let mut head = self.clone_head();
         retain(&mut head.headers, |name| !name.as_str().starts_with("oncekey-"));
         self.add_forwarded(&mut head);
         Request::from_parts(head, self.body())
@@ -85,8 +88,8 @@ impl KeyedRequest {
     /// rule E11). The transaction is moved out of the `Attempt` into its own extension. Otherwise a
     /// handler that kept the `Attempt` would keep the transaction in use when it is time to commit.
     pub(crate) fn build(&self, mut attempt: Attempt, deferred: DeferredResponse) -> Request<RequestBody> {
-        let mut head = self.head.clone();
-        head.headers.insert(OPERATION_ID, header_value(attempt.id));
+        let mut head = self.clone_head();
+        head.headers.insert(OPERATION_ID, attempt.id.into());
         head.headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
         self.add_forwarded(&mut head);
         // A compressed response could be replayed to a retry that cannot decompress it.
@@ -110,6 +113,17 @@ impl KeyedRequest {
         }
         head.extensions.insert(attempt);
         Request::from_parts(head, self.body())
+    }
+
+    /// Clones the head, with room for the headers that the layer and the gateway add.
+    fn clone_head(&self) -> request::Parts {
+        let (mut head, ()) = Request::new(()).into_parts();
+        head.method.clone_from(&self.head.method);
+        head.uri.clone_from(&self.head.uri);
+        head.version = self.head.version;
+        head.headers = clone_with_room(&self.head.headers, ADDED_HEADERS);
+        head.extensions.clone_from(&self.head.extensions);
+        head
     }
 
     fn add_forwarded(&self, head: &mut request::Parts) {
@@ -143,10 +157,11 @@ pub(crate) async fn compute_fingerprint(
     }
     let request = Arc::clone(request);
     let recipe = recipe.clone();
-    parse_in_background(budget, move || {
+    // Boxed because large bodies are rare, and every request's future would have to make room for this.
+    Box::pin(parse_in_background(budget, move || {
         let _memory_permit = memory_permit;
         request.fingerprint(&recipe)
-    })
+    }))
     .await
 }
 

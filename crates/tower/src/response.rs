@@ -15,7 +15,7 @@ use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
 use oncekey_core::problem::{Code, Problem, Profile};
 use oncekey_core::response::{RecordedBody, retain};
-use oncekey_core::{RecordId, RecordedResponse, claim_header};
+use oncekey_core::{RecordId, RecordedResponse, Scope, claim_header};
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};
@@ -60,7 +60,16 @@ impl SentKey {
 /// Adds the key, exactly as the client sent it, and the operation ID.
 pub(crate) fn add_identity_headers(headers: &mut HeaderMap, sent: &SentKey, id: RecordId) {
     sent.echo(headers);
-    headers.insert(OPERATION_ID, header_value(id));
+    headers.insert(OPERATION_ID, id.into());
+}
+
+/// Clones `headers` into a map that need not grow when `additional` more are inserted.
+pub(crate) fn clone_with_room(headers: &HeaderMap, additional: usize) -> HeaderMap {
+    let Ok(mut clone) = HeaderMap::try_with_capacity(headers.keys_len() + additional) else { return headers.clone() };
+    for (name, value) in headers {
+        clone.append(name, value.clone());
+    }
+    clone
 }
 
 pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
@@ -81,6 +90,7 @@ pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -
 pub(crate) fn replay_response(
     recorded: &RecordedResponse,
     pool: &MemoryPool,
+    scope: &Scope,
     sent: Option<&SentKey>,
     id: RecordId,
 ) -> Result<Response<ResponseBody>, Problem> {
@@ -94,14 +104,14 @@ pub(crate) fn replay_response(
     // The body is already in memory, so replays that waited for a permit would hold uncharged memory.
     // Rejecting the replay lets it be freed.
     let permit = pool
-        .try_acquire_shared(&body)
+        .try_acquire_shared(scope, &body)
         .map_err(|BudgetExceeded| Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL))?;
     let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
-    *response.headers_mut() = recorded.headers.clone();
+    *response.headers_mut() = clone_with_room(&recorded.headers, 3);
     match sent {
         Some(sent) => add_identity_headers(response.headers_mut(), sent, id),
-        None => _ = response.headers_mut().insert(OPERATION_ID, header_value(id)),
+        None => _ = response.headers_mut().insert(OPERATION_ID, id.into()),
     }
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)
@@ -136,7 +146,7 @@ pub fn problem_response(
         headers.insert(STRIPE_SHOULD_RETRY, HeaderValue::from_static(should_retry));
     }
     if let Some(id) = problem.operation_id {
-        headers.insert(OPERATION_ID, header_value(id));
+        headers.insert(OPERATION_ID, id.into());
     }
     if let Some(retry_after) = retry_after.filter(|_| problem.is_transient) {
         headers.insert(RETRY_AFTER, retry_after_value(retry_after));
@@ -167,7 +177,7 @@ pub(crate) fn accepted_response(
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(LOCATION, header_value(location));
     headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
-    headers.insert(OPERATION_ID, header_value(id));
+    headers.insert(OPERATION_ID, id.into());
     if prefers_async {
         headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
     }

@@ -16,11 +16,11 @@ pub(super) enum MediaType<'a> {
 
 impl<'a> MediaType<'a> {
     pub(super) fn from_headers(headers: &'a HeaderMap) -> Self {
-        let lines: Vec<_> = headers.get_all(CONTENT_TYPE).iter().map(HeaderValue::as_bytes).collect();
-        match lines.as_slice() {
-            [] => Self::Absent,
-            [line] => Self::Single(essence(line)),
-            _ => Self::Repeated(lines),
+        let mut lines = headers.get_all(CONTENT_TYPE).into_iter().map(HeaderValue::as_bytes);
+        match (lines.next(), lines.next()) {
+            (None, _) => Self::Absent,
+            (Some(line), None) => Self::Single(essence(line)),
+            (Some(first), Some(second)) => Self::Repeated([first, second].into_iter().chain(lines).collect()),
         }
     }
 

@@ -179,7 +179,7 @@ pub(super) async fn run<A>(
     granted: Granted,
     handler: Handler<A>,
     attempt: Attempt,
-) -> Completion<A> {
+) -> Box<Completion<A>> {
     let span = spans::execute(&cx.span, cx.id(), &cx.policy.route, attempt.number);
     let deadline = cx.execution_deadline();
     let mut result = cx.run_handler(handler, attempt, deadline).instrument(span.clone()).await;
@@ -197,7 +197,7 @@ pub(super) async fn run<A>(
         ExecutionResult::Streaming { capture, .. } => capture.take(),
         _ => None,
     };
-    let mut completion = span.in_scope(|| Completion::new(cx, granted, result));
+    let mut completion = span.in_scope(|| Box::new(Completion::new(cx, granted, result)));
     if let Some(capture) = capture.filter(|_| completion.record.event == Event::Complete) {
         Box::pin(completion.capture_stream(cx, capture, deadline)).instrument(span).await;
     }
@@ -206,8 +206,8 @@ pub(super) async fn run<A>(
 
 /// Records the outcome before the reply is sent. After `record_timeout`, replies anyway and keeps
 /// retrying the write (protocol rules E2, D3).
-pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion: Completion<A>) -> Next<A> {
-    let Completion { record: mut outcome, caller, mut waiters, mut hand_over, continuation } = completion;
+pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion: Box<Completion<A>>) -> Next<A> {
+    let Completion { record: mut outcome, caller, mut waiters, mut hand_over, continuation } = *completion;
     let (token, event) = (granted.token, outcome.event);
     let mut caller = Some(caller);
     let id = cx.id();

@@ -45,6 +45,12 @@ impl ActivityTracker {
         if busy { Activity::Busy } else { Activity::Idle(self.started.load(Ordering::Acquire)) }
     }
 
+    /// Suspends wakeups until the next call to [`Self::status`]. Most requests end while their
+    /// connection is being polled, and waking it then would only cause a needless poll.
+    pub(super) fn forget_waker(&self) {
+        self.waker.take();
+    }
+
     pub(super) fn mark_received(&self) {
         self.received.store(true, Ordering::Release);
     }

@@ -11,7 +11,6 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use oncekey_engine::fault;
-use tokio_util::sync::CancellationToken;
 
 use super::activity::ActivityTracker;
 use super::dispatch::Dispatcher;
@@ -117,7 +116,6 @@ impl<S: HttpService> Server<S> {
 
     async fn serve_http<T: Transport>(self, mut client: Client<T>) {
         client.extensions.insert(ClientAddress::new(client.peer.ip()));
-        let stopping = self.drain.stop_token();
         let state = Arc::new(ConnectionState::default());
         let activity = Arc::new(ActivityTracker::default());
         let timeout = self.options.write_timeout;
@@ -126,7 +124,7 @@ impl<S: HttpService> Server<S> {
             Protocol::Http1 => false,
             Protocol::Http2 => true,
             Protocol::Detect => {
-                let signals = self.close_signals(&stopping, Some(self.options.head_timeout), Duration::ZERO);
+                let signals = self.close_signals(Some(self.options.head_timeout), Duration::ZERO);
                 match drive(pin!(socket.begins_with_preface()), |_| {}, &activity, signals).await {
                     Some(Ok(preface)) => preface,
                     Some(Err(_)) | None => return,
@@ -138,9 +136,9 @@ impl<S: HttpService> Server<S> {
             // the connection and destroy responses that the client has not read yet. The socket
             // therefore lingers: it discards input for a while before it closes.
             state.set_linger();
-            self.http2(socket, client.extensions, &activity, &stopping).await;
+            self.http2(socket, client.extensions, &activity).await;
         } else {
-            self.http1(socket, client.extensions, state, activity, &stopping).await;
+            self.http1(socket, client.extensions, state, activity).await;
         }
     }
 
@@ -150,14 +148,13 @@ impl<S: HttpService> Server<S> {
         extensions: Extensions,
         state: Arc<ConnectionState>,
         activity: Arc<ActivityTracker>,
-        stopping: &CancellationToken,
     ) {
         let dispatcher = self.dispatcher(extensions);
         let shared = Arc::clone(&state);
         let tracker = Arc::clone(&activity);
         let service = service_fn(move |request: Request<Incoming>| {
             Arc::clone(&dispatcher).dispatch_http1(
-                request,
+                Box::new(request),
                 Arc::clone(&shared),
                 WriteProgress::new(tracker.begin_request()),
             )
@@ -175,7 +172,7 @@ impl<S: HttpService> Server<S> {
             http.max_headers(self.options.max_headers);
         }
         let mut http = Box::pin(http.serve_connection(TokioIo::new(socket), service).with_upgrades());
-        let signals = self.close_signals(stopping, Some(self.options.head_timeout), SHUTDOWN_TIMEOUT);
+        let signals = self.close_signals(Some(self.options.head_timeout), SHUTDOWN_TIMEOUT);
         // Ignore client errors such as a malformed head or a disconnect. hyper has already
         // responded where possible.
         let shutdown = http1::UpgradeableConnection::graceful_shutdown;
@@ -184,13 +181,7 @@ impl<S: HttpService> Server<S> {
         state.close_unused_upgrade().await;
     }
 
-    async fn http2<T: Transport>(
-        &self,
-        socket: Socket<T>,
-        extensions: Extensions,
-        activity: &Arc<ActivityTracker>,
-        stopping: &CancellationToken,
-    ) {
+    async fn http2<T: Transport>(&self, socket: Socket<T>, extensions: Extensions, activity: &Arc<ActivityTracker>) {
         let options = &self.options;
         let streams = StreamExecutor::new(options.write_timeout, options.max_streams);
         let dispatcher = self.dispatcher(extensions);
@@ -199,7 +190,7 @@ impl<S: HttpService> Server<S> {
         let service = service_fn(move |request: Request<Incoming>| {
             let progress = WriteProgress::new(tracker.begin_request());
             executor.set_next(&progress);
-            Arc::clone(&dispatcher).dispatch_http2(request, progress)
+            Arc::clone(&dispatcher).dispatch_http2(Box::new(request), progress)
         });
         let mut http = http2::Builder::new(streams.clone());
         http.timer(TokioTimer::new())
@@ -214,7 +205,7 @@ impl<S: HttpService> Server<S> {
             .keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(PING_TIMEOUT);
         let mut http = Box::pin(http.serve_connection(TokioIo::new(socket), service));
-        let signals = self.close_signals(stopping, None, SHUTDOWN_TIMEOUT);
+        let signals = self.close_signals(None, SHUTDOWN_TIMEOUT);
         tokio::select! {
             biased;
             _ = drive(http.as_mut(), http2::Connection::graceful_shutdown, activity, signals) => {}
@@ -227,13 +218,8 @@ impl<S: HttpService> Server<S> {
         Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_timeout, max_headers })
     }
 
-    fn close_signals<'a>(
-        &'a self,
-        stopping: &'a CancellationToken,
-        head: Option<Duration>,
-        shutdown: Duration,
-    ) -> CloseSignals<'a> {
+    fn close_signals(&self, head: Option<Duration>, shutdown: Duration) -> CloseSignals<'_> {
         let timeouts = Timeouts { idle: self.options.idle_timeout, head, shutdown };
-        CloseSignals { stopping, limiter: &self.limiter, timeouts }
+        CloseSignals { stopping: self.drain.stopping(), limiter: &self.limiter, timeouts }
     }
 }

@@ -32,7 +32,8 @@ const MAX_DRAIN_BYTES: u64 = 64 * 1024;
 /// Maximum time that draining may delay the response.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Dispatches the requests of one connection.
+/// Dispatches the requests of one connection. They are boxed because every future that a request
+/// passes through would otherwise hold a copy.
 pub(super) struct Dispatcher<S> {
     pub(super) handler: SharedHandler<S>,
     /// Client information added to every request.
@@ -53,7 +54,7 @@ struct ServiceOutput {
 impl<S: HttpService> Dispatcher<S> {
     pub(super) async fn dispatch_http1(
         self: Arc<Self>,
-        mut request: Request<Incoming>,
+        mut request: Box<Request<Incoming>>,
         state: Arc<ConnectionState>,
         progress: Arc<WriteProgress>,
     ) -> Result<Response<TrackedBody>, Infallible> {
@@ -98,7 +99,7 @@ impl<S: HttpService> Dispatcher<S> {
     /// a failure.
     pub(super) async fn dispatch_http2(
         self: Arc<Self>,
-        mut request: Request<Incoming>,
+        mut request: Box<Request<Incoming>>,
         progress: Arc<WriteProgress>,
     ) -> Result<Response<TrackedBody>, Infallible> {
         let handler = self.handler.get();
@@ -120,21 +121,30 @@ impl<S: HttpService> Dispatcher<S> {
     async fn call_service(
         &self,
         handler: &Handler<S>,
-        request: Request<Incoming>,
+        mut request: Box<Request<Incoming>>,
         state: &Arc<ConnectionState>,
     ) -> ServiceOutput {
         let safe = [Method::GET, Method::HEAD, Method::OPTIONS, Method::TRACE].contains(request.method());
         let version = request.version();
-        let mut request = request.map(|incoming| ClientBody::new(incoming, version, state, self.body_timeout));
         let has_body = !request.body().is_end_stream();
         let upgrade = request.extensions().get::<OnUpgrade>().cloned();
         request.extensions_mut().extend(self.extensions.clone());
         let errors = handler.errors.for_request(&request);
-        let output = handler.service.clone().oneshot(request).await;
+        let request = Box::new(request.map(|incoming| ClientBody::new(incoming, version, state, self.body_timeout)));
+        let output = call_when_ready(handler.service.clone(), request).await;
         let body_failed = has_body && state.has_body_failed();
         let response = output.unwrap_or_else(|error| error_response(&errors, &*error.into(), body_failed, safe));
         ServiceOutput { response, has_body, body_failed, upgrade }
     }
+}
+
+/// Like `ServiceExt::oneshot`, but leaves the request in its box until the call.
+async fn call_when_ready<S: HttpService>(
+    mut service: S,
+    request: Box<Request<ClientBody>>,
+) -> Result<S::Response, S::Error> {
+    service.ready().await?;
+    service.call(*request).await
 }
 
 /// Sets the HTTP version of a response, and makes it close the connection if `close` is set. `version`
@@ -171,7 +181,7 @@ async fn drain_body(unread: Option<UnreadBody>, awaits_continue: bool) -> bool {
         }
         true
     };
-    tokio::time::timeout(DRAIN_TIMEOUT, drain).await.unwrap_or(false)
+    Box::pin(tokio::time::timeout(DRAIN_TIMEOUT, drain)).await.unwrap_or(false)
 }
 
 /// Converts a service error to a problem response. This only applies to requests without a key,

@@ -7,9 +7,9 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use oncekey_engine::ShutdownSignal;
 use tokio::sync::futures::Notified;
 use tokio::time::{Instant, Sleep};
-use tokio_util::sync::{CancellationToken, WaitForCancellationFuture};
 
 use super::activity::{Activity, ActivityTracker};
 use super::limiter::ConnectionLimiter;
@@ -30,7 +30,7 @@ pub(super) struct Timeouts {
 #[derive(Clone, Copy)]
 pub(super) struct CloseSignals<'a> {
     /// Cancelled when the gateway shuts down.
-    pub(super) stopping: &'a CancellationToken,
+    pub(super) stopping: &'a ShutdownSignal,
     /// Evicts idle connections at the connection limit.
     pub(super) limiter: &'a ConnectionLimiter,
     pub(super) timeouts: Timeouts,
@@ -70,7 +70,7 @@ struct Driver<'p, 'e, H> {
     graceful_shutdown: fn(Pin<&mut H>),
     activity: &'e ActivityTracker,
     signals: CloseSignals<'e>,
-    stopping: Pin<&'p mut WaitForCancellationFuture<'e>>,
+    stopping: Pin<&'p mut (dyn Future<Output = ()> + Send)>,
     eviction: Pin<&'p mut Notified<'e>>,
     timer: Pin<&'p mut Sleep>,
     /// The sequence number of the next request while idle, or `None` while busy. A new number reveals
@@ -85,6 +85,7 @@ struct Driver<'p, 'e, H> {
 impl<H: Future> Driver<'_, '_, H> {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<H::Output>> {
         loop {
+            self.activity.forget_waker();
             if let Poll::Ready(output) = self.http.as_mut().poll(cx) {
                 return Poll::Ready(Some(output));
             }

@@ -12,7 +12,7 @@ use crate::headers::{self, ProtectedHeaders};
 
 /// A request that is ready to send, with the extensions taken from it.
 pub(super) struct PreparedRequest {
-    pub(super) request: Request<RequestBody>,
+    pub(super) request: Box<Request<RequestBody>>,
     /// The execution attempt of a keyed request.
     pub(super) attempt: Option<Attempt>,
     /// The client side of a requested tunnel.
@@ -20,7 +20,7 @@ pub(super) struct PreparedRequest {
 }
 
 /// Prepares a request for the upstream. The caller sets `Host`, which may depend on the address.
-pub(super) fn prepare(mut request: Request<RequestBody>, protected: &ProtectedHeaders) -> PreparedRequest {
+pub(super) fn prepare(mut request: Box<Request<RequestBody>>, protected: &ProtectedHeaders) -> PreparedRequest {
     let mut extensions = std::mem::take(request.extensions_mut());
     let attempt = extensions.remove::<Attempt>();
     let client = extensions.remove::<ClientAddress>();

@@ -187,7 +187,7 @@ impl Transport {
     pub(super) async fn send(
         &self,
         mut idle: Option<ReadyConnection>,
-        mut request: Request<RequestBody>,
+        mut request: Box<Request<RequestBody>>,
         attempt: Option<&Attempt>,
         offer: HttpVersion,
         deadline: Instant,
@@ -196,9 +196,9 @@ impl Transport {
         loop {
             let connection = match idle.take() {
                 Some(connection) => connection,
-                None => match self.acquire(offer, attempt, deadline).await {
+                None => match Box::pin(self.acquire(offer, attempt, deadline)).await {
                     Ok(connection) => connection,
-                    Err(reason) => return Err(SendError::Unsent(Box::new(request), reason)),
+                    Err(reason) => return Err(SendError::Unsent(request, reason)),
                 },
             };
             if let Some(attempt) = attempt {
@@ -213,7 +213,7 @@ impl Transport {
                 }
             }
             match self.send_once(connection, request).await {
-                Err(SendError::Unsent(unsent, _)) if may_retry => request = *unsent,
+                Err(SendError::Unsent(unsent, _)) if may_retry => request = unsent,
                 result => return result,
             }
             may_retry = false;
@@ -223,10 +223,10 @@ impl Transport {
     async fn send_once(
         &self,
         connection: ReadyConnection,
-        request: Request<RequestBody>,
+        request: Box<Request<RequestBody>>,
     ) -> Result<RawResponse, SendError> {
         match connection {
-            ReadyConnection::Http1(mut sender) => match sender.requests.try_send_request(request).await {
+            ReadyConnection::Http1(mut sender) => match sender.requests.try_send_request(*request).await {
                 Ok(response) => {
                     Ok(RawResponse::Http1(response, PooledConnection { sender, pool: Arc::clone(&self.pool) }))
                 }
@@ -236,7 +236,9 @@ impl Transport {
                 }),
             },
             ReadyConnection::Http2(permit) => {
-                http2::send(permit, request, &self.connector.scheme(), &self.tasks).await.map(RawResponse::Http2)
+                Box::pin(http2::send(permit, *request, &self.connector.scheme(), &self.tasks))
+                    .await
+                    .map(RawResponse::Http2)
             }
         }
     }

@@ -1,7 +1,6 @@
 //! The records and indexes of the memory store.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,10 +13,29 @@ use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, Reencryption, Re
 
 /// A record with its response.
 pub(super) struct Entry {
-    pub(super) record: Record,
-    pub(super) response: Option<Arc<RecordedResponse>>,
+    /// Boxed so that growing the table copies little.
+    pub(super) record: Box<Record>,
+    pub(super) response: Option<EncodedResponse>,
     /// The sequence number of the current claim, which orders listings.
     seq: u64,
+}
+
+/// A response in the format that the other stores use. It is several times smaller than a
+/// `RecordedResponse`, whose header values would also keep a connection's read buffer alive.
+#[derive(Clone)]
+pub(super) struct EncodedResponse {
+    head: Box<[u8]>,
+    body: Option<Bytes>,
+}
+
+impl EncodedResponse {
+    pub(super) fn new(response: &RecordedResponse) -> Self {
+        Self { head: response.encode_head()[..].into(), body: response.body.stored_bytes().cloned() }
+    }
+
+    pub(super) fn decode(&self) -> RecordedResponse {
+        RecordedResponse::decode(&self.head, self.body.clone()).expect("this process encoded the response")
+    }
 }
 
 impl Entry {
@@ -28,10 +46,10 @@ impl Entry {
             + identity.scope().source().len()
             + identity.scope().value().len()
             + identity.key().as_str().len();
-        let response = self.response.as_ref().map_or(0, |response| {
-            let head: usize = response.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-            head + response.body.stored_bytes().map_or(0, Bytes::len)
-        });
+        let response = self
+            .response
+            .as_ref()
+            .map_or(0, |response| response.head.len() + response.body.as_ref().map_or(0, Bytes::len));
         (size_of::<Self>() + identity_len + response) as u64
     }
 }
@@ -44,20 +62,60 @@ pub(super) fn scope_of(record: &Record) -> (Namespace, Scope) {
 #[derive(Default)]
 pub(super) struct Table {
     records: HashMap<RecordId, Entry>,
-    by_claim: BTreeMap<u64, RecordId>,
-    by_expiry: BTreeSet<(Timestamp, RecordId)>,
-    processing: BTreeSet<RecordId>,
+    indexes: Indexes,
     /// The lease expiry of each owner.
     pub(super) owners: HashMap<OwnerId, Timestamp>,
     /// The sequence number of the latest claim.
     claims: u64,
-    /// The number of records in each stored state.
-    counts: BTreeMap<&'static str, u64>,
-    bytes: u64,
+    by_claim: BTreeMap<u64, RecordId>,
     pub(super) audit_log: AuditLog,
     pub(super) queue: Queue,
+}
+
+/// The indexes and totals that change with a record's contents.
+#[derive(Default)]
+struct Indexes {
+    by_expiry: BTreeSet<(Timestamp, RecordId)>,
+    processing: BTreeSet<RecordId>,
+    /// The number of records in each stored state, in the order of [`State::ALL`].
+    counts: [u64; State::ALL.len()],
+    bytes: u64,
     /// Record counts by scope. Built on first use, so it costs nothing without quotas.
     by_scope: Option<HashMap<(Namespace, Scope), u64>>,
+}
+
+impl Indexes {
+    fn add(&mut self, id: RecordId, entry: &Entry) {
+        if let Some(counts) = &mut self.by_scope {
+            *counts.entry(scope_of(&entry.record)).or_default() += 1;
+        }
+        self.counts[entry.record.state as usize] += 1;
+        self.bytes += entry.size();
+        if entry.record.state == State::Processing {
+            self.processing.insert(id);
+        }
+        if let Some(expires) = entry.record.times.expires {
+            self.by_expiry.insert((expires, id));
+        }
+    }
+
+    fn remove(&mut self, id: RecordId, entry: &Entry) {
+        if let Some(counts) = &mut self.by_scope {
+            let scope = scope_of(&entry.record);
+            if let Some(count) = counts.get_mut(&scope) {
+                *count -= 1;
+                if *count == 0 {
+                    counts.remove(&scope);
+                }
+            }
+        }
+        self.counts[entry.record.state as usize] -= 1;
+        self.bytes -= entry.size();
+        self.processing.remove(&id);
+        if let Some(expires) = entry.record.times.expires {
+            self.by_expiry.remove(&(expires, id));
+        }
+    }
 }
 
 impl Table {
@@ -70,63 +128,39 @@ impl Table {
     }
 
     /// Inserts or replaces a record and makes it the newest claim.
-    pub(super) fn put_claim(&mut self, id: RecordId, record: Record) {
-        self.remove(id);
+    pub(super) fn put_claim(&mut self, id: RecordId, record: Box<Record>) {
         self.claims += 1;
-        self.insert(id, Entry { record, response: None, seq: self.claims });
+        let entry = Entry { record, response: None, seq: self.claims };
+        self.remove(id);
+        self.by_claim.insert(entry.seq, id);
+        self.indexes.add(id, &entry);
+        self.records.insert(id, entry);
     }
 
     /// Updates an existing record.
-    pub(super) fn put(&mut self, id: RecordId, record: Record, response: Option<Arc<RecordedResponse>>) {
-        if let Some(entry) = self.remove(id) {
-            self.insert(id, Entry { record, response, seq: entry.seq });
+    pub(super) fn put(&mut self, id: RecordId, record: Record, response: Option<EncodedResponse>) {
+        if let Some(entry) = self.records.get_mut(&id) {
+            self.indexes.remove(id, entry);
+            *entry.record = record;
+            entry.response = response;
+            self.indexes.add(id, entry);
         }
     }
 
     /// Replaces the encrypted parts of a record unless it has changed since it was read.
-    pub(super) fn reencrypt(&mut self, id: RecordId, update: Reencryption) -> bool {
+    pub(super) fn reencrypt(&mut self, id: RecordId, update: &Reencryption) -> bool {
         let Some(entry) = self.records.get(&id) else { return false };
-        let Some(record) = change::on_reencrypt(&entry.record, &update) else { return false };
-        let response = update.response.or_else(|| entry.response.clone());
+        let Some(record) = change::on_reencrypt(&entry.record, update) else { return false };
+        let response = update.response.as_deref().map(EncodedResponse::new).or_else(|| entry.response.clone());
         self.put(id, record, response);
         true
     }
 
-    pub(super) fn remove(&mut self, id: RecordId) -> Option<Entry> {
-        let entry = self.records.remove(&id)?;
-        if let Some(counts) = &mut self.by_scope {
-            let scope = scope_of(&entry.record);
-            if let Some(count) = counts.get_mut(&scope) {
-                *count -= 1;
-                if *count == 0 {
-                    counts.remove(&scope);
-                }
-            }
+    pub(super) fn remove(&mut self, id: RecordId) {
+        if let Some(entry) = self.records.remove(&id) {
+            self.by_claim.remove(&entry.seq);
+            self.indexes.remove(id, &entry);
         }
-        *self.counts.entry(entry.record.state.name()).or_default() -= 1;
-        self.bytes -= entry.size();
-        self.by_claim.remove(&entry.seq);
-        self.processing.remove(&id);
-        if let Some(expires) = entry.record.times.expires {
-            self.by_expiry.remove(&(expires, id));
-        }
-        Some(entry)
-    }
-
-    fn insert(&mut self, id: RecordId, entry: Entry) {
-        if let Some(counts) = &mut self.by_scope {
-            *counts.entry(scope_of(&entry.record)).or_default() += 1;
-        }
-        *self.counts.entry(entry.record.state.name()).or_default() += 1;
-        self.bytes += entry.size();
-        self.by_claim.insert(entry.seq, id);
-        if entry.record.state == State::Processing {
-            self.processing.insert(id);
-        }
-        if let Some(expires) = entry.record.times.expires {
-            self.by_expiry.insert((expires, id));
-        }
-        self.records.insert(id, entry);
     }
 
     /// Implements [`crate::OperationQueue::reserve_due`] or, given a scope, `reserve_except`.
@@ -148,7 +182,7 @@ impl Table {
                 continue;
             };
             let owner_alive = self.is_alive(entry.record.owner, now);
-            let snapshot = RecordSnapshot { record: entry.record.clone(), response: None, owner_alive, now };
+            let snapshot = RecordSnapshot { record: Record::clone(&entry.record), response: None, owner_alive, now };
             reserved.push(ReservedOperation { snapshot, request: request.clone(), queue_token });
             // With a zero duration, the operation would be due at once and the loop would select it
             // again.
@@ -159,7 +193,7 @@ impl Table {
 
     pub(super) fn count_scope(&mut self, namespace: &Namespace, scope: &Scope) -> u64 {
         let records = &self.records;
-        let counts = self.by_scope.get_or_insert_with(|| {
+        let counts = self.indexes.by_scope.get_or_insert_with(|| {
             let mut counts: HashMap<_, u64> = HashMap::new();
             for entry in records.values() {
                 *counts.entry(scope_of(&entry.record)).or_default() += 1;
@@ -181,7 +215,7 @@ impl Table {
         {
             CommandChange::Put(record, audit_entry) => {
                 self.queue.remove(id);
-                self.put(id, *record, command.action.response().cloned());
+                self.put(id, *record, command.action.response().map(|response| EncodedResponse::new(response)));
                 audit_entry
             }
             CommandChange::Delete(audit_entry) => {
@@ -204,11 +238,11 @@ impl Table {
 
     /// Computes the monitoring values, in time proportional to the number of `processing` records.
     pub(super) fn gauges(&self, now: Timestamp) -> Gauges {
-        let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
-        records.extend(&self.counts);
+        let mut records: BTreeMap<_, _> =
+            State::ALL.map(|state| (state.name(), self.indexes.counts[state as usize])).into();
         let mut expired_claims = 0;
         let mut oldest = None;
-        let running = self.processing.iter().filter_map(|id| Some(&self.records.get(id)?.record));
+        let running = self.indexes.processing.iter().filter_map(|id| Some(&self.records.get(id)?.record));
         for record in running.filter(|record| !record.is_queued()) {
             if change::is_live(record, self.is_alive(record.owner, now), now) {
                 oldest = oldest.max(Some(now.since(record.times.started)));
@@ -219,9 +253,10 @@ impl Table {
         // Expired claims are stored as `processing` until a sweep, but are reported as unknown.
         *records.entry(State::Processing.name()).or_default() -= expired_claims;
         *records.entry(State::Unknown.name()).or_default() += expired_claims;
-        let first_expired = self.by_expiry.first().map(|(expires, _)| *expires).filter(|expires| *expires <= now);
+        let first_expired =
+            self.indexes.by_expiry.first().map(|(expires, _)| *expires).filter(|expires| *expires <= now);
         Gauges {
-            stats: Stats { records, bytes: self.bytes },
+            stats: Stats { records, bytes: self.indexes.bytes },
             oldest_processing: oldest,
             oldest_expired: first_expired.map(|expires| now.since(expires)),
             backlog: self.queue.len() as u64,
@@ -234,6 +269,7 @@ impl Table {
     pub(super) fn sweep(&mut self, now: Timestamp, limit: u32) -> SweepStats {
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
         let expired_claims: Vec<(RecordId, Record)> = self
+            .indexes
             .processing
             .iter()
             .filter_map(|id| {
@@ -246,8 +282,14 @@ impl Table {
         for (id, record) in expired_claims {
             self.put(id, record, None);
         }
-        let expired: Vec<RecordId> =
-            self.by_expiry.iter().take_while(|(expires, _)| *expires <= now).take(limit).map(|(_, id)| *id).collect();
+        let expired: Vec<RecordId> = self
+            .indexes
+            .by_expiry
+            .iter()
+            .take_while(|(expires, _)| *expires <= now)
+            .take(limit)
+            .map(|(_, id)| *id)
+            .collect();
         for id in &expired {
             self.queue.remove(*id);
             self.remove(*id);

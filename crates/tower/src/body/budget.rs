@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use metrics::Gauge;
+use oncekey_core::Scope;
 use oncekey_engine::{FairLimiter, FairPermit, ScopeId};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -93,8 +94,12 @@ impl MemoryPool {
         if permit.try_grow(bytes, bytes) { Ok(into_shared(permit)) } else { Err(BudgetExceeded) }
     }
 
-    /// Reserves memory for `body` without waiting. Responses that send the same buffer share a permit.
-    pub(crate) fn try_acquire_shared(&self, body: &Bytes) -> Result<Option<MemoryPermit>, BudgetExceeded> {
+    /// Charges `scope` for `body` without waiting. Responses that send the same buffer share a permit.
+    pub(crate) fn try_acquire_shared(
+        &self,
+        scope: &Scope,
+        body: &Bytes,
+    ) -> Result<Option<MemoryPermit>, BudgetExceeded> {
         if body.len() as u64 <= SMALL_BODY_LIMIT {
             return Ok(None);
         }
@@ -102,7 +107,7 @@ impl MemoryPool {
         if let Some(permit) = bodies.get(&address(body)).and_then(Weak::upgrade) {
             return Ok(Some(permit));
         }
-        Ok(self.try_acquire(body.len() as u64)?.map(|permit| register(&mut bodies, body, permit)))
+        Ok(self.for_scope(scope).try_acquire(body.len() as u64)?.map(|permit| register(&mut bodies, body, permit)))
     }
 
     /// Lets later responses that send the same buffer share `permit`.

@@ -9,7 +9,7 @@ use oncekey_core::problem::{Code, Problem};
 use oncekey_engine::{FairPermit, OVERLOAD_TIMEOUT};
 use tokio::time::{Instant, timeout_at};
 
-use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT, chargeable, into_shared};
+use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT, chargeable, into_shared};
 
 pub(crate) struct BufferedBody {
     pub(crate) bytes: Bytes,
@@ -27,11 +27,11 @@ pub(crate) struct BodyLimits {
 /// Buffers a body and returns it with the memory permit for decoding it.
 ///
 /// Memory is charged as the body arrives, so a declared length alone costs nothing. `time_limit`
-/// applies to the whole body.
+/// applies to the whole body. `new_permit` returns an empty permit, and is not called for a small body.
 pub(crate) async fn read<B>(
     body: B,
     limits: BodyLimits,
-    pool: &MemoryPool,
+    new_permit: impl Fn() -> FairPermit,
     time_limit: Duration,
 ) -> Result<(BufferedBody, Option<MemoryPermit>), Problem>
 where
@@ -49,7 +49,7 @@ where
     // Preallocate only for small bodies. Otherwise a client could use up memory by declaring a large
     // length and sending nothing.
     let mut buffer = BodyBuffer::new(hint.exact().filter(|exact| *exact <= SMALL_BODY_LIMIT), expected);
-    let mut permit = pool.empty_permit();
+    let mut permit = None;
     loop {
         let frame = match timeout_at(deadline, body.frame()).await {
             Ok(Some(Ok(frame))) => frame,
@@ -64,8 +64,8 @@ where
             return Err(Problem::body_too_large(max));
         }
         if len.max(hint.lower()) > SMALL_BODY_LIMIT {
-            reserve(&mut permit, buffer.capacity_after(&data) as u64, expected.saturating_add(decoding), deadline)
-                .await?;
+            let permit = permit.get_or_insert_with(&new_permit);
+            reserve(permit, buffer.capacity_after(&data) as u64, expected.saturating_add(decoding), deadline).await?;
         }
         buffer.push(&data);
     }
@@ -76,6 +76,10 @@ where
     }
     let size = chargeable(buffer.len());
     let total = size.saturating_add(decoding);
+    if total == 0 {
+        return Ok((BufferedBody { bytes: buffer.into_bytes(), permit: None }, None));
+    }
+    let mut permit = permit.unwrap_or_else(new_permit);
     reserve(&mut permit, total, total, deadline).await?;
     // `split_off(n)` keeps `n` bytes and returns the rest. Release any excess, then separate the
     // memory for decoding from the memory for the body.
@@ -92,7 +96,8 @@ async fn reserve(permit: &mut FairPermit, bytes: u64, eventual: u64, deadline: I
     if permit.try_grow(bytes, eventual) {
         return Ok(());
     }
-    match timeout_at(deadline.min(Instant::now() + OVERLOAD_TIMEOUT), permit.grow(eventual)).await {
+    // Boxed because waiting is rare, and every request's future would have to make room for it.
+    match Box::pin(timeout_at(deadline.min(Instant::now() + OVERLOAD_TIMEOUT), permit.grow(eventual))).await {
         Ok(true) => Ok(()),
         Ok(false) | Err(_) => Err(Problem::new(Code::Overloaded)),
     }

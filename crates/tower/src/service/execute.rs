@@ -11,14 +11,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{HeaderMap, HeaderName, Response, StatusCode, Uri, response};
+use http::uri::PathAndQuery;
+use http::{HeaderMap, HeaderName, Response, StatusCode, response};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass, Timing};
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
-use oncekey_core::{Cause, RecordId, TraceContext};
-use oncekey_engine::{Attempt, ExecutionResult, FailOpenResult, NotExecuted};
+use oncekey_core::{Cause, Identity, RecordId, TraceContext};
+use oncekey_engine::{Attempt, ExecutionResult, FailOpenResult, NotExecuted, Stopwatch};
 use oncekey_store::BeforeCommitHandler;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -28,40 +30,56 @@ use tower::ServiceExt;
 use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, stream, stream_and_capture};
-use crate::body::{InnerBody, ResponseBody, trailers};
+use crate::body::{BodyError, InnerBody, ResponseBody, trailers};
 use crate::request::KeyedRequest;
 use crate::request::deferred::DeferredResponse;
 use crate::request::uri::original_uri;
 use crate::response::{grpc, original_response};
-use crate::service::InnerService;
+use crate::route::Route;
+use crate::service::{InnerService, LayerState};
 
 /// How long before the execution deadline to stop buffering. See `buffer_deadline`.
 const DEADLINE_MARGIN: Duration = Duration::from_secs(1);
 
-/// Runs keyed requests on the inner service. The mutex only makes the service `Sync` and is held
-/// just to clone it.
+/// Runs one keyed request on the inner service.
 pub(crate) struct Executor<S> {
+    /// The mutex only makes the service `Sync` and is held just to clone it.
     pub(crate) service: Mutex<S>,
-    pub(crate) key_header: HeaderName,
-    pub(crate) responses: MemoryPool,
+    pub(crate) shared: Arc<LayerState>,
+    pub(crate) route_index: usize,
+    pub(crate) identity: Identity,
+    pub(crate) request: Arc<KeyedRequest>,
+    /// Measures the execution time.
+    pub(crate) timer: Arc<Stopwatch>,
+}
+
+/// How buffering a response body ended.
+enum Buffered {
+    /// The whole body arrived.
+    Complete { bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit> },
+    /// The body is too large or too slow, so the rest must be streamed.
+    Partial(BufferedPrefix),
+    /// The body failed after this prefix.
+    Truncated(BufferedPrefix, BodyError),
 }
 
 impl<S: InnerService> Executor<S> {
-    pub(crate) async fn execute(
-        self: Arc<Self>,
-        request: Arc<KeyedRequest>,
-        attempt: Attempt,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        let context = ResponseContext {
-            id: attempt.id,
-            uri: original_uri(&request.head).clone(),
-            policy: Arc::clone(&attempt.policy),
-            key_header: self.key_header.clone(),
-            in_transaction: attempt.transaction.is_some(),
-        };
-        let deadline = Instant::now() + context.policy.timing.upstream_timeout;
+    fn route(&self) -> &Route {
+        self.shared.routes.get(self.route_index)
+    }
+
+    /// Returns the response memory pool, which charges the request's scope.
+    fn memory_pool(&self) -> MemoryPool {
+        self.shared.budget.responses.for_scope(self.identity.scope())
+    }
+
+    pub(crate) async fn execute(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<Response<ResponseBody>> {
+        let _timer = self.timer.start();
+        let in_transaction = attempt.transaction.is_some();
+        let timing = &self.route().policy.timing;
+        let deadline = Instant::now() + timing.upstream_timeout;
         let mut service = self.service.lock().clone();
-        if let Err(proof) = wait_ready(&mut service, &context.policy.timing).await {
+        if let Err(proof) = wait_ready(&mut service, timing).await {
             return ExecutionResult::NotExecuted(proof);
         }
         // The claim may have expired during the wait for readiness, and another node may now be
@@ -71,35 +89,52 @@ impl<S: InnerService> Executor<S> {
             return ExecutionResult::NotExecuted(proof);
         }
         let deferred_response = DeferredResponse::default();
-        let response = match service.call(request.build(attempt, deferred_response.clone())).await {
-            Ok(response) => response,
-            Err(error) => return classify_error(&*error.into()),
+        let responding = service.call(self.request.build(attempt, deferred_response.clone()));
+        let (response_head, mut body) = {
+            let response = match responding.await {
+                Ok(response) => response,
+                Err(error) => return classify_error(&*error.into()),
+            };
+            let context = self.response_context(in_transaction);
+            if let Some(deferred) = response.extensions().get::<BeforeCommitHandler>() {
+                return self.defer(deferred, response.extensions().get().copied(), context);
+            }
+            let (head, body) = response.into_parts();
+            if let Some(completion) = deferred_response.take() {
+                return self.respond_early(ResponseHead::new(head, context.clone()), body, completion, context);
+            }
+            let response_head = ResponseHead::new(head, context);
+            if response_head.should_stream(&body) {
+                return response_head.into_captured_stream(body, self.memory_pool(), deadline);
+            }
+            (response_head, Box::pin(body))
         };
-        if let Some(deferred) = response.extensions().get::<BeforeCommitHandler>() {
-            return self.defer(deferred, response.extensions().get().copied(), context);
+        match self.buffer_body(&response_head, &mut body, deadline).await {
+            Buffered::Complete { bytes, trailers, permit } => response_head.into_buffered(bytes, trailers, permit),
+            Buffered::Partial(prefix) => response_head.into_streaming(prefix, body, deadline),
+            Buffered::Truncated(prefix, error) => response_head.into_truncated(prefix, error, deadline),
         }
-        let (head, body) = response.into_parts();
-        if let Some(completion) = deferred_response.take() {
-            return self.respond_early(ResponseHead::new(head, context.clone()), body, completion, context);
+    }
+
+    fn response_context(&self, in_transaction: bool) -> ResponseContext {
+        ResponseContext {
+            id: self.identity.id(),
+            target: original_uri(&self.request.head).path_and_query().cloned(),
+            policy: Arc::clone(&self.route().policy),
+            key_header: self.route().key_header.clone(),
+            in_transaction,
         }
-        let response_head = ResponseHead::new(head, context);
-        if response_head.should_stream(&body) {
-            return response_head.into_captured_stream(body, self.responses.clone(), deadline);
-        }
-        self.buffer_response(response_head, body, deadline).await
     }
 
     /// Fails open: sends the request once without a claim and streams the response (protocol rule D1).
-    pub(crate) async fn execute_fail_open(
-        self: Arc<Self>,
-        request: Arc<KeyedRequest>,
-        timing: Timing,
-    ) -> FailOpenResult<Response<ResponseBody>> {
+    pub(crate) async fn execute_fail_open(self: Arc<Self>) -> FailOpenResult<Response<ResponseBody>> {
+        let _timer = self.timer.start();
+        let Route { key_header, policy, .. } = self.route();
         let mut service = self.service.lock().clone();
-        if let Err(proof) = wait_ready(&mut service, &timing).await {
+        if let Err(proof) = wait_ready(&mut service, &policy.timing).await {
             return FailOpenResult::NotExecuted(proof);
         }
-        let response = match service.call(request.build_fail_open()).await {
+        let response = match service.call(self.request.build_fail_open()).await {
             Ok(response) => response,
             Err(error) => {
                 let error = error.into();
@@ -111,8 +146,8 @@ impl<S: InnerService> Executor<S> {
         };
         let (mut head, body) = response.into_parts();
         strip_hop_by_hop(&mut head.headers);
-        strip_reserved(&mut head.headers, &self.key_header);
-        let body = trailers::filter_body(body, self.key_header.clone());
+        strip_reserved(&mut head.headers, key_header);
+        let body = trailers::filter_body(body, key_header.clone());
         FailOpenResult::Responded(original_response(head, ResponseBody::streaming(body)))
     }
 
@@ -137,10 +172,10 @@ impl<S: InnerService> Executor<S> {
                 "the handler's transactional work was already consumed".to_owned(),
             );
         };
-        let responses = self.responses.clone();
+        let (pool, identity) = (self.memory_pool(), self.identity.clone());
         ExecutionResult::Deferred(Box::new(move |connection| {
             let (head, bytes) = respond(connection).into_parts();
-            let permit = responses.try_acquire_shared(&bytes).unwrap_or_default();
+            let permit = pool.try_acquire_shared(identity.scope(), &bytes).unwrap_or_default();
             let response_head = ResponseHead::new(head, context);
             let trace = response_head.trace.or(trace);
             ResponseHead { trace, ..response_head }.into_buffered(bytes, HeaderMap::new(), permit)
@@ -157,7 +192,7 @@ impl<S: InnerService> Executor<S> {
         context: ResponseContext,
     ) -> ExecutionResult<Response<ResponseBody>> {
         let body = trailers::filter_body(body, context.key_header.clone());
-        let responses = self.responses.clone();
+        let (pool, identity) = (self.memory_pool(), self.identity.clone());
         let continuation = async move {
             let Ok(response) = completion.await else {
                 return ExecutionResult::Ambiguous(
@@ -166,7 +201,7 @@ impl<S: InnerService> Executor<S> {
                 );
             };
             let (head, bytes) = response.into_parts();
-            let permit = responses.try_acquire_shared(&bytes).unwrap_or_default();
+            let permit = pool.try_acquire_shared(identity.scope(), &bytes).unwrap_or_default();
             ResponseHead::new(head, context).into_buffered(bytes, HeaderMap::new(), permit)
         };
         ExecutionResult::Continuing {
@@ -175,50 +210,39 @@ impl<S: InnerService> Executor<S> {
         }
     }
 
-    /// Buffers a response. Falls back to streaming if it exceeds `max_response` or the memory budget.
-    async fn buffer_response(
+    /// Buffers a response body until it ends, fails, or exceeds `max_response` or the memory budget.
+    async fn buffer_body(
         &self,
-        response_head: ResponseHead,
-        body: impl InnerBody,
+        response_head: &ResponseHead,
+        body: &mut (impl InnerBody + Unpin),
         deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>> {
+    ) -> Buffered {
         let max = response_head.context.policy.recording.max_response;
         let exact = body.size_hint().exact();
-        let mut body = Box::pin(body.map_err(Into::into));
-        let Ok(mut permit) = self.acquire_memory(exact.unwrap_or(0), deadline).await else {
-            return response_head.into_streaming(BufferedPrefix::default(), body, deadline);
-        };
+        let mut permit = None;
+        if let Some(exact) = exact
+            && !self.ensure_permit(&mut permit, exact, exact, deadline).await
+        {
+            return Buffered::Partial(BufferedPrefix::default());
+        }
         let mut buffer = BodyBuffer::new(exact, max);
         let mut trailer_map = HeaderMap::new();
         let wait_deadline = response_head.buffer_deadline(deadline);
+        let prefix =
+            |buffer: BodyBuffer, permit| BufferedPrefix { frames: vec![Frame::data(buffer.into_bytes())], permit };
         loop {
+            let next_frame = body.frame().map(|next| next.map(|frame| frame.map_err(Into::into)));
             let next = match wait_deadline {
-                Some(wait_deadline) => timeout_at(wait_deadline, body.frame()).await,
-                None => Ok(body.frame().await),
+                Some(wait_deadline) => timeout_at(wait_deadline, next_frame).await,
+                None => Ok(next_frame.await),
             };
             let frame = match next {
                 Ok(Some(Ok(frame))) => frame,
                 Ok(None) => break,
+                Ok(Some(Err(error))) => return Buffered::Truncated(prefix(buffer, permit), error),
                 // `buffer_deadline` has passed. The head already determines the outcome, so record it
                 // now and stream the rest of the body.
-                Err(_) => {
-                    let frames = vec![Frame::data(buffer.into_bytes())];
-                    return response_head.into_streaming(BufferedPrefix { frames, permit }, body, deadline);
-                }
-                // The body failed, but `Oncekey-Outcome` has already said what happened, so the outcome
-                // is not unknown. The client gets the bytes that arrived, followed by the error.
-                Ok(Some(Err(error))) if response_head.has_declared_outcome() => {
-                    let frames = vec![Frame::data(buffer.into_bytes())];
-                    let truncated = StreamBody::new(futures_util::stream::iter([Err::<Frame<Bytes>, _>(error)]));
-                    return response_head.into_streaming(BufferedPrefix { frames, permit }, truncated, deadline);
-                }
-                Ok(Some(Err(_))) if response_head.is_rejection() => return response_head.without_body(),
-                Ok(Some(Err(error))) => {
-                    return ExecutionResult::Ambiguous(
-                        Cause::ConnectionLost,
-                        format!("the response was truncated: {}", error_chain(&*error)),
-                    );
-                }
+                Err(_) => return Buffered::Partial(prefix(buffer, permit)),
             };
             let frame = match frame.into_trailers() {
                 Ok(trailers) => Frame::trailers(trailers::filter(&trailers, &response_head.context.key_header)),
@@ -228,8 +252,9 @@ impl<S: InnerService> Executor<S> {
                 frame.data_ref().map_or(0, Bytes::len) as u64 + frame.trailers_ref().map_or(0, trailers::len);
             let len = buffer.len() + trailers::len(&trailer_map) + frame_len;
             if len > max || !self.ensure_permit(&mut permit, len, max, deadline).await {
-                let frames = vec![Frame::data(buffer.into_bytes()), frame];
-                return response_head.into_streaming(BufferedPrefix { frames, permit }, body, deadline);
+                let mut prefix = prefix(buffer, permit);
+                prefix.frames.push(frame);
+                return Buffered::Partial(prefix);
             }
             match frame.into_data() {
                 Ok(data) => buffer.push(&data),
@@ -237,34 +262,34 @@ impl<S: InnerService> Executor<S> {
             }
         }
         let bytes = buffer.into_bytes();
-        let permit = permit.map(|permit| self.responses.register(&bytes, permit));
-        response_head.into_buffered(bytes, trailer_map, permit)
+        let permit = permit.map(|permit| self.shared.budget.responses.register(&bytes, permit));
+        Buffered::Complete { bytes, trailers: trailer_map, permit }
     }
 
-    /// Returns whether `len` bytes may be buffered. A body of unknown length reserves `max` once it
-    /// exceeds `SMALL_BODY_LIMIT`.
-    async fn ensure_permit(&self, permit: &mut Option<MemoryPermit>, len: u64, max: u64, deadline: Instant) -> bool {
-        if permit.is_none() && len > SMALL_BODY_LIMIT {
-            match self.acquire_memory(max, deadline).await {
-                Ok(acquired) => *permit = acquired,
-                Err(BudgetTimeout) => return false,
-            }
-        }
-        true
-    }
-
-    /// Acquires a memory permit, waiting at most half the time until `deadline`.
+    /// Returns whether `len` bytes may be buffered. Once they exceed `SMALL_BODY_LIMIT`, it reserves
+    /// `reserve` bytes, waiting at most half the time until `deadline`.
     ///
     /// If the wait times out, the response is streamed to the client and is not stored. Missing the
     /// deadline would make the outcome unknown, which is worse than `response-not-stored`.
-    async fn acquire_memory(&self, bytes: u64, deadline: Instant) -> Result<Option<MemoryPermit>, BudgetTimeout> {
+    async fn ensure_permit(
+        &self,
+        permit: &mut Option<MemoryPermit>,
+        len: u64,
+        reserve: u64,
+        deadline: Instant,
+    ) -> bool {
+        if permit.is_some() || len <= SMALL_BODY_LIMIT {
+            return true;
+        }
         let now = Instant::now();
         let wait_deadline = now + deadline.saturating_duration_since(now) / 2;
-        timeout_at(wait_deadline, self.responses.acquire(bytes)).await.map_err(|_| BudgetTimeout)
+        let pool = self.memory_pool();
+        // Boxed because large bodies are rare, and every execution's future would have to make room for this.
+        let Ok(acquired) = Box::pin(timeout_at(wait_deadline, pool.acquire(reserve))).await else { return false };
+        *permit = acquired;
+        true
     }
 }
-
-struct BudgetTimeout;
 
 /// Waits up to `answer_timeout` for the service to be ready. The service has not been called yet,
 /// so a failure proves that nothing executed.
@@ -307,7 +332,8 @@ pub(crate) fn is_rejection(status: StatusCode, class: ResponseClass) -> bool {
 #[derive(Clone)]
 struct ResponseContext {
     id: RecordId,
-    uri: Uri,
+    /// The path and query that the client sent.
+    target: Option<PathAndQuery>,
     policy: Arc<Policy>,
     key_header: HeaderName,
     in_transaction: bool,
@@ -347,26 +373,45 @@ impl ResponseHead {
         is_rejection(self.head.status, self.classify(None))
     }
 
-    /// Replaces the truncated body of a rejection with an empty one. Most clients report a truncated
-    /// body as a network error, so their caller would never see the status.
-    fn without_body(mut self) -> ExecutionResult<Response<ResponseBody>> {
-        self.head.headers.remove(CONTENT_TYPE);
-        self.head.headers.remove(CONTENT_ENCODING);
-        self.into_buffered(Bytes::new(), HeaderMap::new(), None)
+    /// Returns the result of a response whose body failed after `prefix`.
+    fn into_truncated(
+        mut self,
+        prefix: BufferedPrefix,
+        error: BodyError,
+        deadline: Instant,
+    ) -> ExecutionResult<Response<ResponseBody>> {
+        if self.has_declared_outcome() {
+            // `Oncekey-Outcome` has already said what happened, so the outcome is not unknown. The client
+            // gets the bytes that arrived, followed by the error.
+            let rest = StreamBody::new(futures_util::stream::iter([Err::<Frame<Bytes>, _>(error)]));
+            self.into_streaming(prefix, rest, deadline)
+        } else if self.is_rejection() {
+            // Send an empty body instead. Most clients report a truncated body as a network error, so
+            // their caller would never see the status.
+            self.head.headers.remove(CONTENT_TYPE);
+            self.head.headers.remove(CONTENT_ENCODING);
+            self.into_buffered(Bytes::new(), HeaderMap::new(), None)
+        } else {
+            let reason = format!("the response was truncated: {}", error_chain(&*error));
+            ExecutionResult::Ambiguous(Cause::ConnectionLost, reason)
+        }
     }
 
     /// Returns when to stop waiting for a slow body, if the head alone determines the outcome.
     /// Stopping just before `deadline` lets that outcome be recorded, whereas a timeout would make
     /// it unknown. Returns `None` if the outcome needs the complete body.
     fn buffer_deadline(&self, deadline: Instant) -> Option<Instant> {
-        let remaining = deadline.saturating_duration_since(Instant::now());
-        (self.has_declared_outcome() || self.is_rejection()).then(|| deadline - DEADLINE_MARGIN.min(remaining / 10))
+        (self.has_declared_outcome() || self.is_rejection()).then(|| {
+            let remaining = deadline.saturating_duration_since(Instant::now());
+            deadline - DEADLINE_MARGIN.min(remaining / 10)
+        })
     }
 
     fn classify(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
-        let ResponseContext { policy, in_transaction, uri, .. } = &self.context;
+        let ResponseContext { policy, in_transaction, target, .. } = &self.context;
         let recording = &policy.recording;
-        let status = recording.effective_status(self.head.status, &self.head.headers, uri.path());
+        let path = target.as_ref().map_or("/", PathAndQuery::path);
+        let status = recording.effective_status(self.head.status, &self.head.headers, path);
         let classify_with = |classify: &dyn Fn(StatusCode, bool) -> ResponseClass| {
             grpc::classify(status, &self.head.headers, trailers, classify)
         };
@@ -401,7 +446,7 @@ impl ResponseHead {
         trailers: HeaderMap,
         permit: Option<MemoryPermit>,
     ) -> ExecutionResult<Response<ResponseBody>> {
-        // Responses from a `BeforeCommitHandler` or a `CompletionHandle` bypass `buffer_response`, so
+        // Responses from a `BeforeCommitHandler` or a `CompletionHandle` bypass `buffer_body`, so
         // their size has not been checked yet.
         let fits = bytes.len() as u64 <= self.context.policy.recording.max_response;
         let recorded = if fits { RecordedBody::Stored(bytes.clone()) } else { RecordedBody::NotStored };

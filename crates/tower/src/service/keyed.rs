@@ -1,4 +1,7 @@
 //! Handles a keyed request: buffers and fingerprints it, runs it through the engine, and builds the response.
+//!
+//! The future that does this is allocated and copied for every request, so it is kept small: the request
+//! head is boxed, and steps that need not wait are ordinary functions.
 
 use std::sync::Arc;
 
@@ -22,7 +25,7 @@ use crate::body::{InnerBody, RequestBody, ResponseBody, trailers};
 use crate::request::auth::{AuthError, denied_response};
 use crate::request::key::{extract_scope, read_body_key};
 use crate::request::queue::{decode_request, encode_request, preference};
-use crate::request::uri::{find_route, original_uri, outer_uri};
+use crate::request::uri::{find_route, outer_uri};
 use crate::request::{INLINE_LIMIT, KeyedRequest, compute_fingerprint, forwarded_key_headers, parse_in_background};
 use crate::response::{
     RESPOND_ASYNC, SentKey, accepted_response, add_fail_open_marker, add_identity_headers, fail_open_unknown, grpc,
@@ -43,10 +46,23 @@ pub(crate) struct RequestContext {
 
 /// A complete request and the memory that is reserved for decompressing its body.
 struct BufferedRequest {
-    head: request::Parts,
+    head: Box<request::Parts>,
     body: BufferedBody,
     decode_bytes: u64,
     decode_permit: Option<MemoryPermit>,
+}
+
+/// The details of a request that are needed for its response, after the engine has consumed the rest.
+struct ResponseInputs<'a> {
+    identity: Identity,
+    fingerprint_digest: [u8; 32],
+    /// The path that the client sent.
+    path: Arc<str>,
+    /// Whether an outer router has changed the path. See [`outer_uri`].
+    is_nested: bool,
+    prefers_async: bool,
+    announce_trailers: bool,
+    sent_key: &'a SentKey,
 }
 
 /// Counts a request exactly once, even if the client disconnects and the future is dropped.
@@ -71,33 +87,35 @@ impl RequestContext {
         &self.shared.metrics[self.route_index]
     }
 
-    pub(crate) async fn handle(
+    /// Handles a request whose key was found in its head. It never fails: errors become problems.
+    pub(crate) async fn handle<S: InnerService>(
         self,
-        inner: impl InnerService,
-        request: Request<impl InnerBody>,
+        inner: S,
+        mut head: Box<request::Parts>,
+        body: impl InnerBody,
         key: Key,
         sent_key: SentKey,
-    ) -> Response<ResponseBody> {
+    ) -> Result<Response<ResponseBody>, S::Error> {
         let mut metrics_guard = self.metrics_guard();
-        let (mut head, body) = request.into_parts();
         let identity = match self.identify(&mut head, key, &sent_key).await {
             Ok(identity) => identity,
-            Err(rejection) => return *rejection,
+            Err(rejection) => return Ok(*rejection),
         };
-        match self.buffer(head, body, identity.scope().into()).await {
-            Ok(request) => self.run(inner, request, identity, sent_key, &mut metrics_guard).await,
-            Err(problem) => self.problem(&problem, Some(&sent_key)),
-        }
+        let request = match self.buffer(head, body, identity.scope().into()).await {
+            Ok(request) => request,
+            Err(problem) => return Ok(self.problem(&problem, Some(&sent_key))),
+        };
+        Ok(self.run(inner, request, identity, &sent_key, &mut metrics_guard).await)
     }
 
     /// Handles a request that must be buffered to find out whether it has a key.
     pub(crate) async fn handle_body_key<S: InnerService>(
         self,
         mut inner: S,
-        request: Request<impl InnerBody>,
+        head: Box<request::Parts>,
+        body: impl InnerBody,
     ) -> Result<Response<ResponseBody>, S::Error> {
         let mut metrics_guard = self.metrics_guard();
-        let (head, body) = request.into_parts();
         // Buffered memory is charged to a scope, but this request may have none yet: it may turn out to
         // have no key, and forward authentication has not run. Such requests share the default
         // `ScopeId`.
@@ -117,7 +135,7 @@ impl RequestContext {
             if is_small { resolve() } else { parse_in_background(&self.shared.budget, resolve).await };
         match resolved {
             Ok(Some((key, sent_key))) => match self.identify(&mut request.head, key, &sent_key).await {
-                Ok(identity) => Ok(self.run(inner, request, identity, sent_key, &mut metrics_guard).await),
+                Ok(identity) => Ok(self.run(inner, request, identity, &sent_key, &mut metrics_guard).await),
                 Err(rejection) => Ok(*rejection),
             },
             Ok(None) => {
@@ -125,7 +143,7 @@ impl RequestContext {
                 drop(request.decode_permit);
                 let body = RequestBody::budgeted(request.body.bytes, request.body.permit);
                 inner.ready().await?;
-                pass_through(inner, Request::from_parts(request.head, body)).await
+                pass_through(inner, Request::from_parts(*request.head, body)).await
             }
             Err(problem) => Ok(self.problem(&problem, None)),
         }
@@ -169,7 +187,7 @@ impl RequestContext {
 
     async fn buffer(
         &self,
-        head: request::Parts,
+        head: Box<request::Parts>,
         body: impl InnerBody,
         scope: ScopeId,
     ) -> Result<BufferedRequest, Problem> {
@@ -177,8 +195,8 @@ impl RequestContext {
         let read_timeout = route.policy.timing.answer_timeout;
         let max = route.max_request;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
-        let pool = self.shared.budget.requests.for_scope(scope);
-        let (body, decode_permit) = buffer::read(body, limits, &pool, read_timeout).await?;
+        let new_permit = || self.shared.budget.requests.for_scope(scope).empty_permit();
+        let (body, decode_permit) = buffer::read(body, limits, new_permit, read_timeout).await?;
         Ok(BufferedRequest { head, body, decode_bytes: limits.decoding, decode_permit })
     }
 
@@ -187,7 +205,7 @@ impl RequestContext {
         inner: impl InnerService,
         request: BufferedRequest,
         identity: Identity,
-        sent_key: SentKey,
+        sent_key: &SentKey,
         metrics_guard: &mut MetricsGuard<'_>,
     ) -> Response<ResponseBody> {
         let BufferedRequest { head, body, decode_bytes, decode_permit } = request;
@@ -196,7 +214,7 @@ impl RequestContext {
         if self.is_grpc
             && let Some(problem) = grpc::check_single_message(&body.bytes)
         {
-            return self.problem(&problem, Some(&sent_key));
+            return self.problem(&problem, Some(sent_key));
         }
         let started = Instant::now();
         let (wait_timer, execution_timer) = self.metrics().stopwatches();
@@ -204,31 +222,58 @@ impl RequestContext {
             event.set_stopwatches(&wait_timer, &execution_timer);
         }
         let forwarded = forwarded_key_headers(&route.forward_key_as, &identity);
-        let id = identity.id();
         // While `_offer` is alive, concurrent duplicates can share this body instead of keeping a copy.
-        let (request, _offer) = self.shared.bodies.share(id, KeyedRequest { head, body, max_decoded: max, forwarded });
-        let fingerprint =
-            compute_fingerprint(&request, &route.recipe, decode_bytes, decode_permit, &self.shared.budget).await;
-        let Ok(fingerprint) = fingerprint else {
-            return self.problem(&Problem::decoded_too_large(max), Some(&sent_key));
+        let (request, _offer) =
+            self.shared.bodies.share(identity.id(), KeyedRequest { head, body, max_decoded: max, forwarded });
+        let Ok(fingerprint) =
+            compute_fingerprint(&request, &route.recipe, decode_bytes, decode_permit, &self.shared.budget).await
+        else {
+            return self.problem(&Problem::decoded_too_large(max), Some(sent_key));
         };
         // If the client disconnects while the engine runs, the request is counted with this label.
         metrics_guard.outcome = OutcomeLabel::InProgress;
-        let announce_trailers = trailers::needs_announcement(&request.head);
-        self.span.record_operation(id);
-        let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
-        let mode = self.execution_mode(&request, prefers_async);
-        let outer_uri = outer_uri(&request.head).cloned();
-        let uri = original_uri(&request.head).clone();
-        let request_id = (id, *fingerprint.digest());
-        let call = self.build_call(inner, request, identity.clone(), fingerprint, &execution_timer);
-        let mut result = self.shared.engine.run(Call { wait_timer: Arc::clone(&wait_timer), mode, ..call }).await;
+        self.span.record_operation(identity.id());
+        let (inputs, running) = {
+            let is_nested = outer_uri(&request.head).is_some();
+            let announce_trailers = trailers::needs_announcement(&request.head);
+            let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
+            let mode = self.execution_mode(&request, prefers_async);
+            let fingerprint_digest = *fingerprint.digest();
+            let timers = (Arc::clone(&wait_timer), Arc::clone(&execution_timer));
+            let call = self.build_call(inner, request, identity.clone(), fingerprint, timers);
+            let path = Arc::clone(&call.origin.path);
+            let inputs = ResponseInputs {
+                identity,
+                fingerprint_digest,
+                path,
+                is_nested,
+                prefers_async,
+                announce_trailers,
+                sent_key,
+            };
+            (inputs, self.shared.engine.run(Call { mode, ..call }))
+        };
+        let (outcome, response) = self.respond(running.await, &inputs);
+        metrics_guard.outcome = outcome;
+        self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
+        response
+    }
+
+    /// Builds the response to a call, and reports it to the observers.
+    fn respond(
+        &self,
+        mut result: CallOutcome<Response<ResponseBody>>,
+        inputs: &ResponseInputs<'_>,
+    ) -> (OutcomeLabel, Response<ResponseBody>) {
+        let ResponseInputs { identity, path, sent_key, .. } = inputs;
+        let (route, id) = (self.route(), identity.id());
         // A redirect from `/orders` to `/orders/` frees the key, and the record is then created for
         // the second path. A retry starts at the first path and would be a mismatch, so repeat the
         // redirect.
+        let request_id = (id, inputs.fingerprint_digest);
         match &result {
             CallOutcome::Executed { original, class: ResponseClass::Released } => {
-                self.shared.redirects.remember(request_id, uri.path(), original, &route.policy.recording);
+                self.shared.redirects.remember(request_id, path, original, &route.policy.recording);
             }
             CallOutcome::Shared(SharedOutcome::Mismatch) => {
                 if let Some(response) = self.shared.redirects.get(request_id) {
@@ -239,25 +284,23 @@ impl RequestContext {
         }
         let (outcome, mut response) = match result {
             CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
-                let location = self.shared.status_url(outer_uri.as_ref(), id);
-                let mut response = accepted_response(route, &location, id, prefers_async);
-                add_identity_headers(response.headers_mut(), &sent_key, id);
+                let location = self.shared.status_url(inputs.is_nested.then_some(path), id);
+                let mut response = accepted_response(route, &location, id, inputs.prefers_async);
+                add_identity_headers(response.headers_mut(), sent_key, id);
                 (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
             }
-            result => self.build_response(result, &sent_key, id, identity.scope()),
+            result => self.build_response(result, sent_key, id, identity.scope()),
         };
-        metrics_guard.outcome = outcome;
         if let Some(event) = self.span.event() {
             event.set_status(response.status());
         }
         if outcome == OutcomeLabel::Mismatch {
             self.shared.observers.mismatches.record(identity.scope());
         }
-        if announce_trailers {
+        if inputs.announce_trailers {
             trailers::announce(&mut response);
         }
-        self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
-        response
+        (outcome, response)
     }
 
     /// gRPC has no equivalent of 202, so its calls are never queued.
@@ -270,7 +313,7 @@ impl RequestContext {
         if !enqueue {
             return ExecutionMode::Immediate;
         }
-        let mut head = request.head.clone();
+        let mut head = request::Parts::clone(&request.head);
         (self.shared.before_enqueue)(&mut head);
         ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes))
     }
@@ -281,34 +324,29 @@ impl RequestContext {
         request: Arc<KeyedRequest>,
         identity: Identity,
         fingerprint: Fingerprint,
-        execution_timer: &Arc<Stopwatch>,
+        (wait_timer, execution_timer): (Arc<Stopwatch>, Arc<Stopwatch>),
     ) -> Call<Response<ResponseBody>> {
-        let Route { key_header, policy, probe, transactions, .. } = self.route();
-        let inner = Arc::new(Executor {
-            service: Mutex::new(inner),
-            key_header: key_header.clone(),
-            responses: self.shared.budget.responses.for_scope(identity.scope()),
-        });
+        let Route { policy, probe, transactions, .. } = self.route();
         let origin = request.origin(self.route());
         let original = Arc::clone(&request);
-        let fail_open = (policy.on_store_error == OnStoreError::Open).then(|| {
-            let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
-            let timing = policy.timing;
-            let execution_timer = Arc::clone(execution_timer);
-            let forward: FailOpenHandler<_> = Arc::new(move || {
-                let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
-                Box::pin(Arc::clone(&execution_timer).time(move || inner.execute_fail_open(request, timing)))
-            });
-            forward
+        let executor = Arc::new(Executor {
+            service: Mutex::new(inner),
+            shared: Arc::clone(&self.shared),
+            route_index: self.route_index,
+            identity: identity.clone(),
+            request,
+            timer: execution_timer,
         });
-        let execution_timer = Arc::clone(execution_timer);
+        let fail_open = (policy.on_store_error == OnStoreError::Open).then(|| -> FailOpenHandler<_> {
+            let executor = Arc::clone(&executor);
+            Arc::new(move || Box::pin(Arc::clone(&executor).execute_fail_open()))
+        });
         let event = self.span.event().cloned();
         let handler: Handler<_> = Arc::new(move |attempt| {
             if let Some(event) = &event {
                 event.set_attempt(&attempt);
             }
-            let (inner, request) = (Arc::clone(&inner), Arc::clone(&request));
-            Box::pin(Arc::clone(&execution_timer).time(move || inner.execute(request, attempt)))
+            Box::pin(Arc::clone(&executor).execute(attempt))
         });
         Call {
             identity,
@@ -323,7 +361,7 @@ impl RequestContext {
             fail_open,
             probe: probe.clone(),
             mode: ExecutionMode::Immediate,
-            wait_timer: Arc::default(),
+            wait_timer,
         }
     }
 
@@ -407,18 +445,18 @@ impl RequestContext {
         id: RecordId,
         scope: &Scope,
     ) -> Result<Response<ResponseBody>, Problem> {
-        let pool = self.shared.budget.responses.for_scope(scope);
+        let pool = &self.shared.budget.responses;
         // Webhook replays have no body. A response that is still encrypted skips this branch, so that
         // it is reported as unreadable instead of acknowledging the webhook.
         if self.route().is_webhook() && !matches!(recorded.body, RecordedBody::Encrypted(_)) {
-            return replay_response(&without_body(recorded), &pool, Some(sent_key), id);
+            return replay_response(&without_body(recorded), pool, scope, Some(sent_key), id);
         }
         // This request waited for an attempt that failed, and that attempt's body was not stored.
         // `response-not-stored` would tell the client to give up, although a retry can execute again.
         if recorded.body == RecordedBody::NotStored && retryable {
             return Err(Problem::new(Code::InProgress));
         }
-        replay_response(recorded, &pool, Some(sent_key), id)
+        replay_response(recorded, pool, scope, Some(sent_key), id)
     }
 
     fn fail_open_response(
@@ -487,10 +525,8 @@ pub(crate) fn resume(
     let route = shared.routes.get(route_index);
     let forwarded = forwarded_key_headers(&route.forward_key_as, &record.identity);
     let body = BufferedBody { bytes: body, permit: None };
-    let request = Arc::new(KeyedRequest { head, body, max_decoded: route.max_request, forwarded });
+    let request = Arc::new(KeyedRequest { head: Box::new(head), body, max_decoded: route.max_request, forwarded });
     let context = RequestContext { shared: Arc::clone(shared), route_index, is_grpc: false, span: RequestSpan::none() };
-    let (wait_timer, execution_timer) = context.metrics().stopwatches();
-    let call =
-        context.build_call(inner, request, record.identity.clone(), record.fingerprint.clone(), &execution_timer);
-    Ok(Call { wait_timer, ..call })
+    let timers = context.metrics().stopwatches();
+    Ok(context.build_call(inner, request, record.identity.clone(), record.fingerprint.clone(), timers))
 }

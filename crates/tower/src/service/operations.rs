@@ -70,9 +70,9 @@ impl LayerState {
     /// Returns the URL at which a client polls an operation.
     ///
     /// A nested router receives requests only for its own paths, so `operations_path` would not
-    /// reach the layer. Given an [`outer_uri`], the URL uses that request's path instead.
-    pub(crate) fn status_url(&self, outer_uri: Option<&Uri>, id: RecordId) -> String {
-        match outer_uri.map(Uri::path) {
+    /// reach the layer. Given the path of an [`outer_uri`], the URL uses that instead.
+    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: RecordId) -> String {
+        match outer_path {
             // Clients read a URL such as `//orders` as a host name. The prefix `/.` keeps it a path.
             Some(path) if path.starts_with("//") || path.starts_with("/\\") => format!("/.{path}?{QUERY_PREFIX}{id}"),
             Some(path) => format!("{path}?{QUERY_PREFIX}{id}"),
@@ -241,16 +241,16 @@ impl LayerState {
         head: &request::Parts,
     ) -> Response<ResponseBody> {
         let id = snapshot.record.identity.id();
-        let pool = self.budget.responses.for_scope(snapshot.record.identity.scope());
+        let scope = snapshot.record.identity.scope();
         let problem = match (state, &snapshot.response) {
             (EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned, _) => {
-                return accepted_response(route, &self.status_url(outer_uri(head), id), id, false);
+                return accepted_response(route, &self.status_url(outer_uri(head).map(Uri::path), id), id, false);
             }
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(recorded)) => match replay_response(recorded, &pool, None, id) {
+            (_, Some(recorded)) => match replay_response(recorded, &self.budget.responses, scope, None, id) {
                 Ok(mut response) => {
                     // A response that an operator supplied may contain the route's key header,
                     // because the admin API does not know that header's name.
@@ -357,7 +357,7 @@ fn status_response(
     }
     response_headers.insert(CACHE_CONTROL, PRIVATE);
     response_headers.insert(ETAG, header_value(&tag));
-    response_headers.insert(OPERATION_ID, header_value(record.identity.id()));
+    response_headers.insert(OPERATION_ID, record.identity.id().into());
     if in_progress {
         response_headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
     }

@@ -268,7 +268,7 @@ impl RequestObserver {
     ) -> ShadowRequest {
         let route = self.route();
         let policy = &route.policy;
-        let head = self.head.clone();
+        let head = Box::new(self.head.clone());
         let request = Arc::new(KeyedRequest { head, body, max_decoded: route.max_request, forwarded: Vec::new() });
         let original = Arc::clone(&request);
         let recipe = route.recipe.clone();
