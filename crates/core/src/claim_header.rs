@@ -24,13 +24,17 @@ pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
 /// hash of the token and the other fields, so changing any field invalidates the claim.
 #[expect(clippy::missing_panics_doc, reason = "digits and header names are always a valid value")]
 pub fn encode(id: RecordId, token: Token, recording: &RecordingPolicy) -> HeaderValue {
-    let mut claim = format!("{:032x}:{}:", u128::from_be_bytes(*id.as_bytes()), recording.max_response);
-    let cookie = (!recording.store_set_cookie).then_some(SET_COOKIE);
-    for name in cookie.iter().chain(&recording.drop_headers) {
+    let id = u128::from_be_bytes(*id.as_bytes());
+    let mut claim = format!("{id:032x}:{}:", recording.max_response);
+    if !recording.store_set_cookie {
+        let _ = write!(claim, "{SET_COOKIE}/");
+    }
+    for name in &recording.drop_headers {
         let _ = write!(claim, "{name}/");
     }
     claim.push(':');
-    for byte in Sha256::new().chain_update(token.as_bytes()).chain_update(&claim).finalize() {
+    let proof = Sha256::new().chain_update(token.as_bytes()).chain_update(&claim).finalize();
+    for byte in proof {
         let _ = write!(claim, "{byte:02x}");
     }
     let mut value = HeaderValue::try_from(claim).expect("the claim is visible ASCII");

@@ -5,6 +5,9 @@ use std::fmt;
 use uuid::fmt::Hyphenated;
 use uuid::{Uuid, Variant};
 
+/// The maximum length of a decoded key, in characters.
+const MAX_LENGTH: usize = 255;
+
 /// The key format that a route accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KeyFormat {
@@ -77,7 +80,7 @@ impl Key {
         if decoded.is_empty() {
             return Err(KeyError::Empty);
         }
-        if decoded.chars().count() > 255 {
+        if decoded.chars().count() > MAX_LENGTH {
             return Err(KeyError::TooLong);
         }
         if !decoded.bytes().all(|byte| byte.is_ascii_graphic()) {

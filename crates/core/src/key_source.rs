@@ -55,13 +55,15 @@ impl KeySource {
         match self {
             Self::Header(name) => {
                 let mut values = request.headers.get_all(name).iter();
-                match (values.next(), values.next()) {
-                    (_, Some(_)) => Err(KeyError::Repeated),
-                    (value, None) => value.map(|value| Key::parse(value.as_bytes(), format)).transpose(),
+                let Some(value) = values.next() else { return Ok(None) };
+                if values.next().is_some() {
+                    return Err(KeyError::Repeated);
                 }
+                Key::parse(value.as_bytes(), format).map(Some)
             }
             Self::Field(field) => {
-                field.read(request)?.map(|value| Key::from_decoded(&value)?.into_format(format)).transpose()
+                let Some(value) = field.read(request)? else { return Ok(None) };
+                Key::from_decoded(&value)?.into_format(format).map(Some)
             }
         }
     }
@@ -82,22 +84,24 @@ impl Key {
             Problem::with_detail(Code::KeyInvalid, format!("Send a valid key in {source}: {error}."))
         };
         let mut parts = Vec::new();
-        let mut missing = None;
+        let mut first_missing = None;
         for source in sources {
             match source.read(request, format).map_err(|error| invalid(source, error))? {
                 Some(part) => parts.push(part),
-                None => missing = missing.or(Some(source)),
+                None => first_missing = first_missing.or(Some(source)),
             }
         }
-        match (parts.len(), missing) {
-            (0, _) | (1, None) => Ok(parts.pop()),
-            (_, Some(source)) => Err(invalid(source, KeyError::Incomplete)),
-            (_, None) => Ok(Some(compose(&parts))),
+        if parts.is_empty() {
+            return Ok(None);
         }
+        if let Some(source) = first_missing {
+            return Err(invalid(source, KeyError::Incomplete));
+        }
+        Ok(if parts.len() == 1 { parts.pop() } else { Some(join_parts(&parts)) })
     }
 }
 
-fn compose(parts: &[Key]) -> Key {
+fn join_parts(parts: &[Key]) -> Key {
     let escaped: Vec<_> = parts.iter().map(|part| part.as_str().replace('%', "%25").replace(':', "%3A")).collect();
     let joined = escaped.join(":");
     // A digest has no colon, so it cannot equal a joined key.

@@ -222,12 +222,16 @@ impl RecordingPolicy {
     /// Returns the class of the first list that contains `status`, in the order `unknown_status`,
     /// `retry_status`, `release_status`. The earlier ones are the safer choices.
     pub fn listed_class(&self, status: StatusCode) -> Option<ResponseClass> {
-        let lists = [
-            (&self.unknown_status, ResponseClass::Unknown),
-            (&self.retry_status, ResponseClass::Failed),
-            (&self.release_status, ResponseClass::Released),
-        ];
-        lists.into_iter().find_map(|(list, class)| list.contains(status.as_u16()).then_some(class))
+        let code = status.as_u16();
+        if self.unknown_status.contains(code) {
+            Some(ResponseClass::Unknown)
+        } else if self.retry_status.contains(code) {
+            Some(ResponseClass::Failed)
+        } else if self.release_status.contains(code) {
+            Some(ResponseClass::Released)
+        } else {
+            None
+        }
     }
 
     /// Returns the status by which to classify the response to a request for `path`.
@@ -240,10 +244,10 @@ impl RecordingPolicy {
     /// also does not apply if a status list contains 307.
     pub fn effective_status(&self, status: StatusCode, headers: &HeaderMap, path: &str) -> StatusCode {
         let location = || headers.get(LOCATION).map(|location| String::from_utf8_lossy(location.as_bytes()));
-        let is_respelling = status == StatusCode::TEMPORARY_REDIRECT
+        let redirects_to_same_path = status == StatusCode::TEMPORARY_REDIRECT
             && self.listed_class(status).is_none()
             && location().is_some_and(|location| has_same_path(&location, path));
-        if is_respelling { StatusCode::PERMANENT_REDIRECT } else { status }
+        if redirects_to_same_path { StatusCode::PERMANENT_REDIRECT } else { status }
     }
 
     /// Classifies a response in transactional mode (protocol rule G3).
@@ -282,13 +286,19 @@ impl RecordingPolicy {
     /// Returns `None` if the header is absent or not trusted. Returns an error if it is invalid or
     /// repeated, in which case callers should ignore it.
     pub fn declared_class(&self, headers: &HeaderMap) -> Result<Option<ResponseClass>, InvalidOutcomeHeader> {
-        let mut lines = headers.get_all(OUTCOME_HEADER).iter();
-        let Some(line) = lines.next().filter(|_| self.trust_outcome) else { return Ok(None) };
-        match (line.as_bytes().trim_ascii(), lines.next()) {
-            (b"completed", None) => Ok(Some(ResponseClass::Completed)),
-            (b"failed", None) => Ok(Some(ResponseClass::Failed)),
-            (b"released", None) => Ok(Some(ResponseClass::Released)),
-            (b"unknown", None) => Ok(Some(ResponseClass::Unknown)),
+        if !self.trust_outcome {
+            return Ok(None);
+        }
+        let mut values = headers.get_all(OUTCOME_HEADER).iter();
+        let Some(value) = values.next() else { return Ok(None) };
+        if values.next().is_some() {
+            return Err(InvalidOutcomeHeader);
+        }
+        match value.as_bytes().trim_ascii() {
+            b"completed" => Ok(Some(ResponseClass::Completed)),
+            b"failed" => Ok(Some(ResponseClass::Failed)),
+            b"released" => Ok(Some(ResponseClass::Released)),
+            b"unknown" => Ok(Some(ResponseClass::Unknown)),
             _ => Err(InvalidOutcomeHeader),
         }
     }
@@ -297,12 +307,19 @@ impl RecordingPolicy {
 /// Returns whether the URI reference `location`, resolved against `path`, has the same normalized path.
 fn has_same_path(location: &str, path: &str) -> bool {
     let reference = location.split(['?', '#']).next().unwrap_or_default();
+    if reference.is_empty() {
+        return true;
+    }
     let is_scheme = |prefix: &str| ["", "http:", "https:"].iter().any(|scheme| prefix.eq_ignore_ascii_case(scheme));
-    let target = match reference.split_once("//") {
-        Some((scheme, rest)) if is_scheme(scheme) => rest.trim_start_matches(|c| c != '/').to_owned(),
-        _ if reference.is_empty() => return true,
-        _ if reference.starts_with('/') => reference.to_owned(),
-        _ => [path.trim_end_matches(|c| c != '/'), reference].concat(),
+    let target = if let Some((scheme, host_and_path)) = reference.split_once("//")
+        && is_scheme(scheme)
+    {
+        host_and_path.trim_start_matches(|c| c != '/').to_owned()
+    } else if reference.starts_with('/') {
+        reference.to_owned()
+    } else {
+        let directory = path.trim_end_matches(|c| c != '/');
+        format!("{directory}{reference}")
     };
     normalize_path(&target) == normalize_path(path)
 }

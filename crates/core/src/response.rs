@@ -119,10 +119,13 @@ pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
 
 /// Returns a predicate that accepts the end-to-end headers of this message.
 fn end_to_end_filter(headers: &HeaderMap) -> impl Fn(&HeaderName) -> bool + use<> {
-    let lines = headers.get_all(CONNECTION).iter();
-    let named = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
-    let named: Vec<_> = named.filter_map(|name| HeaderName::from_bytes(name.trim_ascii()).ok()).collect();
-    move |name| !is_hop_by_hop(name) && !named.contains(name)
+    let listed_in_connection: Vec<_> = headers
+        .get_all(CONNECTION)
+        .iter()
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
+        .filter_map(|name| HeaderName::from_bytes(name.trim_ascii()).ok())
+        .collect();
+    move |name| !is_hop_by_hop(name) && !listed_in_connection.contains(name)
 }
 
 /// Returns the trailers that are safe to forward.

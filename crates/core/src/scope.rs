@@ -9,6 +9,9 @@ use sha2::{Digest, Sha256};
 
 use crate::header_name::TitleCase;
 
+/// The maximum length of a scope's value, in characters.
+const MAX_LENGTH: usize = 255;
+
 /// A scope source that the HTTP layer implements. The gateway adds `jwt:CLAIM` and `client-cert`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ScopeSource {
@@ -117,7 +120,7 @@ impl Scope {
         if value.is_empty() {
             return Err(ScopeError::Empty);
         }
-        if value.chars().count() > 255 {
+        if value.chars().count() > MAX_LENGTH {
             return Err(ScopeError::TooLong);
         }
         if value.chars().any(char::is_control) {

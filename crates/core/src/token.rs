@@ -34,7 +34,7 @@ pub struct OwnerId([u8; 16]);
 
 impl OwnerId {
     /// The owner of queued operations that have not started. It has no heartbeat, and its claims
-    /// never expire. The chance that a random ID equals it is negligible.
+    /// never expire. The bytes are an arbitrary marker. Stores persist them, so they must not change.
     pub const UNASSIGNED: Self = Self(*b"accepted, queued");
 
     /// Creates an ID from random bytes supplied by the caller.

@@ -3,9 +3,6 @@
 //! A retry may differ from the original in ways that do not matter, such as the order of JSON members.
 //! This module removes those differences and hashes the rest. The `Recipe` selects the version of the
 //! rules and the values to ignore, so that a retry can be hashed the same way as an older record.
-//!
-//! The numeric tags below only distinguish the kinds of value. Stored fingerprints depend on them, so
-//! they must not change.
 
 use std::borrow::Cow;
 
@@ -22,6 +19,20 @@ use super::multipart::{self, Part};
 use super::pairs::{Pairs, by_list, by_name};
 use super::recipe::{Encoding, Recipe};
 use crate::normalize_path;
+
+/// The byte that is hashed before a media type or a body to identify its kind. Stored fingerprints
+/// depend on these values, so they must not change.
+mod tag {
+    pub(super) const NO_MEDIA_TYPE: u8 = 0;
+    pub(super) const SINGLE_MEDIA_TYPE: u8 = 1;
+    pub(super) const REPEATED_MEDIA_TYPE: u8 = 2;
+
+    pub(super) const RAW_BODY: u8 = 0;
+    pub(super) const JSON_BODY: u8 = 1;
+    pub(super) const FORM_BODY: u8 = 2;
+    pub(super) const MULTIPART_BODY: u8 = 3;
+    pub(super) const RAW_BODY_WITH_HEADERS: u8 = 4;
+}
 
 /// The headers with which frameworks let a client replace the method of a request.
 pub static METHOD_OVERRIDES: [HeaderName; 3] = [
@@ -145,14 +156,20 @@ impl<'a> CanonicalRequest<'a> {
 }
 
 fn content_v1<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>) -> Content<'a> {
-    let is_plain_json = media_type.is_json() && !request.body.is_encoded();
-    let document = is_plain_json.then(|| Document::parse(request.body.raw(), &[])).flatten();
-    document.map_or(Content::Raw(RawBody { bytes: request.body.raw(), ..RawBody::default() }), Content::Json)
+    let bytes = request.body.raw();
+    if media_type.is_json()
+        && !request.body.is_encoded()
+        && let Some(document) = Document::parse(bytes, &[])
+    {
+        return Content::Json(document);
+    }
+    Content::Raw(RawBody { bytes, ..RawBody::default() })
 }
 
 fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe: &Recipe) -> Content<'a> {
-    let multipart = media_type.is_multipart().then(|| request.headers.get(CONTENT_TYPE)).flatten();
-    let content_type = multipart.map(HeaderValue::as_bytes);
+    // Only a multipart body needs the whole header, which contains its boundary.
+    let content_type =
+        if media_type.is_multipart() { request.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes) } else { None };
     let Some(body) = request.body.decoded() else {
         return Content::Raw(RawBody {
             bytes: request.body.raw(),
@@ -161,7 +178,7 @@ fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe
         });
     };
     let parsed = if media_type.is_json() {
-        Document::parse(body, &recipe.ignore).map(Content::Json)
+        Document::parse(body, &recipe.ignored_pointers).map(Content::Json)
     } else if media_type.is("application/x-www-form-urlencoded") {
         Some(Content::Form(Pairs::parse(body, by_list).without(|name| recipe.ignores_form_field(name))))
     } else if media_type.is("multipart/form-data") {
@@ -191,13 +208,13 @@ fn encode_pairs(pairs: &Pairs, encoder: &mut Encoder) {
 /// collides with a media type.
 fn encode_media_type(media_type: &MediaType<'_>, encoder: &mut Encoder) {
     match media_type {
-        MediaType::Absent => encoder.tag(0),
+        MediaType::Absent => encoder.tag(tag::NO_MEDIA_TYPE),
         MediaType::Single(essence) => {
-            encoder.tag(1);
+            encoder.tag(tag::SINGLE_MEDIA_TYPE);
             encoder.bytes(essence);
         }
         MediaType::Repeated(lines) => {
-            encoder.tag(2);
+            encoder.tag(tag::REPEATED_MEDIA_TYPE);
             encoder.list(lines);
         }
     }
@@ -207,24 +224,25 @@ fn encode_media_type(media_type: &MediaType<'_>, encoder: &mut Encoder) {
 fn encode_content(content: &Content<'_>, encoder: &mut Encoder) {
     match content {
         Content::Raw(RawBody { bytes, codings, content_type }) => {
-            let is_plain = codings.is_empty() && content_type.is_none();
-            encoder.tag(if is_plain { 0 } else { 4 });
-            if !is_plain {
+            if codings.is_empty() && content_type.is_none() {
+                encoder.tag(tag::RAW_BODY);
+            } else {
+                encoder.tag(tag::RAW_BODY_WITH_HEADERS);
                 encoder.list(codings);
                 encoder.list(content_type.as_slice());
             }
             encoder.bytes(bytes);
         }
         Content::Json(document) => {
-            encoder.tag(1);
+            encoder.tag(tag::JSON_BODY);
             encoder.bytes(document.as_str().as_bytes());
         }
         Content::Form(pairs) => {
-            encoder.tag(2);
+            encoder.tag(tag::FORM_BODY);
             encode_pairs(pairs, encoder);
         }
         Content::Multipart(parts) => {
-            encoder.tag(3);
+            encoder.tag(tag::MULTIPART_BODY);
             encoder.count(parts.len());
             for part in parts {
                 encode_part(part, encoder);

@@ -57,8 +57,10 @@ impl<'a> Body<'a> {
     /// Returns an error if the output exceeds `max` bytes.
     pub fn decode(headers: &HeaderMap, raw: &'a [u8], max: u64) -> Result<Self, BodyTooLargeError> {
         let codings = parse_codings(headers);
+        if codings.is_empty() {
+            return Ok(Self::unencoded(raw));
+        }
         let decoded = match decode_all(&codings, raw, usize::try_from(max).unwrap_or(usize::MAX)) {
-            _ if codings.is_empty() => DecodedBody::Identity,
             Ok(decoded) => DecodedBody::Decoded(decoded),
             Err(DecodeError::Undecodable) => DecodedBody::Undecodable,
             Err(DecodeError::TooLarge) => return Err(BodyTooLargeError),
@@ -104,10 +106,14 @@ pub fn decode_buffer_size(headers: &HeaderMap, max: u64) -> u64 {
 
 /// Returns the codings in the order they were applied, omitting `identity`.
 fn parse_codings(headers: &HeaderMap) -> Vec<Coding> {
-    let lines = headers.get_all(CONTENT_ENCODING).iter();
-    let names = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii);
-    let names = names.filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(b"identity"));
-    names.map(|name| parse_coding(&name.to_ascii_lowercase())).collect()
+    headers
+        .get_all(CONTENT_ENCODING)
+        .iter()
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
+        .map(<[u8]>::trim_ascii)
+        .filter(|name| !name.is_empty() && !name.eq_ignore_ascii_case(b"identity"))
+        .map(|name| parse_coding(&name.to_ascii_lowercase()))
+        .collect()
 }
 
 fn parse_coding(name: &[u8]) -> Coding {

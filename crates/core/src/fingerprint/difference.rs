@@ -36,14 +36,8 @@ impl Difference {
     /// recipes are never equal.
     pub fn between(left: &CanonicalRequest<'_>, right: &CanonicalRequest<'_>) -> Vec<Self> {
         let mut diffs = Vec::new();
-        let mut push = |part, values: [&str; 2]| {
-            if values[0] != values[1] {
-                let values = values.map(|value| Some(value.to_owned()));
-                diffs.push(Self { part, name: String::new(), values });
-            }
-        };
-        push("method", [left.method.as_str(), right.method.as_str()]);
-        push("path", [&*left.path, &*right.path]);
+        push_if_different(&mut diffs, "method", "", [left, right].map(|request| Some(request.method.to_string())));
+        push_if_different(&mut diffs, "path", "", [left, right].map(|request| Some(request.path.to_string())));
         diff_pairs("query", &left.query, &right.query, &mut diffs);
         diff_media_types([&left.media_type, &right.media_type], &mut diffs);
         diff_headers(left, right, &mut diffs);
@@ -52,25 +46,38 @@ impl Difference {
     }
 }
 
+fn push_if_different(diffs: &mut Vec<Difference>, part: &'static str, name: &str, values: [Option<String>; 2]) {
+    if values[0] != values[1] {
+        diffs.push(Difference { part, name: name.to_owned(), values });
+    }
+}
+
 /// Compares query parameters or form fields by name. The members of a list, such as `a[][b]=1` and
 /// `a[][c]=2`, are reported together under `a[]`, with the values `[b]=1` and `[c]=2`.
 fn diff_pairs(part: &'static str, left: &Pairs, right: &Pairs, diffs: &mut Vec<Difference>) {
     let mut by_name: BTreeMap<_, [Vec<_>; 2]> = BTreeMap::new();
     for (side, pairs) in [left, right].into_iter().enumerate() {
-        for pair in pairs.iter() {
-            by_name.entry(pairs.sort_key(pair.0)).or_default()[side].push(pair);
+        for (full_name, value) in pairs.iter() {
+            let name = pairs.sort_key(full_name);
+            let member = &full_name[name.len()..];
+            by_name.entry(name).or_default()[side].push((member, value));
         }
     }
-    for (list, values) in by_name {
+    for (name, values) in by_name {
         if values[0] != values[1] {
-            let value = |&(name, value): &(&[u8], &[u8])| match &name[list.len()..] {
-                [] => value.to_vec(),
-                rest => [rest, b"=", value].concat(),
-            };
-            let values = values.map(|pairs| format_values(&pairs.iter().map(value).collect::<Vec<_>>()));
-            diffs.push(Difference { part, name: escape_bytes(list), values });
+            let values = values.map(|members| format_members(&members));
+            diffs.push(Difference { part, name: escape_bytes(name), values });
         }
     }
+}
+
+/// Formats the values of one name. Each is paired with the part of its name that follows `[]`, if any.
+fn format_members(members: &[(&[u8], &[u8])]) -> Option<String> {
+    let values: Vec<_> = members
+        .iter()
+        .map(|&(member, value)| if member.is_empty() { value.to_vec() } else { [member, b"=", value].concat() })
+        .collect();
+    format_values(&values)
 }
 
 /// Formats a single value directly and multiple values as a JSON array.
@@ -119,27 +126,20 @@ fn diff_headers(left: &CanonicalRequest<'_>, right: &CanonicalRequest<'_>, diffs
 fn diff_contents(left: &Content<'_>, right: &Content<'_>, diffs: &mut Vec<Difference>) {
     match (left, right) {
         (Content::Json(left), Content::Json(right)) => {
-            diffs.extend(diff_json(left, right).into_iter().map(|(name, values)| Difference {
-                part: "json",
-                name,
-                values,
-            }));
+            for (pointer, values) in diff_json(left, right) {
+                diffs.push(Difference { part: "json", name: pointer, values });
+            }
         }
         (Content::Form(left), Content::Form(right)) => diff_pairs("form", left, right, diffs),
         (Content::Multipart(left), Content::Multipart(right)) => diff_parts(left, right, diffs),
         (Content::Raw(left), Content::Raw(right)) => {
             let codings = [&left.codings, &right.codings].map(|lines| format_values(lines));
             let content_types = [left.content_type, right.content_type].map(|line| line.map(escape_bytes));
-            for (name, values) in [("content-encoding", codings), ("content-type", content_types)] {
-                if values[0] != values[1] {
-                    diffs.push(Difference { part: "header", name: name.to_owned(), values });
-                }
+            push_if_different(diffs, "header", "content-encoding", codings);
+            push_if_different(diffs, "header", "content-type", content_types);
+            if let Some((position, values)) = diff_bytes(left.bytes, right.bytes) {
+                diffs.push(Difference { part: "body", name: position, values });
             }
-            diffs.extend(diff_bytes(left.bytes, right.bytes).map(|(name, values)| Difference {
-                part: "body",
-                name,
-                values,
-            }));
         }
         (left, right) => {
             let values = [left, right].map(|content| Some(content.kind().to_owned()));

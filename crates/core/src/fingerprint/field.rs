@@ -76,7 +76,8 @@ impl Field {
 
 /// Accepts any media type, because many webhook handlers parse the body without checking it.
 fn read_json(request: &RequestParts<'_>, body: &[u8], pointer: &Pointer) -> Result<Option<String>, KeyError> {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    const BYTE_ORDER_MARK: &str = "\u{feff}";
+    let body = body.strip_prefix(BYTE_ORDER_MARK.as_bytes()).unwrap_or(body);
     let looks_like_json = matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
     if looks_like_json || MediaType::from_headers(request.headers).is_json() {
         json::lookup::read(body, pointer)
@@ -104,9 +105,10 @@ fn read_pair(encoded: &[u8], name: &str) -> Result<Option<String>, KeyError> {
 
 fn single_value<'a>(pairs: impl Iterator<Item = (&'a [u8], &'a [u8])>, name: &str) -> Result<Option<String>, KeyError> {
     let mut values = pairs.filter(|(candidate, _)| *candidate == name.as_bytes()).map(|(_, value)| value);
-    match (values.next(), values.next()) {
-        (_, Some(_)) => Err(KeyError::Repeated),
-        // Lossy conversion is safe because a key cannot contain non-ASCII characters.
-        (value, None) => Ok(value.map(|value| String::from_utf8_lossy(value).into_owned())),
+    let value = values.next();
+    if values.next().is_some() {
+        return Err(KeyError::Repeated);
     }
+    // Lossy conversion is safe because a key cannot contain non-ASCII characters.
+    Ok(value.map(|value| String::from_utf8_lossy(value).into_owned()))
 }

@@ -125,21 +125,22 @@ impl<'a> Parser<'a> {
     /// Parses a value and discards its output.
     fn ignore_value(&mut self, depth: usize) -> Option<()> {
         let start = self.output.len();
-        let outer = std::mem::replace(&mut self.ignoring, true);
+        let was_ignoring = std::mem::replace(&mut self.ignoring, true);
         self.value(depth, PointerCursor::root(&[]))?;
-        self.ignoring = outer;
+        self.ignoring = was_ignoring;
         self.output.truncate(start);
         Some(())
     }
 
     fn object(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
-        let (names, members) = (self.scratch.len(), self.members.len());
+        let scratch_start = self.scratch.len();
+        let first_member = self.members.len();
         self.pos += 1;
         self.output.push(b'{');
         self.skip_whitespace();
         if !self.consume(b'}') {
             loop {
-                self.member(depth, cursor, members)?;
+                self.member(depth, cursor, first_member)?;
                 self.skip_whitespace();
                 if !self.consume(b',') {
                     break;
@@ -148,10 +149,10 @@ impl<'a> Parser<'a> {
             self.expect(b'}')?;
         }
         if !self.ignoring {
-            self.sort(members)?;
+            self.sort_members(first_member)?;
         }
-        self.members.truncate(members);
-        self.scratch.truncate(names);
+        self.members.truncate(first_member);
+        self.scratch.truncate(scratch_start);
         self.output.push(b'}');
         Some(())
     }
@@ -177,13 +178,14 @@ impl<'a> Parser<'a> {
     }
 
     /// Sorts the members from index `first` onward by name. Returns `None` on a duplicate name.
-    fn sort(&mut self, first: usize) -> Option<()> {
+    fn sort_members(&mut self, first: usize) -> Option<()> {
         let members = &self.members[first..];
         let name = |index: usize| {
             let end = members.get(index + 1).map_or(self.scratch.len(), |next| next.name);
             &self.scratch[members[index].name..end]
         };
-        if (1..members.len()).all(|index| name(index - 1) < name(index)) {
+        let is_sorted = (1..members.len()).all(|index| name(index - 1) < name(index));
+        if is_sorted {
             return Some(());
         }
         let mut order: Vec<_> = (0..members.len()).collect();
@@ -243,10 +245,12 @@ impl<'a> Parser<'a> {
     }
 
     fn literal(&mut self, literal: &str) -> Option<()> {
-        self.rest().starts_with(literal).then(|| {
-            self.pos += literal.len();
-            self.output.extend_from_slice(literal.as_bytes());
-        })
+        if !self.rest().starts_with(literal) {
+            return None;
+        }
+        self.pos += literal.len();
+        self.output.extend_from_slice(literal.as_bytes());
+        Some(())
     }
 
     fn number(&mut self) -> Option<()> {
@@ -262,10 +266,12 @@ impl<'a> Parser<'a> {
             return python::write_number(&self.input[begin..self.pos], &mut self.output);
         }
         let start = self.scratch.len();
-        let written = decimal::write(negative, [integer, fraction], exponent, &mut self.scratch);
+        let written = decimal::write(negative, integer, fraction, exponent, &mut self.scratch);
         // An exponent that overflows is accepted inside an ignored value. Failing there would hash the
         // whole body as raw bytes, and the ignored value would then affect the fingerprint.
-        (written.is_some() || self.ignoring).then_some(())?;
+        if written.is_none() && !self.ignoring {
+            return None;
+        }
         self.output.extend_from_slice(&self.scratch.as_bytes()[start..]);
         self.scratch.truncate(start);
         Some(())
@@ -277,7 +283,12 @@ impl<'a> Parser<'a> {
             self.consume(b'-');
         }
         self.digits()?;
-        self.input[start..self.pos].parse().ok().or(self.ignoring.then_some(0))
+        match self.input[start..self.pos].parse() {
+            Ok(exponent) => Some(exponent),
+            // The exponent overflows, which does not matter if the number is discarded.
+            Err(_) if self.ignoring => Some(0),
+            Err(_) => None,
+        }
     }
 
     /// Parses one or more digits.
@@ -365,9 +376,11 @@ impl<'a> Parser<'a> {
 
     /// Reads `byte` if it comes next.
     fn consume(&mut self, byte: u8) -> bool {
-        let next = self.peek() == Some(byte);
-        self.pos += usize::from(next);
-        next
+        let is_next = self.peek() == Some(byte);
+        if is_next {
+            self.pos += 1;
+        }
+        is_next
     }
 
     fn expect(&mut self, byte: u8) -> Option<()> {

@@ -22,9 +22,9 @@ pub(super) struct Part<'a> {
 pub(super) fn parse<'a>(content_type: &[u8], body: &'a [u8]) -> Option<Vec<Part<'a>>> {
     let delimiter = [b"--", parse_boundary(content_type)?].concat();
     // The body must start with the delimiter. Preambles are not accepted.
-    let mut rest = body.strip_prefix(delimiter.as_slice())?;
-    let mut delimiters = memmem::find_iter(rest, &delimiter);
-    let input = rest;
+    let input = body.strip_prefix(delimiter.as_slice())?;
+    let mut delimiters = memmem::find_iter(input, &delimiter);
+    let mut rest = input;
     let mut parts = Vec::new();
     loop {
         if let Some(end) = rest.strip_prefix(b"--") {
@@ -34,7 +34,8 @@ pub(super) fn parse<'a>(content_type: &[u8], body: &'a [u8]) -> Option<Vec<Part<
         // Some parsers end a part at a delimiter even in the middle of a line, and others treat that as
         // content. Such a body is ambiguous, so give up unless every delimiter follows a CRLF.
         let end = delimiters.next()?;
-        parts.push(parse_part(input.get(start..end)?.strip_suffix(b"\r\n")?)?);
+        let part = input.get(start..end)?.strip_suffix(b"\r\n")?;
+        parts.push(parse_part(part)?);
         rest = &input[end + delimiter.len()..];
     }
 }
@@ -44,8 +45,10 @@ fn parse_boundary(content_type: &[u8]) -> Option<&[u8]> {
     let parameters = parse_parameters(&content_type[start..])?;
     // Some parsers prefer the RFC 2231 forms `boundary*` and `boundary*0` to `boundary`, and would
     // split the body into different parts.
-    let is_plain = parameters.iter().all(|(name, _)| !name.contains(&b'*'));
-    let boundary = find(&parameters, b"boundary").filter(|_| is_plain)?;
+    if parameters.iter().any(|(name, _)| name.contains(&b'*')) {
+        return None;
+    }
+    let boundary = find(&parameters, b"boundary")?;
     // RFC 2046, section 5.1.1, defines the characters and length of a boundary.
     let allowed = |byte: &u8| byte.is_ascii_alphanumeric() || b"'()+_,-./:=? ".contains(byte);
     let is_valid = boundary.iter().all(allowed) && (1..=70).contains(&boundary.len()) && !boundary.ends_with(b" ");
@@ -97,8 +100,9 @@ fn parse_part(part: &[u8]) -> Option<Part<'_>> {
     if parameters.iter().any(|(name, _)| name.contains(&b'*') && name != b"filename*") {
         return None;
     }
-    let name = parameters.iter().position(|(name, _)| name == b"name")?;
-    Some(Part { name: parameters.remove(name).1, parameters, media_type, content: rest })
+    let name_index = parameters.iter().position(|(name, _)| name == b"name")?;
+    let (_, name) = parameters.remove(name_index);
+    Some(Part { name, parameters, media_type, content: rest })
 }
 
 /// Returns `None` if `slot` was already set.
@@ -113,7 +117,7 @@ fn is_identity_encoding(coding: &[u8]) -> bool {
 fn disposition_parameters(value: &[u8]) -> Option<Vec<Parameter<'_>>> {
     let end = value.iter().position(|byte| *byte == b';')?;
     let is_form_data = value[..end].trim_ascii().eq_ignore_ascii_case(b"form-data");
-    is_form_data.then(|| parse_parameters(&value[end..])).flatten()
+    if is_form_data { parse_parameters(&value[end..]) } else { None }
 }
 
 /// A name in lower case, and a value without its quotes.
@@ -133,8 +137,9 @@ fn parse_parameters(text: &[u8]) -> Option<Vec<Parameter<'_>>> {
         }
         let equals = rest.iter().position(|byte| *byte == b'=')?;
         let name = rest[..equals].to_ascii_lowercase();
-        let too_many = parameters.len() == MAX_PARAMETERS || find(&parameters, &name).is_some();
-        if name.is_empty() || !name.iter().copied().all(is_token) || too_many {
+        let is_valid_name = !name.is_empty() && name.iter().copied().all(is_token);
+        let is_duplicate = find(&parameters, &name).is_some();
+        if !is_valid_name || is_duplicate || parameters.len() == MAX_PARAMETERS {
             return None;
         }
         let (value, after) = parse_value(&rest[equals + 1..])?;

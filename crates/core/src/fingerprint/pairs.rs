@@ -26,17 +26,21 @@ pub(super) fn by_list(name: &[u8]) -> &[u8] {
     list.map_or(name, |offset| &name[..offset + 2])
 }
 
-/// Buffer offsets of the start of the name, the start of the value and the end of the value.
+/// The offsets of a pair in the buffer. The value directly follows the name.
 #[derive(Debug)]
-struct Pair([usize; 3]);
+struct Pair {
+    name_start: usize,
+    value_start: usize,
+    end: usize,
+}
 
 impl Pair {
     fn name<'a>(&self, buffer: &'a [u8]) -> &'a [u8] {
-        &buffer[self.0[0]..self.0[1]]
+        &buffer[self.name_start..self.value_start]
     }
 
     fn value<'a>(&self, buffer: &'a [u8]) -> &'a [u8] {
-        &buffer[self.0[1]..self.0[2]]
+        &buffer[self.value_start..self.end]
     }
 }
 
@@ -48,7 +52,7 @@ impl Pairs {
         let mut sorted = Vec::with_capacity(split().count());
         sorted.extend(split().map(|pair| parse_pair(pair, &mut buffer)));
         // Breaking ties by offset makes the sort stable without allocating.
-        let key = |pair: &Pair| (key_fn(pair.name(&buffer)), pair.0[0]);
+        let key = |pair: &Pair| (key_fn(pair.name(&buffer)), pair.name_start);
         sorted.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
         Self { buffer, sorted, key_fn }
     }
@@ -73,12 +77,12 @@ impl Pairs {
 }
 
 fn parse_pair(raw: &[u8], buffer: &mut Vec<u8>) -> Pair {
-    let middle = raw.iter().position(|byte| *byte == b'=').unwrap_or(raw.len());
-    let start = buffer.len();
-    decode(&raw[..middle], buffer);
-    let value = buffer.len();
-    decode(raw.get(middle + 1..).unwrap_or_default(), buffer);
-    Pair([start, value, buffer.len()])
+    let equals = raw.iter().position(|byte| *byte == b'=').unwrap_or(raw.len());
+    let name_start = buffer.len();
+    decode(&raw[..equals], buffer);
+    let value_start = buffer.len();
+    decode(raw.get(equals + 1..).unwrap_or_default(), buffer);
+    Pair { name_start, value_start, end: buffer.len() }
 }
 
 /// Decodes `+` and `%XX`, leaving malformed escapes unchanged. The output is bytes because lossy
@@ -90,7 +94,7 @@ fn decode(raw: &[u8], buffer: &mut Vec<u8>) {
         match (first, after) {
             (b'+', _) => buffer.push(b' '),
             (b'%', [high, low, after @ ..]) if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
-                buffer.push(hex(*high) << 4 | hex(*low));
+                buffer.push(hex_value(*high) << 4 | hex_value(*low));
                 rest = after;
             }
             (byte, _) => buffer.push(*byte),
@@ -99,7 +103,7 @@ fn decode(raw: &[u8], buffer: &mut Vec<u8>) {
 }
 
 /// The value of an ASCII hex digit.
-fn hex(digit: u8) -> u8 {
+fn hex_value(digit: u8) -> u8 {
     match digit {
         b'0'..=b'9' => digit - b'0',
         _ => digit.to_ascii_lowercase() - b'a' + 10,

@@ -14,12 +14,12 @@ use super::pointer::Pointer;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Recipe {
     pub(super) encoding: Encoding,
-    /// Sorted and deduplicated.
+    /// The headers to include, sorted and deduplicated.
     pub(super) headers: Box<[HeaderName]>,
-    /// Sorted and deduplicated.
-    pub(super) ignore: Box<[Pointer]>,
+    /// The ignored JSON values, sorted and deduplicated.
+    pub(super) ignored_pointers: Box<[Pointer]>,
     /// The ignored form fields and query parameters, sorted and deduplicated.
-    pub(super) ignore_named: Box<[Field]>,
+    pub(super) ignored_fields: Box<[Field]>,
 }
 
 /// The encoding version. Existing versions must not change. New fingerprints use the default.
@@ -78,7 +78,7 @@ impl Recipe {
                 Field::Form(_) | Field::Query(_) => named.push(field),
             }
         }
-        Self { ignore: pointers.into(), ignore_named: named.into(), ..self }
+        Self { ignored_pointers: pointers.into(), ignored_fields: named.into(), ..self }
     }
 
     /// Excludes the query, media type and body, and normalizes the path. This suits webhooks, whose
@@ -89,11 +89,11 @@ impl Recipe {
     }
 
     pub(super) fn ignores_form_field(&self, name: &[u8]) -> bool {
-        self.ignore_named.iter().any(|field| matches!(field, Field::Form(ignored) if ignored.as_bytes() == name))
+        self.ignored_fields.iter().any(|field| matches!(field, Field::Form(ignored) if ignored.as_bytes() == name))
     }
 
     pub(super) fn ignores_query_parameter(&self, name: &[u8]) -> bool {
-        self.ignore_named.iter().any(|field| matches!(field, Field::Query(ignored) if ignored.as_bytes() == name))
+        self.ignored_fields.iter().any(|field| matches!(field, Field::Query(ignored) if ignored.as_bytes() == name))
     }
 }
 
@@ -120,16 +120,20 @@ impl fmt::Display for Recipe {
             f.write_str(if index == 0 { " headers=" } else { "," })?;
             f.write_str(name.as_str())?;
         }
-        let ignored = self.ignore.iter().map(Pointer::to_string).chain(self.ignore_named.iter().map(Field::to_string));
+        let ignored = self
+            .ignored_pointers
+            .iter()
+            .map(Pointer::to_string)
+            .chain(self.ignored_fields.iter().map(Field::to_string));
         for (index, field) in ignored.enumerate() {
             f.write_str(if index == 0 { " ignore=" } else { "," })?;
-            write_field(&field, f)?;
+            write_percent_encoded(&field, f)?;
         }
         Ok(())
     }
 }
 
-fn write_field(text: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+fn write_percent_encoded(text: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     for byte in text.bytes() {
         match byte {
             b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'/' | b'~' | b'_' | b'-' | b'.' => f.write_char(byte.into())?,

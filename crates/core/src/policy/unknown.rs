@@ -48,15 +48,15 @@ impl Policy {
     /// `trust_clock` is false, no execution is allowed on the basis of time. Retrying a record that
     /// is stored as `unknown` does not depend on the clock.
     pub fn recovery_action(&self, record: &Record, now: Timestamp, trust_clock: bool) -> RecoveryAction {
-        let has_attempts = record.attempts < self.max_attempts;
+        let has_attempts_left = record.attempts < self.max_attempts;
         match self.on_unknown {
-            OnUnknown::Retry if has_attempts && (trust_clock || record.state == State::Unknown) => {
+            OnUnknown::Retry if has_attempts_left && (trust_clock || record.state == State::Unknown) => {
                 RecoveryAction::Execute
             }
-            OnUnknown::Retry if has_attempts => RecoveryAction::Wait,
+            OnUnknown::Retry if has_attempts_left => RecoveryAction::Wait,
             OnUnknown::Hold | OnUnknown::Retry => RecoveryAction::Hold,
             OnUnknown::Probe { settle } => RecoveryAction::Probe {
-                may_execute: has_attempts && trust_clock && now >= record.times.started.after(settle),
+                may_execute: has_attempts_left && trust_clock && now >= record.times.started.after(settle),
             },
         }
     }
@@ -76,26 +76,26 @@ impl Policy {
         if self.transactional {
             return Vec::new();
         }
-        let limit = |level, setting| GuaranteeLimit { level, setting };
-        let on_unknown = match self.on_unknown {
-            OnUnknown::Hold => None,
-            OnUnknown::Retry => Some(limit(GuaranteeLevel::BestEffort, "on_unknown = \"retry\"")),
-            OnUnknown::Probe { .. } => Some(limit(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\"")),
-        };
-        let fails_open = self.on_store_error == OnStoreError::Open;
-        let on_store_error = fails_open.then(|| limit(GuaranteeLevel::BestEffort, "on_store_error = \"open\""));
+        let mut limits = Vec::new();
+        let mut add = |level, setting| limits.push(GuaranteeLimit { level, setting });
+        match self.on_unknown {
+            OnUnknown::Hold => {}
+            OnUnknown::Retry => add(GuaranteeLevel::BestEffort, "on_unknown = \"retry\""),
+            OnUnknown::Probe { .. } => add(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\""),
+        }
+        if self.on_store_error == OnStoreError::Open {
+            add(GuaranteeLevel::BestEffort, "on_store_error = \"open\"");
+        }
         // An intermediary sends these statuses without knowing whether the request was executed.
         let classes =
             [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].map(|status| self.recording.listed_class(status));
-        let lists = [
-            (ResponseClass::Failed, "502 or 504 in retry_status"),
-            (ResponseClass::Released, "502 or 504 in release_status"),
-        ];
-        let statuses = lists
-            .into_iter()
-            .filter(|(class, _)| classes.contains(&Some(*class)))
-            .map(|(_, setting)| limit(GuaranteeLevel::BestEffort, setting));
-        on_unknown.into_iter().chain(on_store_error).chain(statuses).collect()
+        if classes.contains(&Some(ResponseClass::Failed)) {
+            add(GuaranteeLevel::BestEffort, "502 or 504 in retry_status");
+        }
+        if classes.contains(&Some(ResponseClass::Released)) {
+            add(GuaranteeLevel::BestEffort, "502 or 504 in release_status");
+        }
+        limits
     }
 }
 

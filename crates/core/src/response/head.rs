@@ -1,21 +1,19 @@
-//! The storage format of a recorded response's head. Storing anything new requires a new version.
+//! The storage format of a recorded response's head, which is everything except the body. Storing
+//! anything new requires a new version.
 //!
-//! Version 1 is the line `1 STATUS stored` or `1 STATUS not-stored`, one `name:value` line per
-//! header, and an empty line that detects truncation. No escaping is needed because values cannot
-//! contain a line feed and names cannot contain a colon.
+//! Version 1 starts with the line `1 STATUS stored`, or `1 STATUS not-stored` if the body was not
+//! kept. One `name:value` line per header follows, and then an empty line that detects truncation.
+//! No escaping is needed because values cannot contain a line feed and names cannot contain a colon.
 //!
 //! Version 2 is used only for responses with trailers. It appends one or more `name:value` trailer
 //! lines and another empty line. Older releases report these records as unreadable instead of
 //! dropping the trailers, and can still read all others.
 //!
-//! Version 3 is used only for traced executions. It is version 2 with a space and `TRACE-SPAN` at
-//! the end of the status line. The trailer section may be empty.
+//! Version 3 is used only for traced executions. It is version 2 with the W3C trace ID and span ID
+//! at the end of the status line, as ` TRACE-SPAN` in hex. The trailer section may be empty.
 //!
 //! Version 4 is used for encrypted responses. It is the line `4 STATUS sealed` and an empty line.
 //! Everything else is in the encrypted body.
-//!
-//! The head is everything except the body. `stored` and `not-stored` tell whether the body was kept,
-//! and `TRACE-SPAN` stands for the W3C trace ID and span ID in hex.
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
@@ -55,11 +53,14 @@ impl RecordedResponse {
     /// Encodes the status, headers, trailers and body presence. The body is stored separately.
     pub fn encode_head(&self) -> Vec<u8> {
         let mut head = Vec::with_capacity(512);
-        head.extend(match (&self.body, self.trace, self.trailers.is_empty()) {
-            (RecordedBody::Encrypted(_), _, _) => VERSION_4,
-            (_, Some(_), _) => VERSION_3,
-            (_, None, false) => VERSION_2,
-            (_, None, true) => VERSION_1,
+        head.extend(if self.is_encrypted() {
+            VERSION_4
+        } else if self.trace.is_some() {
+            VERSION_3
+        } else if !self.trailers.is_empty() {
+            VERSION_2
+        } else {
+            VERSION_1
         });
         head.extend(self.status.as_str().as_bytes());
         head.push(b' ');
@@ -96,9 +97,10 @@ impl RecordedResponse {
         let is_traced = version == VERSION_3;
         let lines = lines.strip_suffix(b"\n\n").ok_or(DecodeError::Length)?;
         let mut lines = lines.split(|byte| *byte == b'\n');
-        let first = lines.next().ok_or(DecodeError::Status)?;
-        let (first, trace) = if is_traced { split_trace(first).ok_or(DecodeError::Status)? } else { (first, None) };
-        let (status, is_stored) = parse_status_line(first).ok_or(DecodeError::Status)?;
+        let status_line = lines.next().ok_or(DecodeError::Status)?;
+        let (status_line, trace) =
+            if is_traced { split_trace(status_line).ok_or(DecodeError::Status)? } else { (status_line, None) };
+        let (status, is_stored) = parse_status_line(status_line).ok_or(DecodeError::Status)?;
         let body = match (is_stored, body) {
             (true, Some(bytes)) => RecordedBody::Stored(bytes),
             (false, None) => RecordedBody::NotStored,
@@ -149,7 +151,10 @@ fn encode_lines(lines: &HeaderMap, head: &mut Vec<u8>) {
 fn decode_lines<'a>(lines: impl Iterator<Item = &'a [u8]>, headers: &mut HeaderMap) -> Result<(), DecodeError> {
     for line in lines {
         // An empty line here means that data follows the end of the head.
-        let (name, value) = if line.is_empty() { Err(DecodeError::Length) } else { parse_header_line(line) }?;
+        if line.is_empty() {
+            return Err(DecodeError::Length);
+        }
+        let (name, value) = parse_header_line(line)?;
         headers.try_append(name, value).map_err(|_| DecodeError::Header)?;
     }
     Ok(())
@@ -162,7 +167,7 @@ fn split_trace(line: &[u8]) -> Option<(&[u8], Option<TraceContext>)> {
     Some((&line[..space], Some(trace.parse().ok()?)))
 }
 
-/// `STATUS stored` or `STATUS not-stored`.
+/// Parses `STATUS stored` or `STATUS not-stored`. Returns the status and whether the body was stored.
 fn parse_status_line(line: &[u8]) -> Option<(StatusCode, bool)> {
     let (status, rest) = line.split_at_checked(3)?;
     let is_stored = match rest.strip_prefix(b" ")? {

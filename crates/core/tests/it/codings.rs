@@ -12,10 +12,10 @@ use oncekey_core::fingerprint::{Body, BodyTooLargeError, CanonicalRequest, Reque
 use proptest::prelude::*;
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
-use crate::fingerprint::{JSON, hash_body, hash_request};
-use crate::headers;
+use crate::fingerprint::{JSON, MAX_BODY, hash_body, hash_request};
+use crate::{assert_all_distinct, headers};
 
-/// `text()` compressed by independent encoders: Node's zlib for `br`, and the `zstd` command with a checksum.
+/// `sample_json()` compressed by independent encoders: Node's zlib for `br`, and the `zstd` command with a checksum.
 const BROTLI: &str = "1bc20100444f96aa3d2bb46a827d9a91c1069c70a01a59688bc259546bc35450b0b7ec4f7a76fe5feca227";
 const ZSTD: &str =
     "28b52ffd64c3002d0100f05b312c202261222c20226f6e636520616e64206f6e6c79206f6e6365325d010088a63a9d7efe1f3a";
@@ -24,7 +24,7 @@ const ZSTD: &str =
 const BROTLI_BOMB: &str =
     "cfffff7f002400e2b14072effff9ffff0f8004401c1680eefd3fffffff01900088c302d0bdffcfffff7f001200715800baf7ff";
 
-fn text() -> String {
+fn sample_json() -> String {
     format!("[1, \"a\", {}2]", "\"once and only once\", ".repeat(20))
 }
 
@@ -82,7 +82,7 @@ fn decodes_to(coding: &'static str, body: &[u8], plain: &str) -> bool {
 
 #[test]
 fn coding_does_not_affect_fingerprint() {
-    let plain = text();
+    let plain = sample_json();
     for coding in ["gzip", "x-gzip", "deflate", "br", "zstd"] {
         assert!(decodes_to(coding, &encode(coding, plain.as_bytes()), &plain), "{coding}");
     }
@@ -93,7 +93,7 @@ fn coding_does_not_affect_fingerprint() {
 
 #[test]
 fn accepts_raw_deflate() {
-    let plain = text();
+    let plain = sample_json();
     let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
     encoder.write_all(plain.as_bytes()).unwrap();
     assert!(decodes_to("deflate", &encoder.finish().unwrap(), &plain));
@@ -101,7 +101,7 @@ fn accepts_raw_deflate() {
 
 #[test]
 fn decodes_stacked_codings() {
-    let plain = text();
+    let plain = sample_json();
     let twice = encode("br", &encode("gzip", plain.as_bytes()));
     assert!(decodes_to("gzip, br", &twice, &plain));
     assert!(decodes_to("identity, gzip,,identity ,br", &twice, &plain));
@@ -116,7 +116,7 @@ fn decodes_stacked_codings() {
 /// A decoder that stops after the first member or frame would see a different request.
 #[test]
 fn multiple_gzip_members_or_zstd_frames_are_raw() {
-    let plain = text();
+    let plain = sample_json();
     let (start, end) = plain.as_bytes().split_at(100);
     for coding in ["gzip", "zstd"] {
         let [start, end, empty] = [start, end, b""].map(|chunk| encode(coding, chunk));
@@ -134,19 +134,16 @@ fn multiple_gzip_members_or_zstd_frames_are_raw() {
 /// An upstream that supports more codings or tolerates corruption could read each of these differently.
 #[test]
 fn coding_affects_fingerprint_of_undecodable_body() {
-    let plain = [("content-type", "text/plain")];
-    let hash = |coding| hash_request(&[plain[0], ("content-encoding", coding)], b"amount=1", &Recipe::default());
-    let all = ["gzip", "br", "unheard-of", "unheard-of, gzip"].map(hash);
-    for (index, one) in all.iter().enumerate() {
-        assert_ne!(*one, hash_body(&plain, "amount=1"));
-        assert!(all[..index].iter().all(|other| one != other), "{index}");
-    }
-    assert_eq!(all[0], hash("gzip"));
+    let text = ("content-type", "text/plain");
+    let hash = |coding| hash_request(&[text, ("content-encoding", coding)], b"amount=1", &Recipe::default());
+    let unencoded = hash_body(&[text], "amount=1");
+    assert_all_distinct(&[unencoded, hash("gzip"), hash("br"), hash("unheard-of"), hash("unheard-of, gzip")]);
+    assert_eq!(hash("gzip"), hash("gzip"));
 }
 
 #[test]
 fn truncated_or_padded_body_is_raw() {
-    let plain = text();
+    let plain = sample_json();
     let bodies = [
         ("gzip", encode("gzip", plain.as_bytes())),
         ("deflate", encode("deflate", plain.as_bytes())),
@@ -169,15 +166,15 @@ fn truncated_or_padded_body_is_raw() {
 fn is_raw(coding: &'static str, body: &[u8]) -> bool {
     let headers = headers(&coding_headers(coding));
     let recipe = Recipe::default();
-    let decoded = Body::decode(&headers, body, 1 << 20).unwrap();
-    let operation =
+    let decoded = Body::decode(&headers, body, MAX_BODY).unwrap();
+    let request =
         RequestParts { method: &http::Method::POST, path: "/", query: None, headers: &headers, body: &decoded };
-    CanonicalRequest::new(&operation, &recipe).to_string().contains("content-encoding")
+    CanonicalRequest::new(&request, &recipe).to_string().contains("content-encoding")
 }
 
 #[test]
 fn wrong_checksum_or_size_is_raw() {
-    let plain = text();
+    let plain = sample_json();
     // gzip ends with a checksum and a size of four bytes each. zlib and zstd end with a checksum.
     let corrupt = |mut body: Vec<u8>, from_end: usize| {
         let offset = body.len() - from_end;
@@ -215,21 +212,29 @@ fn decoded_size_limit_is_exact() {
 /// Each input expands far beyond the limit, so decoding must stop early.
 #[test]
 fn rejects_decompression_bombs() {
-    let zeros = vec![0; 1 << 20];
-    let gzip = encode("gzip", &zeros.repeat(100));
-    assert_eq!(decode("gzip", &gzip, 1 << 20), Err(BodyTooLargeError));
-    assert_eq!(decode("br", &unhex(BROTLI_BOMB), 1 << 20), Err(BodyTooLargeError));
-    // An unterminated frame with no declared size, a 1 GiB window, and run-length blocks of 128 KiB each.
-    let block = ((1u32 << 17) << 3 | 1 << 1).to_le_bytes();
-    let blocks = [&block[..3], b"x"].concat().repeat(200_000);
-    let zstd = [&b"\x28\xb5\x2f\xfd\x00\xa0"[..], &blocks].concat();
-    assert_eq!(decode("zstd", &zstd, 1 << 20), Err(BodyTooLargeError));
-    // The limit applies to intermediate layers even if the final result is small.
+    let gzip_bomb = encode("gzip", &vec![0; 100 * 1024 * 1024]);
+    assert_eq!(decode("gzip", &gzip_bomb, MAX_BODY), Err(BodyTooLargeError));
+    assert_eq!(decode("br", &unhex(BROTLI_BOMB), MAX_BODY), Err(BodyTooLargeError));
+    assert_eq!(decode("zstd", &zstd_bomb(), MAX_BODY), Err(BodyTooLargeError));
+}
+
+/// Returns an unterminated zstd frame that expands to about 24 GiB (RFC 8878, section 3.1.1).
+fn zstd_bomb() -> Vec<u8> {
+    // The magic number, no declared size, and a 1 GiB window.
+    const FRAME_HEADER: &[u8] = b"\x28\xb5\x2f\xfd\x00\xa0";
+    // A run-length block that repeats `x` to fill 128 KiB.
+    const BLOCK: &[u8] = b"\x02\x00\x10x";
+    [FRAME_HEADER, &BLOCK.repeat(200_000)].concat()
+}
+
+#[test]
+fn size_limit_applies_to_intermediate_layers() {
+    // The inner layer has a small payload, but a comment that is twice as long as the limit.
     let mut long = GzBuilder::new().comment(vec![b'a'; 2 << 20]).write(Vec::new(), Compression::default());
     long.write_all(b"small").unwrap();
     let nested = encode("gzip", &long.finish().unwrap());
     assert!(nested.len() < 1 << 16);
-    assert_eq!(decode("gzip, gzip", &nested, 1 << 20), Err(BodyTooLargeError));
+    assert_eq!(decode("gzip, gzip", &nested, MAX_BODY), Err(BodyTooLargeError));
 }
 
 #[test]
@@ -257,13 +262,15 @@ proptest! {
 
     #[test]
     fn corrupt_bodies_never_panic(
-        coding in prop::sample::select(vec!["gzip", "deflate", "br", "zstd"]), fixture in any::<bool>(),
-        mutations in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4), cut in any::<prop::sample::Index>()
+        coding in prop::sample::select(vec!["gzip", "deflate", "br", "zstd"]),
+        use_precompressed in any::<bool>(),
+        mutations in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
+        cut in any::<prop::sample::Index>(),
     ) {
-        let mut body = match (coding, fixture) {
+        let mut body = match (coding, use_precompressed) {
             ("br", true) => unhex(BROTLI),
             ("zstd", true) => unhex(ZSTD),
-            (coding, _) => encode(coding, text().as_bytes()),
+            (coding, _) => encode(coding, sample_json().as_bytes()),
         };
         for (offset, byte) in mutations {
             let offset = offset.index(body.len());

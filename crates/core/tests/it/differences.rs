@@ -56,7 +56,7 @@ fn assert_diff(left: Request<'_>, right: Request<'_>, expected: &[&str]) {
 }
 
 #[test]
-fn reports_location_of_each_difference() {
+fn reports_differences_in_target_and_headers() {
     assert_diff(("/a?x=1", &[], b""), ("/b?x=2&x=1", &[], b""), &["path : /a | /b", "query x: 1 | [\"2\",\"1\"]"]);
     assert_diff(
         ("/?x=%FF", &[], b""),
@@ -68,6 +68,10 @@ fn reports_location_of_each_difference() {
         ("/", &[("x-region", "eu"), ("x-region", "")], b""),
         &["header x-region: eu | [\"eu\",\"\"]"],
     );
+}
+
+#[test]
+fn reports_json_differences_by_pointer() {
     assert_diff(
         ("/", &[JSON], br#"{"a":[1,{"b":2}],"c/d":1,"at":1}"#),
         ("/", &[JSON], br#"{"a":[1.0,{"b":"2"},3],"e":{"f":null},"at":2}"#),
@@ -79,9 +83,17 @@ fn reports_location_of_each_difference() {
         &["json /\"\n\\/2: - | []", "json /b/: \"]\" | \"}\""],
     );
     assert_diff(("/", &[JSON], b"1"), ("/", &[JSON], b"[]"), &["json : 1 | []"]);
+}
+
+#[test]
+fn reports_raw_body_differences_by_offset() {
     assert_diff(("/", &[JSON], b"{}"), ("/", &[JSON], b"{"), &["body : JSON | raw bytes"]);
     assert_diff(("/", &[], b"same, one"), ("/", &[], b"same, other"), &["body byte 7: ne | ther"]);
     assert_diff(("/", &[], b"same"), ("/", &[], b"same\xff"), &["body byte 4:  | \\xff"]);
+}
+
+#[test]
+fn reports_form_differences_by_field() {
     let form = &[("content-type", "application/x-www-form-urlencoded")];
     assert_diff(("/", form, b"a=1&b=2"), ("/", form, b"b=2&a=3"), &["form a: 1 | 3"]);
     assert_diff(
@@ -89,15 +101,18 @@ fn reports_location_of_each_difference() {
         ("/", form, b"d=1&a[][c]=2&a[][b]=1"),
         &["form a[]: [\"[b]=1\",\"[c]=2\"] | [\"[c]=2\",\"[b]=1\"]"],
     );
+}
+
+#[test]
+fn reports_headers_that_affect_raw_body() {
     assert_diff(
         ("/", &[("content-encoding", "gzip")], b"same"),
         ("/", &[("content-encoding", "br")], b"same"),
         &["header content-encoding: gzip | br"],
     );
-    let [b, c] = ["multipart/form-data; boundary=b", "multipart/form-data; boundary=c"].map(|t| [("content-type", t)]);
     assert_diff(
-        ("/", &b, b"same"),
-        ("/", &c, b"same"),
+        ("/", &[("content-type", "multipart/form-data; boundary=b")], b"same"),
+        ("/", &[("content-type", "multipart/form-data; boundary=c")], b"same"),
         &["header content-type: multipart/form-data; boundary=b | multipart/form-data; boundary=c"],
     );
 }
@@ -142,25 +157,56 @@ fn displays_all_fingerprinted_parts() {
     assert!(display(("/", &[], &binary)).ends_with(&format!("{}… (300 bytes)\n", "\\xff".repeat(256))));
 }
 
+/// The parts of a generated request.
+#[derive(Debug)]
+struct Sample {
+    target: String,
+    content_type: &'static str,
+    coding: &'static str,
+    region: String,
+    body: String,
+}
+
+impl Sample {
+    fn headers(&self) -> [(&'static str, &str); 3] {
+        [("content-type", self.content_type), ("content-encoding", self.coding), ("x-region", &self.region)]
+    }
+}
+
+/// Up to three pairs, such as `a=1&b[]c=2`.
+const PAIRS_REGEX: &str = "([ab](\\[\\]c?)?=?[12]?&?){0,3}";
+/// A small array or object, which is often malformed.
+const JSON_REGEX: &str = "[\\[{]{0,1}\"[ab]\"[:,][12][,]?(\"[ab]\":[12])?[\\]}]{0,1}";
+/// A form with one part and the boundary `b`.
+const MULTIPART_REGEX: &str =
+    "--b\r\nContent-Disposition: form-data; name=[ab](; filename=[ab])?\r\n\r\n[ab]?\r\n--b--";
+
+prop_compose! {
+    /// Generates a request from few possible values, so that two requests often have equal parts.
+    fn sample()(
+        target in prop::string::string_regex(&format!("/[ab]?(\\?{PAIRS_REGEX})?")).unwrap(),
+        content_type in prop::sample::select(vec![
+            "application/json",
+            "application/x-www-form-urlencoded",
+            "text/plain",
+            "multipart/form-data; boundary=b",
+            "multipart/form-data; boundary=c",
+        ]),
+        coding in prop::sample::select(vec!["", "identity", "br", "unheard-of"]),
+        region in "[ab]?",
+        body in prop_oneof![JSON_REGEX, PAIRS_REGEX, MULTIPART_REGEX],
+    ) -> Sample {
+        Sample { target, content_type, coding, region, body }
+    }
+}
+
 proptest! {
     #[test]
-    fn differences_exist_iff_fingerprints_differ(
-        targets in prop::array::uniform2("/[ab]?(\\?([ab](\\[\\]c?)?=?[12]?&?){0,3})?"),
-        types in prop::array::uniform2(prop::sample::select(vec![
-            "application/json", "application/x-www-form-urlencoded", "text/plain", "multipart/form-data; boundary=b", "multipart/form-data; boundary=c",
-        ])),
-        codings in prop::array::uniform2(prop::sample::select(vec!["", "identity", "br", "unheard-of"])),
-        bodies in prop::array::uniform2(prop_oneof![
-            "[\\[{]{0,1}\"[ab]\"[:,][12][,]?(\"[ab]\":[12])?[\\]}]{0,1}", "([ab](\\[\\]c?)?=?[12]?&?){0,3}",
-            "--b\r\nContent-Disposition: form-data; name=[ab](; filename=[ab])?\r\n\r\n[ab]?\r\n--b--",
-        ]),
-        regions in prop::array::uniform2("[ab]?"),
-    ) {
-        let lines = [0, 1].map(|side: usize| [
-            ("content-type", types[side]), ("content-encoding", codings[side]), ("x-region", regions[side].as_str()),
-        ]);
-        let [left, right] = [0, 1].map(|side: usize| (targets[side].as_str(), &lines[side][..], bodies[side].as_bytes()));
-        let (differences, differ) = diff(left, right);
-        prop_assert_eq!(!differences.is_empty(), differ, "{:?}", differences);
+    fn differences_exist_iff_fingerprints_differ(left in sample(), right in sample()) {
+        let (differences, fingerprints_differ) = diff(
+            (&left.target, &left.headers(), left.body.as_bytes()),
+            (&right.target, &right.headers(), right.body.as_bytes()),
+        );
+        prop_assert_eq!(!differences.is_empty(), fingerprints_differ, "{:?}", differences);
     }
 }

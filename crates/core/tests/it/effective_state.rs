@@ -18,7 +18,7 @@ use proptest::prelude::*;
 const DEADLINE: i64 = 1_000;
 const UNKNOWN_TTL: u64 = 500;
 /// When a record that was left in `processing` expires: `DEADLINE` + `UNKNOWN_TTL`.
-const IMPLICIT_EXPIRY: i64 = 1_500;
+const ABANDONED_EXPIRY: i64 = 1_500;
 
 pub(crate) fn record(state: State, expires: Option<i64>) -> Record {
     let at = Timestamp::from_micros;
@@ -63,8 +63,8 @@ fn claim_requires_live_owner_and_future_deadline() {
 #[test]
 fn abandoned_record_expires_after_deadline_plus_unknown_ttl() {
     for owner_alive in [true, false] {
-        assert_eq!(state_at(State::Processing, None, IMPLICIT_EXPIRY - 1, owner_alive), EffectiveState::Unknown);
-        assert_eq!(state_at(State::Processing, None, IMPLICIT_EXPIRY, owner_alive), EffectiveState::Absent);
+        assert_eq!(state_at(State::Processing, None, ABANDONED_EXPIRY - 1, owner_alive), EffectiveState::Unknown);
+        assert_eq!(state_at(State::Processing, None, ABANDONED_EXPIRY, owner_alive), EffectiveState::Absent);
     }
 }
 
@@ -93,7 +93,10 @@ fn finished_record_is_absent_at_expiry() {
 proptest! {
     #[test]
     fn untrusted_clock_expires_nothing(
-        state in prop::sample::select(State::ALL.to_vec()), expires in any::<Option<i64>>(), now in any::<i64>(), owner_alive in any::<bool>()
+        state in prop::sample::select(State::ALL.to_vec()),
+        expires in any::<Option<i64>>(),
+        now in any::<i64>(),
+        owner_alive in any::<bool>()
     ) {
         let effective = effective_state(&record(state, expires), Timestamp::from_micros(now), owner_alive, false);
         prop_assert_ne!(effective, EffectiveState::Absent);
@@ -101,7 +104,10 @@ proptest! {
 
     #[test]
     fn absent_record_stays_absent(
-        state in prop::sample::select(State::ALL.to_vec()), expires in 0..3_000i64, now in 0..3_000i64, later in 0..3_000i64,
+        state in prop::sample::select(State::ALL.to_vec()),
+        expires in 0..3_000i64,
+        now in 0..3_000i64,
+        later in 0..3_000i64,
         owner_alive in any::<[bool; 2]>()
     ) {
         if state_at(state, Some(expires), now, owner_alive[0]) == EffectiveState::Absent {
@@ -181,6 +187,7 @@ fn transactional_response_is_never_unknown_and_commits_below_400() {
 
 #[test]
 fn retry_after_only_affects_unlisted_503() {
+    // Returns the class of a 503 with `Retry-After`, and then without it.
     let classes = |recording: &RecordingPolicy| {
         [true, false].map(|has_retry_after| recording.classify(StatusCode::SERVICE_UNAVAILABLE, has_retry_after))
     };

@@ -9,15 +9,15 @@ use oncekey_core::fingerprint::{Body, Field, RecipeError, RequestParts};
 use oncekey_core::{Fingerprint, Recipe};
 use proptest::prelude::*;
 
-use crate::headers;
+use crate::{assert_all_distinct, headers};
 
 pub(crate) const MAX_BODY: u64 = 1024 * 1024;
 
 pub(crate) fn hash_request(lines: &[(&'static str, &str)], body: &[u8], recipe: &Recipe) -> Fingerprint {
     let headers = headers(lines);
     let body = &Body::decode(&headers, body, MAX_BODY).unwrap();
-    let operation = RequestParts { method: &Method::POST, path: "/orders", query: None, headers: &headers, body };
-    Fingerprint::compute(&operation, recipe)
+    let request = RequestParts { method: &Method::POST, path: "/orders", query: None, headers: &headers, body };
+    Fingerprint::compute(&request, recipe)
 }
 
 pub(crate) fn hash_body(lines: &[(&'static str, &str)], body: &str) -> Fingerprint {
@@ -31,12 +31,12 @@ fn hash_query(query: Option<&str>) -> Fingerprint {
 pub(crate) fn hash_query_with(query: Option<&str>, recipe: &Recipe) -> Fingerprint {
     let headers = HeaderMap::new();
     let body = &Body::decode(&headers, b"", MAX_BODY).unwrap();
-    let operation = RequestParts { method: &Method::POST, path: "/", query, headers: &headers, body };
-    Fingerprint::compute(&operation, recipe)
+    let request = RequestParts { method: &Method::POST, path: "/", query, headers: &headers, body };
+    Fingerprint::compute(&request, recipe)
 }
 
 /// Detects JSON parsing by checking whether whitespace is ignored.
-fn is_parsed(lines: &[(&'static str, &str)]) -> bool {
+fn is_parsed_as_json(lines: &[(&'static str, &str)]) -> bool {
     hash_body(lines, "[1]") == hash_body(lines, "[ 1 ]")
 }
 
@@ -46,7 +46,7 @@ pub(crate) const JSON: (&str, &str) = ("content-type", "application/json");
 fn digests(version: &str) -> [String; 2] {
     let headers = headers(&[("content-type", "Application/JSON; charset=utf-8"), ("x-region", "eu"), ("x-region", "")]);
     let body = Body::decode(&headers, br#"{"b":[-12.50,"\u00e9\n",true],"a":{}}"#, MAX_BODY).unwrap();
-    let operation = RequestParts {
+    let request = RequestParts {
         method: &Method::PUT,
         path: "/a%20b",
         query: Some("b=%FF&a=1&&a=+&c"),
@@ -54,7 +54,7 @@ fn digests(version: &str) -> [String; 2] {
         body: &body,
     };
     let recipe: Recipe = format!("{version} headers=x-none,x-region").parse().unwrap();
-    [Fingerprint::compute(&operation, &recipe), hash_request(&[], b"\x00raw", &version.parse().unwrap())]
+    [Fingerprint::compute(&request, &recipe), hash_request(&[], b"\x00raw", &version.parse().unwrap())]
         .map(|digest| digest.to_string())
 }
 
@@ -103,6 +103,7 @@ fn v1_parses_only_json() {
     assert_ne!(hash_request(&gzip, b"[1]", &v1), hash_request(&gzip, b"[ 1]", &v1));
     assert_eq!(hash_request(&[JSON], b"[1]", &v1), hash_request(&[JSON], b"[ 1]", &v1));
     assert_eq!(hash_request(&[("content-encoding", "gzip")], b"x", &v1), hash_request(&[], b"x", &v1));
+    // Only later versions preserve the order of the members of a list.
     let lists = ["i[][a]=1&i[][b]=2", "i[][b]=2&i[][a]=1"].map(Some);
     assert_eq!(hash_query_with(lists[0], &v1), hash_query_with(lists[1], &v1));
     assert_ne!(hash_query(lists[0]), hash_query(lists[1]));
@@ -118,11 +119,7 @@ fn absent_empty_and_repeated_content_types_differ() {
         &[JSON, ("content-type", "text/plain")],
         &[("content-type", "text/plain"), JSON],
     ];
-    for (index, left) in cases.iter().enumerate() {
-        for right in &cases[..index] {
-            assert_ne!(hash_body(left, "{}"), hash_body(right, "{}"), "{left:?} and {right:?}");
-        }
-    }
+    assert_all_distinct(&cases.map(|headers| hash_body(headers, "{}")));
     assert_eq!(hash_body(&[("content-type", "")], "{}"), hash_body(&[("content-type", " ; a=b")], "{}"));
 }
 
@@ -135,7 +132,7 @@ fn json_parsing_requires_single_json_content_type() {
         "application/vnd.api+json",
         "a/b+JSON;v=1",
     ] {
-        assert!(is_parsed(&[("content-type", media_type)]), "{media_type}");
+        assert!(is_parsed_as_json(&[("content-type", media_type)]), "{media_type}");
     }
     for media_type in [
         "",
@@ -145,22 +142,22 @@ fn json_parsing_requires_single_json_content_type() {
         "application/json-seq",
         "application/json, text/plain",
     ] {
-        assert!(!is_parsed(&[("content-type", media_type)]), "{media_type}");
+        assert!(!is_parsed_as_json(&[("content-type", media_type)]), "{media_type}");
     }
-    assert!(!is_parsed(&[]));
-    assert!(!is_parsed(&[JSON, JSON]));
+    assert!(!is_parsed_as_json(&[]));
+    assert!(!is_parsed_as_json(&[JSON, JSON]));
 }
 
 #[test]
 fn undecodable_body_is_raw_and_identity_is_ignored() {
     for coding in ["identity", "Identity", "", "identity, identity", " identity ,"] {
-        assert!(is_parsed(&[JSON, ("content-encoding", coding)]), "{coding}");
+        assert!(is_parsed_as_json(&[JSON, ("content-encoding", coding)]), "{coding}");
         assert_eq!(hash_body(&[JSON, ("content-encoding", coding)], "{}"), hash_body(&[JSON], "{}"), "{coding}");
     }
     for coding in ["gzip", "br", "identity, gzip", "unheard-of"] {
-        assert!(!is_parsed(&[JSON, ("content-encoding", coding)]), "{coding}");
+        assert!(!is_parsed_as_json(&[JSON, ("content-encoding", coding)]), "{coding}");
     }
-    assert!(!is_parsed(&[JSON, ("content-encoding", "identity"), ("content-encoding", "gzip")]));
+    assert!(!is_parsed_as_json(&[JSON, ("content-encoding", "identity"), ("content-encoding", "gzip")]));
 }
 
 /// Both bodies are `{}`, but the one mislabeled as gzip is hashed as raw bytes.
@@ -183,11 +180,7 @@ fn selected_header_values_are_hashed_in_order() {
         &[("x-a", "1"), ("x-a", "")],
         &[("x-a", "1"), ("x-b", "2")],
     ];
-    for (index, left) in cases.iter().enumerate() {
-        for right in &cases[..index] {
-            assert_ne!(hash_request(left, b"", &recipe), hash_request(right, b"", &recipe), "{left:?} and {right:?}");
-        }
-    }
+    assert_all_distinct(&cases.map(|headers| hash_request(headers, b"", &recipe)));
     assert_eq!(
         hash_request(&[("x-a", "1"), ("x-b", "2")], b"", &recipe),
         hash_request(&[("x-b", "2"), ("x-c", "3"), ("x-a", "1")], b"", &recipe)
@@ -307,8 +300,9 @@ proptest! {
     fn queries_match_iff_pairs_match(
         left in pairs(), right in pairs(), choices in prop::array::uniform2(prop::collection::vec(any::<u8>(), 1..40))
     ) {
-        let fingerprints = [hash_query(Some(&render(&left, &choices[0]))), hash_query(Some(&render(&right, &choices[1])))];
-        prop_assert_eq!(fingerprints[0] == fingerprints[1], sorted(left) == sorted(right));
+        let left_hash = hash_query(Some(&render(&left, &choices[0])));
+        let right_hash = hash_query(Some(&render(&right, &choices[1])));
+        prop_assert_eq!(left_hash == right_hash, sorted(left) == sorted(right));
     }
 
     #[test]
@@ -330,10 +324,10 @@ proptest! {
         let longer = [&body[..], b"x"].concat();
         let [body, longer] = [&body, &longer].map(|body| Body::decode(&headers, body, MAX_BODY).unwrap());
         let query = query.as_deref();
-        let operation = RequestParts { method: &Method::POST, path: &path, query, headers: &headers, body: &body };
-        let fingerprint = Fingerprint::compute(&operation, &recipe);
-        prop_assert_eq!(&fingerprint, &Fingerprint::compute(&operation, &recipe));
-        prop_assert_ne!(&fingerprint, &Fingerprint::compute(&RequestParts { body: &longer, ..operation }, &recipe));
+        let request = RequestParts { method: &Method::POST, path: &path, query, headers: &headers, body: &body };
+        let fingerprint = Fingerprint::compute(&request, &recipe);
+        prop_assert_eq!(&fingerprint, &Fingerprint::compute(&request, &recipe));
+        prop_assert_ne!(&fingerprint, &Fingerprint::compute(&RequestParts { body: &longer, ..request }, &recipe));
     }
 
     #[test]

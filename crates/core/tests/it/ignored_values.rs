@@ -18,45 +18,45 @@ fn recipe(pointers: &[&str]) -> Recipe {
 }
 
 /// Returns whether two JSON bodies have the same fingerprint when `pointers` are ignored.
-fn is_same(pointers: &[&str], one: &str, other: &str) -> bool {
+fn match_ignoring(pointers: &[&str], one: &str, other: &str) -> bool {
     let recipe = recipe(pointers);
     hash_request(&[JSON], one.as_bytes(), &recipe) == hash_request(&[JSON], other.as_bytes(), &recipe)
 }
 
 #[test]
 fn ignores_members_and_array_items() {
-    assert!(is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2,"a":[3]}"#));
-    assert!(is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2}"#));
-    assert!(!is_same(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":3}"#));
-    assert!(is_same(&["/a"], r#"{"\u0061":1}"#, "{}"));
-    assert!(is_same(&["/a/b"], r#"{"a":{"b":1}}"#, r#"{"a":{}}"#));
-    assert!(!is_same(&["/a/b"], r#"{"a":{"b":1}}"#, "{}"));
-    assert!(is_same(&["/a~1b/m~0n"], r#"{"a/b":{"m~n":1}}"#, r#"{"a/b":{"m~n":2}}"#));
-    assert!(is_same(&["/"], r#"{"":1,"a":1}"#, r#"{"a":1}"#));
-    assert!(is_same(&["/1"], "[1,2,3]", "[1,9,3]"));
-    assert!(is_same(&["/0", "/1"], "[1,2,3]", "[8,9,3]"));
-    assert!(!is_same(&["/0", "/1"], "[1,2,3]", "[8,9,4]"));
-    assert!(is_same(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":9},{"at":2}]}"#));
-    assert!(!is_same(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":1},{"at":9}]}"#));
-    assert!(is_same(&["/0"], r#"{"0":1}"#, r#"{"0":2}"#));
+    assert!(match_ignoring(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2,"a":[3]}"#));
+    assert!(match_ignoring(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":2}"#));
+    assert!(!match_ignoring(&["/a"], r#"{"a":1,"b":2}"#, r#"{"b":3}"#));
+    assert!(match_ignoring(&["/a"], r#"{"\u0061":1}"#, "{}"));
+    assert!(match_ignoring(&["/a/b"], r#"{"a":{"b":1}}"#, r#"{"a":{}}"#));
+    assert!(!match_ignoring(&["/a/b"], r#"{"a":{"b":1}}"#, "{}"));
+    assert!(match_ignoring(&["/a~1b/m~0n"], r#"{"a/b":{"m~n":1}}"#, r#"{"a/b":{"m~n":2}}"#));
+    assert!(match_ignoring(&["/"], r#"{"":1,"a":1}"#, r#"{"a":1}"#));
+    assert!(match_ignoring(&["/1"], "[1,2,3]", "[1,9,3]"));
+    assert!(match_ignoring(&["/0", "/1"], "[1,2,3]", "[8,9,3]"));
+    assert!(!match_ignoring(&["/0", "/1"], "[1,2,3]", "[8,9,4]"));
+    assert!(match_ignoring(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":9},{"at":2}]}"#));
+    assert!(!match_ignoring(&["/items/0/at"], r#"{"items":[{"at":1},{"at":2}]}"#, r#"{"items":[{"at":1},{"at":9}]}"#));
+    assert!(match_ignoring(&["/0"], r#"{"0":1}"#, r#"{"0":2}"#));
 }
 
 #[test]
 fn unmatched_pointer_has_no_effect() {
     for pointer in ["/x", "/a/x", "/a/0/0", "/b/00", "/b/+1", "/b/-", "/b/5", "/b/01", "/a/b/c"] {
-        assert!(is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"s"}"#), "{pointer}");
-        assert!(!is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,3],"a":"s"}"#), "{pointer}");
-        assert!(!is_same(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"t"}"#), "{pointer}");
-        assert!(!is_same(&[pointer], "1", "2"), "{pointer}");
+        assert!(match_ignoring(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"s"}"#), "{pointer}");
+        assert!(!match_ignoring(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,3],"a":"s"}"#), "{pointer}");
+        assert!(!match_ignoring(&[pointer], r#"{"a":"s","b":[1,2]}"#, r#"{"b":[1,2],"a":"t"}"#), "{pointer}");
+        assert!(!match_ignoring(&[pointer], "1", "2"), "{pointer}");
     }
 }
 
 #[test]
 fn nested_pointer_is_redundant() {
-    assert!(is_same(&["/a", "/a/b"], r#"{"a":{"b":1,"c":2}}"#, r#"{"a":0}"#));
+    assert!(match_ignoring(&["/a", "/a/b"], r#"{"a":{"b":1,"c":2}}"#, r#"{"a":0}"#));
 }
 
-/// An ignored value must be valid JSON so that the parser can find its end.
+/// Each of these values is valid JSON but has no canonical form.
 #[test]
 fn ignored_values_are_only_syntax_checked() {
     for unusual in [
@@ -67,28 +67,36 @@ fn ignored_values_are_only_syntax_checked() {
         r#"["\udc00\ud800",{"\ud800":[1e-99999999999999999999]}]"#,
     ] {
         let body = |value: &str| format!(r#"{{"t": {value}, "a": 1}}"#);
-        assert!(is_same(&["/t"], &body(unusual), r#"{"a":1}"#), "{unusual}");
-        assert!(!is_same(&["/t"], &body(unusual), r#"{"a":2}"#), "{unusual}");
-        assert!(!is_same(&["/other"], &body(unusual), &body(unusual).replace(' ', "")), "{unusual}");
+        assert!(match_ignoring(&["/t"], &body(unusual), r#"{"a":1}"#), "{unusual}");
+        assert!(!match_ignoring(&["/t"], &body(unusual), r#"{"a":2}"#), "{unusual}");
+        assert!(!match_ignoring(&["/other"], &body(unusual), &body(unusual).replace(' ', "")), "{unusual}");
         let inside = format!(r#"{{"a":1,"t":[0,{unusual}]}}"#);
-        assert!(is_same(&["/t/1"], &inside, r#"{"a":1,"t":[0]}"#), "{unusual}");
+        assert!(match_ignoring(&["/t/1"], &inside, r#"{"a":1,"t":[0]}"#), "{unusual}");
         // The same value is still rejected outside the ignored member.
         let sibling = format!(r#"{{"t": 1, "b": {unusual}}}"#);
-        assert!(!is_same(&["/t"], &sibling, &sibling.replace(' ', "")), "{unusual}");
+        assert!(!match_ignoring(&["/t"], &sibling, &sibling.replace(' ', "")), "{unusual}");
     }
-    assert!(is_same(&["/t"], r#"{"t":1,"t":2,"a":1}"#, r#"{"a":1}"#));
-    assert!(!is_same(&["/t/x"], r#"{"t":1, "t":2}"#, r#"{"t":1,"t":2}"#));
+}
+
+#[test]
+fn duplicate_member_is_allowed_only_if_ignored() {
+    assert!(match_ignoring(&["/t"], r#"{"t":1,"t":2,"a":1}"#, r#"{"a":1}"#));
+    assert!(!match_ignoring(&["/t/x"], r#"{"t":1, "t":2}"#, r#"{"t":1,"t":2}"#));
+}
+
+#[test]
+fn syntax_error_in_ignored_value_makes_body_raw() {
     for broken in ["01", "nul", "[1,]", "{\"a\"}", "\"\\x\"", "\"\\u00g0\"", &"[".repeat(200), "\u{1}"] {
         let body = |space: &str| format!(r#"{{"t":{broken},{space}"a":1}}"#);
-        assert!(!is_same(&["/t"], &body(""), &body(" ")), "{broken}");
+        assert!(!match_ignoring(&["/t"], &body(""), &body(" ")), "{broken}");
     }
 }
 
 #[test]
 fn depth_limit_applies_to_ignored_values() {
     let body = |depth: usize| format!(r#"{{"t":{}{}}}"#, "[".repeat(depth), "]".repeat(depth));
-    assert!(is_same(&["/t"], &body(127), "{}"));
-    assert!(!is_same(&["/t"], &body(128), "{}"));
+    assert!(match_ignoring(&["/t"], &body(127), "{}"));
+    assert!(!match_ignoring(&["/t"], &body(128), "{}"));
 }
 
 #[test]
@@ -98,7 +106,7 @@ fn pointers_apply_only_to_json() {
     assert_ne!(hash_request(&form, b"a=1", &recipe), hash_request(&form, b"a=2", &recipe));
 }
 
-/// Few names, some of which look like indices.
+/// Generates JSON values. Some member names look like array indexes or need escaping in a pointer.
 fn value() -> impl Strategy<Value = Value> {
     let scalar = prop_oneof![Just(json!(null)), (0..3).prop_map(|number| json!(number)), Just(json!("a"))];
     scalar.prop_recursive(3, 16, 3, |inner| {

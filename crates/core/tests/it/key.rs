@@ -11,8 +11,8 @@ fn parse(input: &str, format: KeyFormat) -> Result<String, KeyError> {
     Key::parse(input.as_bytes(), format).map(|key| key.as_str().to_owned())
 }
 
-const V4: &str = "2c9a1e9b-4b9e-4d6e-9e67-6e3b2e7c1e32";
-const V7: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
+const UUID_V4: &str = "2c9a1e9b-4b9e-4d6e-9e67-6e3b2e7c1e32";
+const UUID_V7: &str = "01890a5d-ac96-774b-bcce-b302099a8057";
 
 #[test]
 fn invalid_keys_report_specific_errors() {
@@ -55,23 +55,27 @@ fn length_limit_applies_after_decoding() {
 #[test]
 fn uuid_format_normalizes_hyphenated_uuids() {
     for format in [KeyFormat::Uuid, KeyFormat::Uuid4] {
-        for input in [V4.to_owned(), V4.to_uppercase(), format!("\"{}\"", V4.to_uppercase())] {
-            assert_eq!(parse(&input, format).as_deref(), Ok(V4), "{input}");
+        for input in [UUID_V4.to_owned(), UUID_V4.to_uppercase(), format!("\"{}\"", UUID_V4.to_uppercase())] {
+            assert_eq!(parse(&input, format).as_deref(), Ok(UUID_V4), "{input}");
         }
-        let (braced, urn, bare) = (format!("{{{V4}}}"), format!("urn:uuid:{V4}"), V4.replace('-', ""));
-        let moved = "2c9a1e9b4-b9e-4d6e-9e67-6e3b2e7c1e32";
-        for input in [&braced, &urn, &bare, &V4.replace('c', "g"), moved, &V4[1..], "x"] {
+        let (braced, urn, bare) = (format!("{{{UUID_V4}}}"), format!("urn:uuid:{UUID_V4}"), UUID_V4.replace('-', ""));
+        let misplaced_hyphen = "2c9a1e9b4-b9e-4d6e-9e67-6e3b2e7c1e32";
+        for input in [&braced, &urn, &bare, &UUID_V4.replace('c', "g"), misplaced_hyphen, &UUID_V4[1..], "x"] {
             assert_eq!(parse(input, format), Err(KeyError::NotUuid), "{input}");
         }
     }
-    assert_eq!(parse(&V4.to_uppercase(), KeyFormat::Any), Ok(V4.to_uppercase()), "other keys are case-sensitive");
+    assert_eq!(
+        parse(&UUID_V4.to_uppercase(), KeyFormat::Any),
+        Ok(UUID_V4.to_uppercase()),
+        "other keys are case-sensitive"
+    );
 }
 
 #[test]
 fn uuid4_format_checks_version_and_variant() {
-    assert_eq!(parse(V7, KeyFormat::Uuid).as_deref(), Ok(V7));
-    assert_eq!(parse(V7, KeyFormat::Uuid4), Err(KeyError::NotUuid));
-    let other_variant = V4.replace("-9e67-", "-ce67-");
+    assert_eq!(parse(UUID_V7, KeyFormat::Uuid).as_deref(), Ok(UUID_V7));
+    assert_eq!(parse(UUID_V7, KeyFormat::Uuid4), Err(KeyError::NotUuid));
+    let other_variant = UUID_V4.replace("-9e67-", "-ce67-");
     assert_eq!(parse(&other_variant, KeyFormat::Uuid), Ok(other_variant.clone()));
     assert_eq!(parse(&other_variant, KeyFormat::Uuid4), Err(KeyError::NotUuid));
 }

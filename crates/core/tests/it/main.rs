@@ -20,6 +20,15 @@ mod scope;
 mod transition;
 mod vectors;
 
+/// Asserts that no two of `values` are equal.
+#[track_caller]
+fn assert_all_distinct<T: PartialEq>(values: &[T]) {
+    for (index, value) in values.iter().enumerate() {
+        let earlier = values[..index].iter().position(|other| other == value);
+        assert_eq!(earlier, None, "value {index} equals an earlier one");
+    }
+}
+
 fn headers(lines: &[(&str, &str)]) -> http::HeaderMap {
     lines.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect()
 }

@@ -6,6 +6,7 @@
 use oncekey_core::{Fingerprint, Recipe};
 use proptest::prelude::*;
 
+use crate::assert_all_distinct;
 use crate::fingerprint::hash_request;
 
 fn hash_body(content_type: &str, body: &[u8]) -> Fingerprint {
@@ -21,7 +22,7 @@ fn is_parsed(body: &str) -> bool {
         == hash_body("multipart/form-data; boundary=other-b", replaced.as_bytes())
 }
 
-fn with_head(head: &str) -> String {
+fn part_with_headers(head: &str) -> String {
     format!("--b\r\n{head}\r\n\r\nx\r\n--b--\r\n")
 }
 
@@ -30,11 +31,13 @@ fn parses_valid_multipart() {
     for body in [
         "--b--\r\n",
         "--b--",
-        &with_head("Content-Disposition: form-data; name=a"),
-        &with_head("content-disposition:FORM-DATA;name=\"\""),
-        &with_head("Content-Disposition: form-data; name=\"a\\\"b\" ; filename=c;"),
-        &with_head("Content-Type: text/plain\r\nContent-Length: 1\r\nContent-Disposition: form-data; name=a"),
-        &with_head("Content-Transfer-Encoding: Binary\r\nContent-Disposition: form-data; name=a; filename*=utf-8''c"),
+        &part_with_headers("Content-Disposition: form-data; name=a"),
+        &part_with_headers("content-disposition:FORM-DATA;name=\"\""),
+        &part_with_headers("Content-Disposition: form-data; name=\"a\\\"b\" ; filename=c;"),
+        &part_with_headers("Content-Type: text/plain\r\nContent-Length: 1\r\nContent-Disposition: form-data; name=a"),
+        &part_with_headers(
+            "Content-Transfer-Encoding: Binary\r\nContent-Disposition: form-data; name=a; filename*=utf-8''c",
+        ),
         "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n--b\r\nContent-Disposition: form-data; name=a\r\n\r\n--c\r\n-\r\n\r\n--b--",
     ] {
         assert!(is_parsed(body), "{body:?}");
@@ -50,43 +53,43 @@ fn nonconforming_multipart_is_raw() {
         "--b\r\n--b--\r\n",
         "--b\r\n\r\n--b--\r\n",
         "--b\r\n\r\nx\r\n--b--\r\n",
-        &format!("preamble\r\n{}", with_head(head)),
-        &format!("\r\n{}", with_head(head)),
-        &format!("{}epilogue", with_head(head)),
-        &with_head(head).replace("\r\n", "\n"),
-        &with_head(head).replacen("--b\r\n", "--b \r\n", 1),
-        &with_head(head).replace("--b--", "--b-"),
-        &with_head(head).replace("--b--", "--b"),
-        &with_head(head).replace("x\r\n--b--", "x\r\n--bb--"),
-        &with_head("Content-Type: text/plain"),
-        &with_head("Content-Disposition: form-data"),
-        &with_head("Content-Disposition: form-data; filename=a"),
-        &with_head("Content-Disposition: attachment; name=a"),
-        &with_head("Content-Disposition: form-data; name=\"a"),
-        &with_head("Content-Disposition: form-data; name="),
-        &with_head("Content-Disposition: form-data; name=a b"),
-        &with_head("Content-Disposition: form-data; name=a; name=b"),
-        &with_head("Content-Disposition: form-data, name=a"),
-        &with_head("Content-Disposition: form-data; name=a; name*=''b"),
-        &with_head("Content-Disposition: form-data; name*0=b; name=a"),
-        &with_head("Content-Disposition: form-data; name=a; filename*0=b"),
-        &with_head(&format!("{head}\r\n{head}")),
-        &with_head(&format!("{head}\r\n folded")),
-        &with_head(&format!("{head}\r\nno field")),
-        &with_head(&format!("{head}\r\n: no name")),
-        &with_head(&format!("{head}\r\nContent-Type: a/b\r\nContent-Type: a/b")),
-        &with_head(&format!("{head}\r\nContent-Transfer-Encoding: base64")),
-        &with_head(&format!("{head}\r\nContent-Encoding: gzip")),
-        &with_head(&format!("{head}\r\nContent-Length: 2")),
-        &with_head(&format!("{head}\r\nContent-Type: multipart/mixed; boundary=c")),
-        &with_head(&format!("{head}\n")),
-        &with_head(&format!("{head}\n\r\nX: y")),
-        &with_head(&format!("{head}\r\nX:\ny")),
-        &with_head(&format!("{head}\r\nX: y\0")),
-        &with_head(&format!("{head}\r\nX: --b")),
-        &with_head(head).replace('x', "x\n--b\r\n"),
-        &with_head(head).replace('x', "x\r--b--"),
-        &with_head(head).replace('x', "x--b"),
+        &format!("preamble\r\n{}", part_with_headers(head)),
+        &format!("\r\n{}", part_with_headers(head)),
+        &format!("{}epilogue", part_with_headers(head)),
+        &part_with_headers(head).replace("\r\n", "\n"),
+        &part_with_headers(head).replacen("--b\r\n", "--b \r\n", 1),
+        &part_with_headers(head).replace("--b--", "--b-"),
+        &part_with_headers(head).replace("--b--", "--b"),
+        &part_with_headers(head).replace("x\r\n--b--", "x\r\n--bb--"),
+        &part_with_headers("Content-Type: text/plain"),
+        &part_with_headers("Content-Disposition: form-data"),
+        &part_with_headers("Content-Disposition: form-data; filename=a"),
+        &part_with_headers("Content-Disposition: attachment; name=a"),
+        &part_with_headers("Content-Disposition: form-data; name=\"a"),
+        &part_with_headers("Content-Disposition: form-data; name="),
+        &part_with_headers("Content-Disposition: form-data; name=a b"),
+        &part_with_headers("Content-Disposition: form-data; name=a; name=b"),
+        &part_with_headers("Content-Disposition: form-data, name=a"),
+        &part_with_headers("Content-Disposition: form-data; name=a; name*=''b"),
+        &part_with_headers("Content-Disposition: form-data; name*0=b; name=a"),
+        &part_with_headers("Content-Disposition: form-data; name=a; filename*0=b"),
+        &part_with_headers(&format!("{head}\r\n{head}")),
+        &part_with_headers(&format!("{head}\r\n folded")),
+        &part_with_headers(&format!("{head}\r\nno field")),
+        &part_with_headers(&format!("{head}\r\n: no name")),
+        &part_with_headers(&format!("{head}\r\nContent-Type: a/b\r\nContent-Type: a/b")),
+        &part_with_headers(&format!("{head}\r\nContent-Transfer-Encoding: base64")),
+        &part_with_headers(&format!("{head}\r\nContent-Encoding: gzip")),
+        &part_with_headers(&format!("{head}\r\nContent-Length: 2")),
+        &part_with_headers(&format!("{head}\r\nContent-Type: multipart/mixed; boundary=c")),
+        &part_with_headers(&format!("{head}\n")),
+        &part_with_headers(&format!("{head}\n\r\nX: y")),
+        &part_with_headers(&format!("{head}\r\nX:\ny")),
+        &part_with_headers(&format!("{head}\r\nX: y\0")),
+        &part_with_headers(&format!("{head}\r\nX: --b")),
+        &part_with_headers(head).replace('x', "x\n--b\r\n"),
+        &part_with_headers(head).replace('x', "x\r--b--"),
+        &part_with_headers(head).replace('x', "x--b"),
     ] {
         assert!(!is_parsed(body), "{body:?}");
     }
@@ -94,8 +97,9 @@ fn nonconforming_multipart_is_raw() {
 
 #[test]
 fn boundary_must_conform_to_rfc() {
-    let same = |content_type: &str, boundary: &str| {
-        let body = with_head("Content-Disposition: form-data; name=a");
+    // A body that is parsed has the same fingerprint as the reference body with the boundary `b`.
+    let is_accepted = |content_type: &str, boundary: &str| {
+        let body = part_with_headers("Content-Disposition: form-data; name=a");
         let sent = body.replace("--b", &format!("--{boundary}"));
         hash_body(content_type, sent.as_bytes()) == hash_body("multipart/form-data; boundary=b", body.as_bytes())
     };
@@ -106,7 +110,7 @@ fn boundary_must_conform_to_rfc() {
         ("boundary=\"B c:/?\"; x=y;", "B c:/?"),
         (&*format!("boundary={}", "x".repeat(70)), &*"x".repeat(70)),
     ] {
-        assert!(same(&format!("multipart/form-data; {parameters}"), boundary), "{parameters}");
+        assert!(is_accepted(&format!("multipart/form-data; {parameters}"), boundary), "{parameters}");
     }
     for (parameters, boundary) in [
         ("", ""),
@@ -121,15 +125,15 @@ fn boundary_must_conform_to_rfc() {
         ("boundary=\"a@b\"", "a@b"),
         (&*format!("boundary={}", "x".repeat(71)), &*"x".repeat(71)),
     ] {
-        assert!(!same(&format!("multipart/form-data; {parameters}"), boundary), "{parameters}");
+        assert!(!is_accepted(&format!("multipart/form-data; {parameters}"), boundary), "{parameters}");
     }
-    assert!(!same("multipart/mixed; boundary=b", "b"));
+    assert!(!is_accepted("multipart/mixed; boundary=b", "b"));
 }
 
 #[test]
 fn all_part_parameters_are_hashed() {
     let hash = |parameters: &str| {
-        let body = with_head(&format!("Content-Disposition: form-data; {parameters}"));
+        let body = part_with_headers(&format!("Content-Disposition: form-data; {parameters}"));
         assert!(is_parsed(&body), "{body}");
         hash_body("multipart/form-data; boundary=b", body.as_bytes())
     };
@@ -144,9 +148,7 @@ fn all_part_parameters_are_hashed() {
         "name=a; filename=\"\"",
     ]
     .map(hash);
-    for (index, left) in all.iter().enumerate() {
-        assert!(all[..index].iter().all(|right| left != right), "{index}");
-    }
+    assert_all_distinct(&all);
     assert_eq!(hash("filename=c ;name=\"a\""), hash("name=a;filename=c"));
 }
 
@@ -178,55 +180,73 @@ fn handles_many_near_boundaries() {
     );
 }
 
-/// A part's name, filename, media type and content.
-type Model = (String, Option<String>, Option<String>, Vec<u8>);
+#[derive(Clone, Debug, PartialEq)]
+struct Part {
+    name: String,
+    filename: Option<String>,
+    media_type: Option<String>,
+    content: Vec<u8>,
+}
 
-fn model() -> impl Strategy<Value = Vec<Model>> {
+fn parts() -> impl Strategy<Value = Vec<Part>> {
     let name = "[ab\"é ;]{0,2}";
     let content = prop::collection::vec(prop::sample::select(b"ab-\r\n\0\xff".to_vec()), 0..6);
-    let part = (name, prop::option::of(name), prop::option::of("[ab]/[cd]"), content);
+    let part = (name, prop::option::of(name), prop::option::of("[ab]/[cd]"), content)
+        .prop_map(|(name, filename, media_type, content)| Part { name, filename, media_type, content });
     prop::collection::vec(part, 0..4)
 }
 
-/// Renders `parts`, using `style` to vary insignificant formatting.
-fn render(parts: &[Model], boundary: &str, style: u8) -> Vec<u8> {
-    let mut body = Vec::new();
-    let [disposition, media_type, colon] = match style % 3 {
-        0 => ["Content-Disposition", "Content-Type", ": "],
-        1 => ["content-disposition", "content-type", ":"],
-        _ => ["CONTENT-DISPOSITION", "CONTENT-TYPE", ":  "],
+/// Renders `parts`. `style` is a random number that varies the insignificant formatting.
+fn render(parts: &[Part], boundary: &str, style: u8) -> Vec<u8> {
+    let [disposition_header, type_header] = match style % 3 {
+        0 => ["Content-Disposition: ", "Content-Type: "],
+        1 => ["content-disposition:", "content-type:"],
+        _ => ["CONTENT-DISPOSITION:  ", "CONTENT-TYPE:  "],
     };
-    for (name, filename, kind, content) in parts {
-        let quoted = |text: &String| format!("\"{}\"", text.replace('"', "\\\""));
-        let filename = filename.as_ref().map_or(String::new(), |name| format!("; filename={}", quoted(name)));
-        let disposition = format!("{disposition}{colon}form-data; name={}{filename}\r\n", quoted(name));
-        let kind =
-            kind.as_ref().map_or(String::new(), |kind| format!("{media_type}{colon}{kind}; charset={style}\r\n"));
-        let [first, second] = if style.is_multiple_of(2) { [disposition, kind] } else { [kind, disposition] };
-        body.extend_from_slice(format!("--{boundary}\r\n{first}{second}\r\n").as_bytes());
-        body.extend_from_slice(content);
+    let disposition_first = style.is_multiple_of(2);
+    let final_line_break = if style.is_multiple_of(2) { "\r\n" } else { "" };
+    let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\\\""));
+
+    let mut body = Vec::new();
+    for part in parts {
+        let filename = part.filename.as_ref().map_or(String::new(), |name| format!("; filename={}", quoted(name)));
+        let mut headers = vec![format!("{disposition_header}form-data; name={}{filename}\r\n", quoted(&part.name))];
+        if let Some(media_type) = &part.media_type {
+            headers.push(format!("{type_header}{media_type}; charset={style}\r\n"));
+        }
+        if !disposition_first {
+            headers.reverse();
+        }
+        body.extend_from_slice(format!("--{boundary}\r\n{}\r\n", headers.concat()).as_bytes());
+        body.extend_from_slice(&part.content);
         body.extend_from_slice(b"\r\n");
     }
-    body.extend_from_slice(format!("--{boundary}--{}", if style.is_multiple_of(2) { "\r\n" } else { "" }).as_bytes());
+    body.extend_from_slice(format!("--{boundary}--{final_line_break}").as_bytes());
     body
 }
 
 proptest! {
     #[test]
     fn bodies_match_iff_parts_match(
-        left in model(), right in model(), styles in any::<[u8; 2]>(), boundaries in prop::array::uniform2("[x-z]{3}( z)?")
+        left in parts(),
+        right in parts(),
+        styles in any::<[u8; 2]>(),
+        boundaries in prop::array::uniform2("[x-z]{3}( z)?"),
     ) {
-        let fingerprints: Vec<_> = [(&left, 0), (&right, 1)].map(|(parts, side)| {
-            let boundary: &str = &boundaries[side];
-            hash_body(&format!("multipart/form-data; boundary=\"{boundary}\""), &render(parts, boundary, styles[side]))
-        }).into();
-        prop_assert_eq!(fingerprints[0] == fingerprints[1], left == right);
+        let hash = |parts: &[Part], boundary: &str, style: u8| {
+            hash_body(&format!("multipart/form-data; boundary=\"{boundary}\""), &render(parts, boundary, style))
+        };
+        let left_hash = hash(&left, &boundaries[0], styles[0]);
+        let right_hash = hash(&right, &boundaries[1], styles[1]);
+        prop_assert_eq!(left_hash == right_hash, left == right);
     }
 
     #[test]
-    fn formatting_is_ignored(parts in model(), styles in any::<[u8; 2]>()) {
-        let hash = |side: usize| hash_body(&format!("multipart/form-data; boundary=x{side}"), &render(&parts, &format!("x{side}"), styles[side]));
-        prop_assert_eq!(hash(0), hash(1));
+    fn formatting_is_ignored(parts in parts(), styles in any::<[u8; 2]>()) {
+        prop_assert_eq!(
+            hash_body("multipart/form-data; boundary=x0", &render(&parts, "x0", styles[0])),
+            hash_body("multipart/form-data; boundary=x1", &render(&parts, "x1", styles[1]))
+        );
     }
 
     #[test]

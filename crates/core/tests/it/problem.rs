@@ -115,7 +115,7 @@ fn in_progress_is_plain_json_only_for_202() {
 }
 
 #[test]
-fn details_are_actionable() {
+fn details_name_the_header_setting_or_limit() {
     let detail = Problem::scope_missing(["header:X-Account-Id", "authorization"]).detail;
     assert!(detail.contains("header:X-Account-Id, then authorization") && detail.contains("`scope`"), "{detail}");
     let detail = Problem::key_missing(&HeaderName::from_static("idempotency-key")).detail;
@@ -139,7 +139,7 @@ fn details_and_titles_are_unique() {
 }
 
 #[test]
-fn unknown_outcome_advice_can_be_followed() {
+fn unknown_outcome_refers_to_operator_or_forbids_retry() {
     let held = Problem::new(Code::OutcomeUnknown);
     assert!(held.detail.contains("service operator") && !held.detail.contains("status"), "{}", held.detail);
     // Without a record, a retry with the same key would execute again.

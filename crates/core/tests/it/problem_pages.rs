@@ -31,9 +31,11 @@ fn pages_list_statuses_and_retry_advice() {
     for code in Code::ALL {
         let page = page(code.as_str());
         let default = code.status(Profile::Default).as_u16();
-        let others = Profile::ALL.into_iter().filter(|profile| code.status(*profile) != default);
-        let others: Vec<_> =
-            others.map(|profile| format!("`{}` profile: {}", profile.name(), code.status(profile).as_u16())).collect();
+        let others: Vec<_> = Profile::ALL
+            .into_iter()
+            .filter(|profile| code.status(*profile) != default)
+            .map(|profile| format!("`{}` profile: {}", profile.name(), code.status(profile).as_u16()))
+            .collect();
         let status = if others.is_empty() { default.to_string() } else { format!("{default} ({})", others.join(", ")) };
         let summary = format!("- Status: {status}\n- Retry: `{}`\n", code.retry().as_str());
         assert!(page.contains(&summary), "docs/problems/{}.md must contain:\n{summary}", code.as_str());
@@ -42,7 +44,8 @@ fn pages_list_statuses_and_retry_advice() {
         assert!(first.eq_ignore_ascii_case(&title), "{first}");
         for heading in ["For clients", "For operators", "Example"] {
             let (_, section) = page.split_once(&format!("\n## {heading}\n\n")).expect(heading);
-            assert!(section.lines().next().is_some_and(|line| line.len() > 5), "{}: {heading}", code.as_str());
+            let has_content = section.lines().next().is_some_and(|line| line.len() > 5);
+            assert!(has_content, "the section `{heading}` of `{}` is empty", code.as_str());
         }
     }
 }

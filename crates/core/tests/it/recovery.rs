@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{
-    OnStoreError, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
+    InvalidOutcomeHeader, OnStoreError, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
 };
 use oncekey_core::{Cause, GuaranteeLevel, Record, State, Timestamp};
 
@@ -55,8 +55,10 @@ fn retry_executes_until_max_attempts() {
 #[test]
 fn untrusted_clock_prevents_takeover_of_expired_claim() {
     let policy = policy_with(OnUnknown::Retry);
-    let action = |state| policy.recovery_action(&record_with(1, state), Timestamp::from_micros(0), false);
-    assert_eq!((action(State::Processing), action(State::Unknown)), (RecoveryAction::Wait, RecoveryAction::Execute));
+    let trust_clock = false;
+    let action = |state| policy.recovery_action(&record_with(1, state), Timestamp::from_micros(0), trust_clock);
+    assert_eq!(action(State::Processing), RecoveryAction::Wait);
+    assert_eq!(action(State::Unknown), RecoveryAction::Execute);
 }
 
 #[test]
@@ -89,13 +91,12 @@ fn reexecution_policies_limit_guarantee() {
 
 #[test]
 fn outcome_header_must_be_trusted_and_valid() {
-    // Returns `None` for an invalid header, and `Some(None)` for one that is absent or ignored.
     let declared = |trust_outcome, lines: &[&str]| {
         let mut headers = HeaderMap::new();
         for line in lines {
             headers.append("oncekey-outcome", line.parse().unwrap());
         }
-        RecordingPolicy { trust_outcome, ..RecordingPolicy::default() }.declared_class(&headers).ok()
+        RecordingPolicy { trust_outcome, ..RecordingPolicy::default() }.declared_class(&headers)
     };
     let cases = [
         ("completed", ResponseClass::Completed),
@@ -104,27 +105,27 @@ fn outcome_header_must_be_trusted_and_valid() {
         ("unknown", ResponseClass::Unknown),
     ];
     for (value, expected) in cases {
-        assert_eq!(declared(true, &[value]), Some(Some(expected)));
-        assert_eq!(declared(false, &[value]), Some(None));
+        assert_eq!(declared(true, &[value]), Ok(Some(expected)));
+        assert_eq!(declared(false, &[value]), Ok(None));
     }
-    assert_eq!(declared(true, &[]), Some(None));
+    assert_eq!(declared(true, &[]), Ok(None));
     for lines in [&["done"][..], &["Completed"], &[""], &["completed", "failed"], &["completed, failed"]] {
-        assert_eq!(declared(true, lines), None, "{lines:?}");
-        assert_eq!(declared(false, lines), Some(None), "{lines:?}");
+        assert_eq!(declared(true, lines), Err(InvalidOutcomeHeader), "{lines:?}");
+        assert_eq!(declared(false, lines), Ok(None), "{lines:?}");
     }
 }
 
 #[test]
 fn executing_again_after_gateway_error_limits_guarantee() {
-    let levels = |release: &[u16], retry: &[u16], unknown: &[u16]| {
+    let lowest_level = |release: &[u16], retry: &[u16], unknown: &[u16]| {
         let [release_status, retry_status, unknown_status] = [release, retry, unknown].map(StatusSet::new);
         let recording = RecordingPolicy { release_status, retry_status, unknown_status, ..RecordingPolicy::default() };
         Policy { recording, ..Policy::default() }.guarantee_limits().iter().map(|limit| limit.level).min()
     };
     for code in [502, 504] {
-        assert_eq!(levels(&[code], &[], &[]), Some(GuaranteeLevel::BestEffort));
-        assert_eq!(levels(&[], &[code], &[]), Some(GuaranteeLevel::BestEffort));
-        assert_eq!(levels(&[422], &[500, code], &[code]), None, "`unknown_status` takes precedence");
+        assert_eq!(lowest_level(&[code], &[], &[]), Some(GuaranteeLevel::BestEffort));
+        assert_eq!(lowest_level(&[], &[code], &[]), Some(GuaranteeLevel::BestEffort));
+        assert_eq!(lowest_level(&[422], &[500, code], &[code]), None, "`unknown_status` takes precedence");
     }
 }
 

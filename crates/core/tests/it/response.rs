@@ -381,7 +381,10 @@ proptest! {
 
     #[test]
     fn decodable_bytes_round_trip(
-        start in "([123] [0-9]{3} (not-)?stored( 0{31}1-0{15}1)?\n(a:b\n\n)?|[123] |)", rest in prop::collection::vec(any::<u8>(), 0..40), end in "(\n\n|)"
+        // Random bytes alone almost never decode, so they get a plausible start and end.
+        start in "([123] [0-9]{3} (not-)?stored( 0{31}1-0{15}1)?\n(a:b\n\n)?|[123] |)",
+        rest in prop::collection::vec(any::<u8>(), 0..40),
+        end in "(\n\n|)",
     ) {
         let head = [start.as_bytes(), &rest, end.as_bytes()].concat();
         for body in [None, Some(Bytes::new())] {

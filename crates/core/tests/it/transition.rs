@@ -93,6 +93,7 @@ struct Write {
     observed: Option<StoredRecord>,
 }
 
+/// Returns the record after `write`, which is unchanged if the write is rejected.
 fn apply(stored: Option<StoredRecord>, write: Write) -> Option<StoredRecord> {
     let matches = match write.event {
         Event::Claim => stored == write.observed,
@@ -136,14 +137,19 @@ proptest! {
     #[test]
     fn writes_are_idempotent(stored in prop::option::of(stored()), write in write()) {
         let once = apply(stored, write);
-        let after_own_claim = write.event == Event::Claim && once == write.observed;
-        if !after_own_claim {
+        // A claim that leaves the record exactly as it observed it would be granted again.
+        let can_claim_again = write.event == Event::Claim && once == write.observed;
+        if !can_claim_again {
             prop_assert_eq!(apply(once, write), once);
         }
     }
 
     #[test]
-    fn only_one_competing_claim_is_granted(observed in prop::option::of(stored()), tokens in prop::array::uniform2(3..6u8)) {
+    fn only_one_competing_claim_is_granted(
+        observed in prop::option::of(stored()),
+        // The tokens of stored records are below 3, so these are new.
+        tokens in prop::array::uniform2(3..6u8),
+    ) {
         prop_assume!(tokens[0] != tokens[1]);
         let claim = |token| Write { event: Event::Claim, token, observed };
         let first = apply(observed, claim(tokens[0]));
@@ -156,6 +162,7 @@ proptest! {
         let unknown = StoredRecord { state: State::Unknown, token };
         let resolution = transition(Some(unknown.state), Event::ResolveCompleted, true);
         prop_assert_eq!(resolution, Ok(State::Completed));
+        // Resolving replaces the token with one that no writer holds.
         let resolved = StoredRecord { state: State::Completed, token: 9 };
         if write.event != Event::Claim {
             prop_assert_eq!(apply(Some(resolved), write), Some(resolved));

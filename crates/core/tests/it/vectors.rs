@@ -56,17 +56,18 @@ impl Request {
         for (name, value) in &self.headers {
             headers.append(name.parse::<HeaderName>().unwrap(), HeaderValue::from_str(value).unwrap());
         }
-        let named: Vec<HeaderName> = self.fingerprint_headers.iter().map(|name| name.parse().unwrap()).collect();
+        let selected_headers: Vec<HeaderName> =
+            self.fingerprint_headers.iter().map(|name| name.parse().unwrap()).collect();
         let ignore: Vec<Field> = self.ignore.iter().map(|pointer| pointer.parse().unwrap()).collect();
         let sent = base64::engine::general_purpose::STANDARD.decode(&self.body_base64).unwrap();
-        let operation = RequestParts {
+        let request = RequestParts {
             method: &self.method.parse::<Method>().unwrap(),
             path: &self.path,
             query: Some(&self.query),
             headers: &headers,
             body: &Body::decode(&headers, &sent, 1024 * 1024).unwrap(),
         };
-        Fingerprint::compute(&operation, &Recipe::new(&named).unwrap().with_ignored(ignore))
+        Fingerprint::compute(&request, &Recipe::new(&selected_headers).unwrap().with_ignored(ignore))
     }
 }
 

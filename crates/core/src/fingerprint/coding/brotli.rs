@@ -23,27 +23,27 @@ pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut state = BrotliState::new_strict(allocator, StandardAlloc::default(), StandardAlloc::default());
     let mut output = LimitedBuffer::new(max);
     let mut chunk = vec![0; CHUNK_SIZE];
-    let (mut offset, mut total) = (0, 0);
+    let (mut offset, mut total_out) = (0, 0);
     loop {
-        let mut input = (body.len() - offset).min(MAX_INPUT);
-        let before = offset;
-        let mut available = chunk.len();
+        let mut available_in = (body.len() - offset).min(MAX_INPUT);
+        let previous_offset = offset;
+        let mut available_out = chunk.len();
         let mut written = 0;
         let result = BrotliDecompressStream(
-            &mut input,
+            &mut available_in,
             &mut offset,
             body,
-            &mut available,
+            &mut available_out,
             &mut written,
             &mut chunk,
-            &mut total,
+            &mut total_out,
             &mut state,
         );
         output.push(&chunk[..written])?;
         match result {
             BrotliResult::ResultSuccess if offset == body.len() => return Ok(output.bytes),
             BrotliResult::NeedsMoreOutput => {}
-            BrotliResult::NeedsMoreInput if offset > before && offset < body.len() => {}
+            BrotliResult::NeedsMoreInput if offset > previous_offset && offset < body.len() => {}
             BrotliResult::ResultFailure if is_window_alloc_error(state.error_code) => {
                 return Err(DecodeError::TooLarge);
             }

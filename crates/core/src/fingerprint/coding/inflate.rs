@@ -26,22 +26,29 @@ pub(super) fn gzip(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
 /// Accepts the zlib format, as HTTP specifies, or the raw deflate that some clients send. The zlib
 /// header check and trailing checksum distinguish the two.
 pub(super) fn deflate(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
-    match inflate(body, true, max) {
-        Err(DecodeError::Undecodable) => inflate(body, false, max),
+    match inflate(body, Format::Zlib, max) {
+        Err(DecodeError::Undecodable) => inflate(body, Format::Raw, max),
         result => result,
     }
 }
 
-fn inflate(body: &[u8], zlib: bool, max: usize) -> Result<Vec<u8>, DecodeError> {
-    let mut inflater = Decompress::new(zlib);
+#[derive(Clone, Copy, PartialEq)]
+enum Format {
+    Zlib,
+    Raw,
+}
+
+fn inflate(body: &[u8], format: Format, max: usize) -> Result<Vec<u8>, DecodeError> {
+    let mut inflater = Decompress::new(format == Format::Zlib);
     let mut output = LimitedBuffer::new(max);
     let mut chunk = vec![0; CHUNK_SIZE];
     let mut rest = body;
     loop {
-        let (consumed, written) = (inflater.total_in(), inflater.total_out());
-        let status = inflater.decompress(rest, &mut chunk, FlushDecompress::None);
-        let status = status.map_err(|_| DecodeError::Undecodable)?;
-        let (consumed, written) = (delta(consumed, inflater.total_in()), delta(written, inflater.total_out()));
+        let (in_before, out_before) = (inflater.total_in(), inflater.total_out());
+        let status =
+            inflater.decompress(rest, &mut chunk, FlushDecompress::None).map_err(|_| DecodeError::Undecodable)?;
+        let consumed = delta(in_before, inflater.total_in());
+        let written = delta(out_before, inflater.total_out());
         rest = &rest[consumed..];
         output.push(&chunk[..written])?;
         match status {

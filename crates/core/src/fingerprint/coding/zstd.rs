@@ -28,6 +28,8 @@ pub(super) fn decode(body: &[u8], max: usize) -> Result<Vec<u8>, DecodeError> {
     // The size is 0 if the frame does not declare one.
     let size = frame.content_size();
     let bad_size = size != 0 && size != length as u64;
-    let is_valid = rest.is_empty() && !bad_checksum && !bad_size;
-    is_valid.then_some(decoded).ok_or(DecodeError::Undecodable)
+    if bad_checksum || bad_size || !rest.is_empty() {
+        return Err(DecodeError::Undecodable);
+    }
+    Ok(decoded)
 }

@@ -8,7 +8,7 @@ use std::fmt::Write;
 ///
 /// Writes the significant digits, then `e` and the exponent of the last digit unless that exponent
 /// is 0. Zero is always `0`. Returns `None` if the resulting exponent does not fit in 64 bits.
-pub(super) fn write(negative: bool, [integer, fraction]: [&str; 2], exponent: i64, text: &mut String) -> Option<()> {
+pub(super) fn write(negative: bool, integer: &str, fraction: &str, exponent: i64, text: &mut String) -> Option<()> {
     let digits = integer.chars().chain(fraction.chars()).skip_while(|digit| *digit == '0');
     if digits.clone().next().is_none() {
         text.push('0');

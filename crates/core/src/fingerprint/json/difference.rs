@@ -1,6 +1,6 @@
 //! Compares two canonical JSON documents and reports differences by JSON pointer.
 
-use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
 use super::Document;
 use crate::fingerprint::pointer::escape;
@@ -16,6 +16,8 @@ pub(in crate::fingerprint) fn diff_json(left: &Document, right: &Document) -> Ve
     differ.diffs
 }
 
+/// A value in a canonical document. The parser below relies on that form, which is always valid and
+/// has no whitespace.
 struct Value<'a> {
     canonical: &'a str,
     kind: Kind<'a>,
@@ -99,28 +101,25 @@ impl Differ {
                 }
             }
             _ => {
-                let [left, right] = values.map(|value| value.map(|value| value.canonical));
-                if left != right {
-                    self.diffs
-                        .push((self.path.clone(), [left, right].map(|canonical| canonical.map(ToOwned::to_owned))));
+                let texts = values.map(|value| value.map(|value| value.canonical.to_owned()));
+                if texts[0] != texts[1] {
+                    self.diffs.push((self.path.clone(), texts));
                 }
             }
         }
     }
 
-    /// Both slices must be sorted by name.
+    /// Compares the members of two objects in the order of their names.
     fn diff_members(&mut self, left: &[(String, Value<'_>)], right: &[(String, Value<'_>)]) {
-        let (mut left, mut right) = (left.iter().peekable(), right.iter().peekable());
-        loop {
-            let (order, name) = match (left.peek(), right.peek()) {
-                (None, None) => return,
-                (Some((left_name, _)), None) => (Ordering::Less, left_name),
-                (None, Some((right_name, _))) => (Ordering::Greater, right_name),
-                (Some((left_name, _)), Some((right_name, _))) => (left_name.cmp(right_name), left_name.min(right_name)),
-            };
-            let left_member = if order.is_le() { left.next() } else { None };
-            let right_member = if order.is_ge() { right.next() } else { None };
-            self.diff_child(&escape(name), [left_member, right_member].map(|member| member.map(|(_, value)| value)));
+        let mut by_name: BTreeMap<&str, [Option<&Value<'_>>; 2]> = BTreeMap::new();
+        for (name, value) in left {
+            by_name.entry(name).or_default()[0] = Some(value);
+        }
+        for (name, value) in right {
+            by_name.entry(name).or_default()[1] = Some(value);
+        }
+        for (name, values) in by_name {
+            self.diff_child(&escape(name), values);
         }
     }
 

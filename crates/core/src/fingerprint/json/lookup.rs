@@ -21,7 +21,11 @@ pub(in crate::fingerprint) fn read(body: &[u8], pointer: &Pointer) -> Lookup {
     let mut parser = Parser::new(input, None);
     let found = parser.find(0, PointerCursor::root(std::slice::from_ref(pointer)));
     parser.skip_whitespace();
-    found.filter(|_| parser.rest().is_empty()).unwrap_or(Err(KeyError::UnreadableBody))
+    match found {
+        Some(lookup) if parser.rest().is_empty() => lookup,
+        // The document has a syntax error or is followed by other data.
+        _ => Err(KeyError::UnreadableBody),
+    }
 }
 
 impl Parser<'_> {

@@ -33,7 +33,9 @@ impl Style {
 
 /// Reformats a body as Python would. Returns `None` if it is not JSON.
 pub(in crate::fingerprint) fn dumps(body: &[u8], style: Style) -> Option<String> {
-    Some(Parser::new(std::str::from_utf8(body).ok()?, Some(style)).document(&[])?.canonical)
+    let text = std::str::from_utf8(body).ok()?;
+    let document = Parser::new(text, Some(style)).document(&[])?;
+    Some(document.canonical)
 }
 
 /// Appends a string, escaped as by `json.dumps`.
@@ -48,17 +50,24 @@ pub(in crate::fingerprint) fn write_string(text: &str, ascii: bool, out: &mut Ve
             '\t' => out.extend_from_slice(b"\\t"),
             '\u{8}' => out.extend_from_slice(b"\\b"),
             '\u{c}' => out.extend_from_slice(b"\\f"),
-            ' '..='~' => out.extend(u8::try_from(character)),
-            '\0'..='\u{1f}' => write_escape(u16::try_from(u32::from(character)).unwrap_or_default(), out),
-            _ if ascii => character.encode_utf16(&mut [0; 2]).iter().for_each(|unit| write_escape(*unit, out)),
-            _ => out.extend(character.encode_utf8(&mut [0; 4]).as_bytes()),
+            ' '..='~' => write_literal(character, out),
+            '\0'..='\u{1f}' => write_escaped(character, out),
+            _ if ascii => write_escaped(character, out),
+            _ => write_literal(character, out),
         }
     }
     out.push(b'"');
 }
 
-fn write_escape(unit: u16, out: &mut Vec<u8>) {
-    let _ = write!(out, "\\u{unit:04x}");
+fn write_literal(character: char, out: &mut Vec<u8>) {
+    out.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
+}
+
+/// Writes one `\uXXXX` escape for each UTF-16 code unit.
+fn write_escaped(character: char, out: &mut Vec<u8>) {
+    for unit in character.encode_utf16(&mut [0; 2]) {
+        let _ = write!(out, "\\u{unit:04x}");
+    }
 }
 
 /// Appends a valid JSON number in Python's format.
@@ -81,7 +90,9 @@ pub(super) fn write_number(number: &str, out: &mut Vec<u8>) -> Option<()> {
     if (-4..16).contains(&exponent) {
         let plain = format!("{value}");
         out.extend_from_slice(plain.as_bytes());
-        out.extend_from_slice(if plain.contains('.') { b"" } else { b".0" });
+        if !plain.contains('.') {
+            out.extend_from_slice(b".0");
+        }
     } else {
         let sign = if exponent < 0 { '-' } else { '+' };
         let _ = write!(out, "{mantissa}e{sign}{:02}", exponent.unsigned_abs());

@@ -17,7 +17,7 @@ pub(super) enum Model {
     Object(BTreeMap<String, Model>),
 }
 
-/// Small alphabets, so that equal and nearly equal values are common.
+/// Generates JSON values. The alphabets are small, so that equal and nearly equal values are common.
 pub(super) fn model() -> impl Strategy<Value = Model> {
     let number = ("-?[1-9]|-?[1-9][0-9]{0,30}[1-9]", prop_oneof![-3..4i64, any::<i32>().prop_map(i64::from)]);
     let scalar = prop_oneof![
@@ -47,7 +47,11 @@ impl Rng {
         Self(seed)
     }
 
-    /// A number below `bound` (splitmix64).
+    fn choose(&mut self, options: &[&'static str]) -> &'static str {
+        options[self.below(options.len())]
+    }
+
+    /// Returns a number below `bound`. The constants are those of the SplitMix64 algorithm.
     pub(super) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -116,16 +120,24 @@ pub(super) fn render(value: &Model, rng: &mut Rng) -> String {
 }
 
 fn whitespace(rng: &mut Rng) -> &'static str {
-    ["", "", "", " ", "\t", "\r\n", "  "][rng.below(7)]
+    rng.choose(&["", "", "", " ", "\t", "\r\n", "  "])
 }
 
 fn render_string(text: &str, rng: &mut Rng) -> String {
     let mut rendered = String::from('"');
     for character in text.chars() {
-        let short = "\"\\/\u{8}\u{c}\n\r\t".chars().zip("\"\\/bfnrt".chars()).find(|(plain, _)| *plain == character);
+        let short_escape = match character {
+            '"' | '\\' | '/' => Some(character),
+            '\u{8}' => Some('b'),
+            '\u{c}' => Some('f'),
+            '\n' => Some('n'),
+            '\r' => Some('r'),
+            '\t' => Some('t'),
+            _ => None,
+        };
         let must_escape = character < ' ' || character == '"' || character == '\\';
-        match (rng.below(3), short) {
-            (0, Some((_, letter))) => rendered.extend(['\\', letter]),
+        match (rng.below(3), short_escape) {
+            (0, Some(letter)) => rendered.extend(['\\', letter]),
             (1, _) if !must_escape => rendered.push(character),
             _ => {
                 for unit in character.encode_utf16(&mut [0; 2]) {
@@ -142,7 +154,7 @@ fn render_string(text: &str, rng: &mut Rng) -> String {
 /// Moves the decimal point and adds zeros at random, adjusting the exponent to preserve the value.
 fn render_number(digits: &str, exponent: i64, rng: &mut Rng) -> String {
     if digits.is_empty() {
-        return ["0", "-0", "0.0", "0e7", "-0.000E-12"][rng.below(5)].to_owned();
+        return rng.choose(&["0", "-0", "0.0", "0e7", "-0.000E-12"]).to_owned();
     }
     let (sign, digits) = digits.strip_prefix('-').map_or(("", digits), |digits| ("-", digits));
     let zeros = |rng: &mut Rng| "0".repeat(rng.below(4));
@@ -158,8 +170,8 @@ fn render_number(digits: &str, exponent: i64, rng: &mut Rng) -> String {
         write!(rendered, ".{fraction}").unwrap();
     }
     if exponent != 0 || rng.below(2) == 0 {
-        let (sign, size) = if exponent < 0 { ("-", -exponent) } else { (["", "+"][rng.below(2)], exponent) };
-        write!(rendered, "{}{sign}{}{size}", ["e", "E"][rng.below(2)], zeros(rng)).unwrap();
+        let (sign, size) = if exponent < 0 { ("-", -exponent) } else { (rng.choose(&["", "+"]), exponent) };
+        write!(rendered, "{}{sign}{}{size}", rng.choose(&["e", "E"]), zeros(rng)).unwrap();
     }
     rendered
 }
