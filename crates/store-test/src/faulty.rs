@@ -74,8 +74,10 @@ pub enum Fault {
 }
 
 #[derive(Default)]
-struct Script {
+struct MethodState {
+    /// Faults for the next calls, one each.
     next: VecDeque<Fault>,
+    /// The fault for every call once `next` is empty.
     always: Option<Fault>,
     calls: u64,
 }
@@ -83,32 +85,32 @@ struct Script {
 /// A store wrapper that injects faults.
 pub struct FaultyStore {
     inner: StoreHandle,
-    scripts: Mutex<HashMap<Op, Script>>,
+    methods: Mutex<HashMap<Op, MethodState>>,
     last_claim: Mutex<Option<Claim>>,
 }
 
 impl FaultyStore {
     /// Wraps `inner`, initially without faults.
     pub fn new(inner: impl Into<StoreHandle>) -> Self {
-        Self { inner: inner.into(), scripts: Mutex::default(), last_claim: Mutex::default() }
+        Self { inner: inner.into(), methods: Mutex::default(), last_claim: Mutex::default() }
     }
 
     /// Queues a fault for one call of `op`. Queued faults apply in order.
     pub fn fail_next(&self, op: Op, fault: Fault) {
-        self.scripts.lock().entry(op).or_default().next.push_back(fault);
+        self.methods.lock().entry(op).or_default().next.push_back(fault);
     }
 
     /// Injects `fault` into every call of `op` until [`FaultyStore::heal`].
     pub fn fail_always(&self, op: Op, fault: Fault) {
-        self.scripts.lock().entry(op).or_default().always = Some(fault);
+        self.methods.lock().entry(op).or_default().always = Some(fault);
     }
 
     /// Removes all faults for `op`. Calls already waiting at a gate keep waiting.
     pub fn heal(&self, op: Op) {
-        let mut scripts = self.scripts.lock();
-        let script = scripts.entry(op).or_default();
-        script.next.clear();
-        script.always = None;
+        let mut methods = self.methods.lock();
+        let method = methods.entry(op).or_default();
+        method.next.clear();
+        method.always = None;
     }
 
     /// Holds the next call of `op` before it is applied.
@@ -127,7 +129,7 @@ impl FaultyStore {
 
     /// Returns the number of calls of `op`, including failed ones.
     pub fn calls(&self, op: Op) -> u64 {
-        self.scripts.lock().get(&op).map_or(0, |script| script.calls)
+        self.methods.lock().get(&op).map_or(0, |method| method.calls)
     }
 
     /// Returns the argument of the latest `claim` call, so that a test can deliver it late or twice.
@@ -135,11 +137,11 @@ impl FaultyStore {
         self.last_claim.lock().clone()
     }
 
-    fn fault(&self, op: Op) -> Option<Fault> {
-        let mut scripts = self.scripts.lock();
-        let script = scripts.entry(op).or_default();
-        script.calls += 1;
-        script.next.pop_front().or_else(|| script.always.clone())
+    fn next_fault(&self, op: Op) -> Option<Fault> {
+        let mut methods = self.methods.lock();
+        let method = methods.entry(op).or_default();
+        method.calls += 1;
+        method.next.pop_front().or_else(|| method.always.clone())
     }
 
     async fn intercept<T>(
@@ -148,7 +150,7 @@ impl FaultyStore {
         call: impl Future<Output = Result<T, StoreError>> + Send,
     ) -> Result<T, StoreError> {
         let injected = || format!("injected into {op:?}").into();
-        match self.fault(op) {
+        match self.next_fault(op) {
             None => call.await,
             Some(Fault::NotApplied) => Err(StoreError::NotApplied(injected())),
             Some(Fault::RequestLost) => Err(StoreError::MayHaveBeenApplied(injected())),

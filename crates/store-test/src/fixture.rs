@@ -1,7 +1,6 @@
 //! The fixture passed to each conformance case.
 
 use std::any::Any;
-use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,10 +53,10 @@ impl Fixture {
         resource: P,
         open: impl Fn(&P, Arc<dyn Clock>, Namespace) -> S,
     ) -> Self {
-        let next = Cell::new("default");
-        Self::shared(resource, |resource, clock| {
-            open(resource, clock, next.replace("def").parse().expect("valid namespace"))
-        })
+        let clock = Arc::new(ManualClock::at(START));
+        let [store, other] = ["default", "def"]
+            .map(|namespace| open(&resource, clock.clone(), namespace.parse().expect("valid namespace")).into());
+        Self { store, other, clock, max_staleness: Duration::ZERO, _resource: Some(Box::new(resource)) }
     }
 
     /// Wraps both handles, for example with a broken store for a negative control.

@@ -20,22 +20,22 @@ pub const LIFETIMES: Lifetimes = Lifetimes {
     unknown_ttl: Duration::from_hours(30 * 24),
 };
 
-static NEXT: AtomicU64 = AtomicU64::new(1);
+static NEXT_NUMBER: AtomicU64 = AtomicU64::new(1);
 
-fn unique() -> [u8; 16] {
-    let number = NEXT.fetch_add(1, Ordering::Relaxed);
+fn unique_bytes() -> [u8; 16] {
+    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
     // Zero and non-ASCII bytes expose stores that treat the value as text.
     (u128::from(number) | (0xff00_fe00 << 96)).to_be_bytes()
 }
 
 /// Returns a unique token.
 pub fn token() -> Token {
-    Token::from_bytes(unique())
+    Token::from_bytes(unique_bytes())
 }
 
 /// Returns a unique owner without a lease.
 pub fn owner() -> OwnerId {
-    OwnerId::from_bytes(unique())
+    OwnerId::from_bytes(unique_bytes())
 }
 
 /// An identity in the namespace `default` with the scope from `X-Account-Id`.
@@ -77,6 +77,11 @@ pub fn claim(identity: &Identity, owner: OwnerId) -> Claim {
         must_exist: false,
         transactional: false,
     }
+}
+
+/// A fingerprint that differs from the one in [`claim`].
+pub fn other_fingerprint() -> Fingerprint {
+    Fingerprint::from_parts([8; 32], Recipe::default())
 }
 
 /// A claim that replaces the expected record.

@@ -20,6 +20,7 @@ macro_rules! suite {
     ($fixture:path, [$($part:ident),+]) => {
         $($crate::suite!(@part $part, $fixture);)+
     };
+    // Each `@part` rule lists the cases of one part.
     (@part store, $fixture:path) => {
         $crate::suite! {
             @$fixture;
@@ -173,6 +174,8 @@ macro_rules! suite {
             }
         }
     };
+    // The internal rule that all others use. For `group: case_a case_b;`, it generates a module
+    // `group` with one test for each function of that name in `cases::group`.
     (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {
         $(mod $group {
             #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]

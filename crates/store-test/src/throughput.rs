@@ -13,8 +13,9 @@ use tokio::task::JoinSet;
 
 use crate::samples::{claim, identity, with_body};
 
-const ROUND: Duration = Duration::from_secs(5);
+const MEASUREMENT_TIME: Duration = Duration::from_secs(5);
 
+/// The number of records that are created in advance for the `Duplicate` and `Read` workloads.
 const PRELOADED: usize = 1000;
 
 #[derive(Clone, Copy, Debug)]
@@ -32,22 +33,22 @@ enum Workload {
 /// uses new keys, so a database can be reused. Panics if the store fails.
 pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> u64) {
     let run_id = std::time::SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_micros());
-    let next = Arc::new(AtomicUsize::new(0));
+    let next_number = Arc::new(AtomicUsize::new(0));
     for number in 0..PRELOADED {
         store.claim(claim(&preloaded(number), owner())).await.expect("claimed");
     }
     for tasks in [1, 32, 128] {
         for workload in [Workload::Claim, Workload::ClaimAndRecord, Workload::Duplicate, Workload::Read] {
             let started = Instant::now();
-            let before = usage();
+            let usage_before = usage();
             let mut running = JoinSet::new();
             for _ in 0..tasks {
-                let (store, next) = (Arc::clone(store), Arc::clone(&next));
+                let (store, next_number) = (Arc::clone(store), Arc::clone(&next_number));
                 running.spawn(async move {
                     let mut latencies = Vec::new();
-                    while started.elapsed() < ROUND {
+                    while started.elapsed() < MEASUREMENT_TIME {
                         let call_started = Instant::now();
-                        run_once(&*store, workload, next.fetch_add(1, Ordering::Relaxed), run_id).await;
+                        run_once(&*store, workload, next_number.fetch_add(1, Ordering::Relaxed), run_id).await;
                         latencies.push(call_started.elapsed());
                     }
                     latencies
@@ -55,15 +56,15 @@ pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> 
             }
             let mut latencies: Vec<Duration> = running.join_all().await.into_iter().flatten().collect();
             latencies.sort_unstable();
-            let quantile = |per_mille: usize| latencies[latencies.len() * per_mille / 1000];
+            let percentile = |percent: usize| latencies[latencies.len() * percent / 100];
             println!(
                 "{:<14} {tasks:>4} at once: {:>7}/s  p50 {:>9.1?}  p99 {:>9.1?}  max {:>9.1?}  {:>8.2} {unit} each",
                 format!("{workload:?}"),
-                latencies.len() as u64 / ROUND.as_secs(),
-                quantile(500),
-                quantile(990),
+                latencies.len() as u64 / MEASUREMENT_TIME.as_secs(),
+                percentile(50),
+                percentile(99),
                 latencies[latencies.len() - 1],
-                (usage() - before) as f64 / latencies.len() as f64,
+                (usage() - usage_before) as f64 / latencies.len() as f64,
             );
         }
     }

@@ -1,7 +1,6 @@
 //! Runs steps on real engines and a real store.
 //!
-//! Nodes 0 and 1 serve the first namespace, and nodes 2 and 3 the second. So `node / 2` is a node's
-//! namespace, `node ^ 1` is its peer, and `node ^ 2` is a node of the other namespace.
+//! There are four nodes. Nodes 0 and 1 serve the first namespace, and nodes 2 and 3 the second.
 //!
 //! Each node has its own runtime with a paused clock, and runs only when the cluster drives it. A
 //! slow store therefore causes no timeouts, and dropping the runtime stops a node as `kill -9` would.
@@ -38,6 +37,29 @@ const RETRY_DELAY: Duration = Duration::from_millis(80);
 /// More than the number of keys.
 const PAGE_SIZE: u32 = 100;
 
+const ORIGINAL_BODY: u8 = 0;
+const OTHER_BODY: u8 = 1;
+
+const ALL_NODES: Range<usize> = 0..4;
+
+fn nodes_of(namespace: usize) -> Range<usize> {
+    2 * namespace..2 * namespace + 2
+}
+
+fn namespace_of(node: usize) -> usize {
+    node / 2
+}
+
+/// Returns the other node of the same namespace.
+fn peer_of(node: usize) -> usize {
+    node ^ 1
+}
+
+/// Returns a node of the other namespace.
+fn counterpart_of(node: usize) -> usize {
+    node ^ 2
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Encryption {
     Off,
@@ -57,7 +79,8 @@ impl Backend {
     pub(crate) fn open(open: impl AsyncFn(Namespace, Arc<ManualClock>) -> StoreHandle) -> Self {
         let runtime = Builder::new_current_thread().enable_all().build().expect("start runtime");
         let clock = Arc::new(ManualClock::at(START));
-        let stores = std::array::from_fn(|node| runtime.block_on(open(namespace(node / 2), Arc::clone(&clock))));
+        let stores =
+            std::array::from_fn(|node| runtime.block_on(open(namespace(namespace_of(node)), Arc::clone(&clock))));
         Self { stores, clock, runtime }
     }
 
@@ -72,7 +95,7 @@ impl Backend {
     fn clear(&self) {
         self.clock.advance(2 * LEASE);
         for key in Key::all() {
-            let admin = self.stores[2 * key.namespace].admin().expect("admin interface");
+            let admin = self.stores[nodes_of(key.namespace).start].admin().expect("admin interface");
             self.call(admin.purge(key.identity().id())).expect("purge");
         }
     }
@@ -100,8 +123,8 @@ impl<'a> Cluster<'a> {
         backend.clear();
         let network = Arc::new(Mutex::new(Network::new(Arc::clone(&backend.clock))));
         let encryption_keys = [(encryption == Encryption::On).then_some(0), None];
-        let mut cluster = Self { backend, nodes: Vec::new(), active: 0..4, network, encryption, encryption_keys };
-        cluster.nodes = (0..4).map(|node| cluster.start_node(node)).collect();
+        let mut cluster = Self { backend, nodes: Vec::new(), active: ALL_NODES, network, encryption, encryption_keys };
+        cluster.nodes = ALL_NODES.map(|node| cluster.start_node(node)).collect();
         cluster.settle();
         cluster
     }
@@ -119,7 +142,7 @@ impl<'a> Cluster<'a> {
         let network = Arc::clone(&self.network);
         let resume = move |reserved: &ReservedOperation| {
             let key = key_of(reserved.snapshot.record.identity.id());
-            Ok(call(&network, Request { key, body: 0, queued: Some(reserved.request.clone()) }))
+            Ok(new_call(&network, Request { key, body: ORIGINAL_BODY, queued: Some(reserved.request.clone()) }))
         };
         let engine = runtime.block_on(async {
             let engine = starting.await.expect("join task").expect("start engine");
@@ -130,7 +153,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn open_store(&self, node: usize) -> StoreHandle {
-        match self.encryption_keys[node / 2] {
+        match self.encryption_keys[namespace_of(node)] {
             Some(key) => self.encrypted(node, &[key], PlaintextPolicy::Reject).into(),
             None => self.backend.stores[node].clone(),
         }
@@ -151,29 +174,31 @@ impl<'a> Cluster<'a> {
     /// Runs a step and everything that follows from it without a delay. Panics on a violation.
     pub(crate) fn run(&mut self, step: Step) {
         let key = step.key;
-        let node = 2 * key.namespace + step.node;
+        let node = nodes_of(key.namespace).start + step.node;
         self.active = match step.action {
-            Action::Respond(_) | Action::Deliver(_) | Action::Wait(_) | Action::Rekey => 0..4,
-            _ => 2 * key.namespace..2 * key.namespace + 2,
+            Action::Respond(_) | Action::Deliver(_) | Action::Wait(_) | Action::Rekey => ALL_NODES,
+            _ => nodes_of(key.namespace),
         };
         {
             let mut network = self.network.lock();
-            (network.upstream, network.slow, network.fault) = (step.upstream, step.slow, step.fault);
+            network.upstream = step.upstream;
+            network.slow = step.slow;
+            network.fault = step.fault;
         }
         match step.action {
-            Action::Request => self.send(node, key, 0, ExecutionMode::Immediate),
-            Action::RequestOtherBody => self.send(node, key, 1, ExecutionMode::Immediate),
+            Action::Request => self.send(node, key, ORIGINAL_BODY, ExecutionMode::Immediate),
+            Action::RequestOtherBody => self.send(node, key, OTHER_BODY, ExecutionMode::Immediate),
             Action::Duplicates => {
                 // Two calls on each of two nodes, so that duplicates meet both within a node and in the
                 // store.
-                for node in [node, node ^ 1, node, node ^ 1] {
-                    self.send(node, key, 0, ExecutionMode::Immediate);
+                for node in [node, peer_of(node), node, peer_of(node)] {
+                    self.send(node, key, ORIGINAL_BODY, ExecutionMode::Immediate);
                 }
             }
             Action::Enqueue => {
                 // Unique bytes let the model tell this request from a purged one with the same key.
                 let unique = QueuedRequest(samples::token().as_bytes().to_vec().into());
-                self.send(node, key, 0, ExecutionMode::Enqueue(unique));
+                self.send(node, key, ORIGINAL_BODY, ExecutionMode::Enqueue(unique));
             }
             Action::Work => self.work(node),
             Action::Respond(pick) => drop(take(&mut self.network.lock().held_responses, pick)),
@@ -188,15 +213,15 @@ impl<'a> Cluster<'a> {
             Action::PurgeScope => self.purge_matching(node, Some(key.scope)),
             Action::PurgeAll => self.purge_matching(node, None),
             Action::ResolveCompleted => {
-                let response = self.network.lock().change(key).new_response(key, None, StatusCode::OK).into();
+                let response = self.network.lock().model_for_update(key).new_response(key, None, StatusCode::OK).into();
                 self.resolve(node, key, Resolution::Completed { response, token: samples::token() });
             }
             Action::ResolveFailed => self.resolve(node, key, Resolution::Failed),
-            Action::Intrude => {
-                let intruder = node ^ 2;
-                self.resolve(intruder, key, Resolution::Failed);
-                self.apply(intruder, &[key.identity().id()], &samples::command(AdminAction::Purge));
-                assert!(self.get(intruder, key).is_none(), "another namespace read {key:?}");
+            Action::AccessFromOtherNamespace => {
+                let outsider = counterpart_of(node);
+                self.resolve(outsider, key, Resolution::Failed);
+                self.apply(outsider, &[key.identity().id()], &samples::command(AdminAction::Purge));
+                assert!(self.get(outsider, key).is_none(), "another namespace read {key:?}");
             }
             Action::Rekey if self.encryption == Encryption::On => self.rekey(node),
             Action::Rekey => {}
@@ -208,10 +233,12 @@ impl<'a> Cluster<'a> {
 
     /// Ends all faults, and checks that the accepted operations run and that no key is stuck.
     pub(crate) fn finish(mut self) {
-        self.active = 0..4;
+        self.active = ALL_NODES;
         {
             let mut network = self.network.lock();
-            (network.upstream, network.slow, network.fault) = (Upstream::Created, false, None);
+            network.upstream = Upstream::Created;
+            network.slow = false;
+            network.fault = None;
             network.held_responses.clear();
         }
         self.settle();
@@ -227,7 +254,7 @@ impl<'a> Cluster<'a> {
             self.work(node);
         }
         for key in Key::all() {
-            let found = self.get(2 * key.namespace, key);
+            let found = self.get(nodes_of(key.namespace).start, key);
             self.network.lock().check(key, |model, _| model.check_finished(found.as_ref()));
         }
         self.network.lock().changed.extend(Key::all());
@@ -264,7 +291,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn send(&self, node: usize, key: Key, body: u8, mode: ExecutionMode) {
-        let call = Call { mode, ..call(&self.network, Request { key, body, queued: None }) };
+        let call = Call { mode, ..new_call(&self.network, Request { key, body, queued: None }) };
         let (engine, network) = (self.nodes[node].engine.clone(), Arc::clone(&self.network));
         self.nodes[node].runtime.spawn(async move {
             if let CallOutcome::Shared(outcome) = engine.run(call).await {
@@ -330,7 +357,7 @@ impl<'a> Cluster<'a> {
         let page = self.backend.call(store.admin().expect("admin interface").list(&filter, None, PAGE_SIZE));
         let ids: Vec<_> = page.expect("list").records.iter().map(|listed| listed.record.identity.id()).collect();
         for key in Key::all() {
-            let matches = key.namespace == node / 2 && scope.is_none_or(|scope| scope == key.scope);
+            let matches = key.namespace == namespace_of(node) && scope.is_none_or(|scope| scope == key.scope);
             if ids.contains(&key.identity().id()) {
                 assert!(matches, "a purge in another namespace or scope selected {key:?}");
             } else {
@@ -344,7 +371,10 @@ impl<'a> Cluster<'a> {
         let store = self.store(node);
         let results = self.backend.call(store.admin().expect("admin interface").apply(ids, command)).expect("apply");
         for (key, result) in ids.iter().copied().map(key_of).zip(results) {
-            assert!(key.namespace == node / 2 || result == ActionResult::NotFound, "another namespace found {key:?}");
+            assert!(
+                key.namespace == namespace_of(node) || result == ActionResult::NotFound,
+                "another namespace found {key:?}"
+            );
             if result == ActionResult::Done {
                 let mut network = self.network.lock();
                 network.changed.insert(key);
@@ -357,7 +387,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn rekey(&mut self, node: usize) {
-        let namespace = node / 2;
+        let namespace = namespace_of(node);
         let new_key = self.encryption_keys[namespace].map_or(1, |key| key + 1);
         // Deliver all delayed writes first. One that arrived after the rekey would still be encrypted
         // with the old key, which the nodes no longer have.
@@ -366,7 +396,7 @@ impl<'a> Cluster<'a> {
         let (stats, next) = self.backend.call(store.rekey(None, PAGE_SIZE, false)).expect("rekey");
         assert_eq!((stats.changed, stats.unreadable, next), (0, 0, None), "rekey did not finish");
         self.encryption_keys[namespace] = Some(new_key);
-        for node in [node, node ^ 1] {
+        for node in [node, peer_of(node)] {
             *self.nodes[node].connection.store.lock() = self.open_store(node);
         }
         self.network.lock().changed.extend(Key::all());
@@ -379,11 +409,14 @@ impl<'a> Cluster<'a> {
     fn check_changed_records(&self) {
         let changed = std::mem::take(&mut self.network.lock().changed);
         for key in changed {
-            let found = self.get(2 * key.namespace, key);
-            let store = self.store(2 * key.namespace);
-            let load = || self.backend.call(store.queue().expect("queue").load_request(key.identity().id()));
+            let found = self.get(nodes_of(key.namespace).start, key);
+            let store = self.store(nodes_of(key.namespace).start);
             let must_run = self.network.lock().models[&key].must_run();
-            let request = must_run.then(load).and_then(Result::ok).flatten().map(|(_, request)| request);
+            let mut request = None;
+            if must_run {
+                let loaded = self.backend.call(store.queue().expect("queue").load_request(key.identity().id()));
+                request = loaded.ok().flatten().map(|(_token, request)| request);
+            }
             self.network.lock().check(key, |model, now| model.check_stored(found.as_ref(), request.as_ref(), now));
         }
         let mut network = self.network.lock();
@@ -409,7 +442,7 @@ fn take<T>(queue: &mut VecDeque<T>, pick: Pick) -> Option<T> {
     }
 }
 
-fn call(network: &SharedNetwork, request: Request) -> Call<()> {
+fn new_call(network: &SharedNetwork, request: Request) -> Call<()> {
     let Request { key, body, .. } = request;
     let network = Arc::clone(network);
     let fingerprint = move |recipe: &Recipe| Fingerprint::from_parts([body; 32], recipe.clone());
@@ -420,7 +453,7 @@ fn call(network: &SharedNetwork, request: Request) -> Call<()> {
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(Policy {
             timing: Timing { ttl: TTL, unknown_ttl: UNKNOWN_TTL, ..Timing::default() },
-            on_unknown: if key.retries { OnUnknown::Retry } else { OnUnknown::Hold },
+            on_unknown: if key.retries_unknown { OnUnknown::Retry } else { OnUnknown::Hold },
             max_attempts: MAX_ATTEMPTS,
             ..Policy::default()
         }),

@@ -58,7 +58,7 @@ pub(crate) struct KeyModel {
     /// The last claim that returned its operation to the queue.
     requeued: Option<Token>,
     /// Whether anything has happened that justifies an unknown outcome.
-    was_in_doubt: bool,
+    may_be_unknown: bool,
 }
 
 /// A side effect in the upstream, such as a payment. The store must remember that it may have happened
@@ -97,14 +97,14 @@ impl KeyModel {
         ensure(self.recorded(now).is_none(), "a completed operation ran again")?;
         ensure(!self.is_sent, "an operation ran twice at once")?;
         if let Some(effect) = self.effect(now) {
-            ensure(request.key.retries, "an operation ran again after it took effect")?;
+            ensure(request.key.retries_unknown, "an operation ran again after it took effect")?;
             ensure(request.body == effect.body, "a different request took over a key")?;
         }
         if matches!(upstream, Upstream::Created | Upstream::Disconnects) {
             self.effect = Some(Effect { body: request.body, protected_until: now.after(UNKNOWN_TTL) });
         }
         self.is_sent = self.claim.is_some();
-        self.was_in_doubt |= upstream == Upstream::Disconnects;
+        self.may_be_unknown |= upstream == Upstream::Disconnects;
         // A queued operation must be sent again only if it was throttled and has attempts left.
         self.must_run &= upstream == Upstream::Throttles && attempt < MAX_ATTEMPTS;
         Ok(())
@@ -114,7 +114,10 @@ impl KeyModel {
     pub(crate) fn check_reply(&self, body: u8, outcome: &SharedOutcome) -> CheckResult {
         match outcome {
             SharedOutcome::Replayed { response, retryable, .. } => {
-                let (_, original_body) = (self.responses.iter().find(|(known, _)| known == &**response))
+                let (_, original_body) = self
+                    .responses
+                    .iter()
+                    .find(|(known, _)| known == &**response)
                     .ok_or("a replay was altered or belongs to another key, scope or namespace")?;
                 ensure(original_body.is_none_or(|original| original == body), "a different request got a replay")?;
                 ensure(*retryable || self.replayable.contains(response), "a replay is not the recorded response")
@@ -154,7 +157,9 @@ impl KeyModel {
     /// started, so those may be held as unknown.
     pub(crate) fn on_owners_lost(&mut self, is_lost: impl Fn(OwnerId) -> bool) {
         if self.claim.take_if(|(_, owner)| is_lost(*owner)).is_some() {
-            (self.is_sent, self.must_run, self.was_in_doubt) = (false, false, true);
+            self.is_sent = false;
+            self.must_run = false;
+            self.may_be_unknown = true;
         }
     }
 
@@ -165,14 +170,22 @@ impl KeyModel {
         ensure(self.recorded(now).is_none(), "a recorded response was overwritten")?;
         self.recorded = Some((response.clone(), now.after(TTL)));
         self.replayable.push(response.clone());
-        (self.effect, self.accepted, self.must_run) = (None, None, false);
+        self.clear_pending();
         Ok(())
     }
 
     /// Notes a purge or a resolution. Either dismisses earlier effects and cancels queued work.
     pub(crate) fn on_operator_change(&mut self) -> CheckResult {
-        (self.effect, self.recorded, self.accepted, self.must_run) = (None, None, None, false);
+        self.recorded = None;
+        self.clear_pending();
         ensure(self.claim.is_none(), "an operator changed a running operation")
+    }
+
+    /// Forgets the pending side effect and any queued request.
+    fn clear_pending(&mut self) {
+        self.effect = None;
+        self.accepted = None;
+        self.must_run = false;
     }
 
     /// Notes that all delayed store replies have arrived. No node can still receive a purged or expired
@@ -198,7 +211,7 @@ impl KeyModel {
         ensure(response == self.recorded(now), "the stored response is not the recorded one")?;
         let is_free = matches!(state, EffectiveState::Absent | EffectiveState::Failed);
         ensure(!is_free || self.effect(now).is_none(), "a possible effect was forgotten")?;
-        ensure(state != EffectiveState::Unknown || self.was_in_doubt, "an outcome is unknown without a reason")?;
+        ensure(state != EffectiveState::Unknown || self.may_be_unknown, "an outcome is unknown without a reason")?;
         ensure(!self.must_run || request == self.accepted.as_ref(), "an accepted request is lost or unreadable")
     }
 

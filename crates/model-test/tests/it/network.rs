@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::model::{CheckResult, KeyModel, Request};
-use crate::steps::{Fault, Key, Upstream};
+use crate::steps::{Fault, Key, ScheduledFault, Upstream};
 
 /// A claim that arrives later than this may be past its deadline, so it counts as lost.
 const MAX_CLAIM_DELAY: Duration = Duration::from_mins(10);
@@ -37,8 +37,7 @@ pub(crate) struct Network {
     pub(crate) delayed: VecDeque<BoxFuture<'static, ()>>,
     /// Dropping a sender releases an upstream response.
     pub(crate) held_responses: VecDeque<oneshot::Sender<()>>,
-    /// The next fault, and the number of store calls to let through before it.
-    pub(crate) fault: Option<(Fault, u8)>,
+    pub(crate) fault: Option<ScheduledFault>,
     pub(crate) upstream: Upstream,
     pub(crate) slow: bool,
     pub(crate) crashed: Vec<OwnerId>,
@@ -68,7 +67,7 @@ impl Network {
     }
 
     /// Returns a key's model and schedules a check of its record.
-    pub(crate) fn change(&mut self, key: Key) -> &mut KeyModel {
+    pub(crate) fn model_for_update(&mut self, key: Key) -> &mut KeyModel {
         self.changed.insert(key);
         self.models.entry(key).or_default()
     }
@@ -80,14 +79,16 @@ impl Network {
     }
 
     fn next_fault(&mut self) -> Option<Fault> {
-        let (fault, skip) = self.fault?;
-        self.fault = match (fault, skip) {
-            (_, 1..) => Some((fault, skip - 1)),
+        let ScheduledFault { fault, after_calls } = self.fault.take()?;
+        if after_calls > 0 {
+            self.fault = Some(ScheduledFault { fault, after_calls: after_calls - 1 });
+            return None;
+        }
+        if fault == Fault::Abandoned {
             // Refuse the node's retry too, so that it gives up on a write that will still arrive.
-            (Fault::Abandoned, 0) => Some((Fault::Refused, 0)),
-            (_, 0) => None,
-        };
-        (skip == 0).then_some(fault)
+            self.fault = Some(ScheduledFault { fault: Fault::Refused, after_calls: 0 });
+        }
+        Some(fault)
     }
 }
 
@@ -106,7 +107,7 @@ pub(crate) async fn execute(network: SharedNetwork, request: Request, attempt: A
     let result = {
         let mut network = network.lock();
         let upstream = network.upstream;
-        let model = network.change(request.key);
+        let model = network.model_for_update(request.key);
         let mut respond = |status: StatusCode, class| ExecutionResult::Responded {
             original: (),
             response: model.new_response(request.key, Some(request.body), status),
@@ -209,8 +210,8 @@ impl Store for Connection {
             if let ClaimResult::Granted { now, .. } = result {
                 let mut network = network.lock();
                 let is_lost = network.crashed.contains(&owner) || now.since(sent_at) > MAX_CLAIM_DELAY;
-                network.change(key).on_claimed(token, owner);
-                network.change(key).on_owners_lost(|_| is_lost);
+                network.model_for_update(key).on_claimed(token, owner);
+                network.model_for_update(key).on_owners_lost(|_| is_lost);
             }
             Ok(result)
         })
@@ -222,7 +223,7 @@ impl Store for Connection {
             let result = store.record_outcome(id, token, outcome.clone()).await?;
             if let WriteResult::Written { .. } = result {
                 let mut network = network.lock();
-                network.change(key_of(id)).on_claim_ended(token);
+                network.model_for_update(key_of(id)).on_claim_ended(token);
                 if let (Event::Complete, Some(response)) = (outcome.event, &outcome.response) {
                     network.check(key_of(id), |model, now| model.on_completed(response, now));
                 }
@@ -244,7 +245,8 @@ impl Store for Connection {
     /// Skips heartbeats while the store's clock stands still, because they are slow on Redis.
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         let now = self.now();
-        if self.last_heartbeat.lock().replace(now).is_some_and(|last| now.since(last).as_secs() == 0) {
+        let previous = self.last_heartbeat.lock().replace(now);
+        if previous.is_some_and(|previous| now.since(previous) < Duration::from_secs(1)) {
             return Ok(now);
         }
         self.send(None, |store, _| async move { store.heartbeat(owner, lease).await }).await
@@ -299,7 +301,7 @@ impl OperationQueue for Connection {
             // other granted call queues a request. That includes a delayed write that arrives after a
             // purge, which the store cannot tell from a client's retry.
             if !is_confirmation && matches!(result, ClaimResult::Granted { .. }) {
-                network.lock().change(key).on_enqueued(request, retries_unknown);
+                network.lock().model_for_update(key).on_enqueued(request, retries_unknown);
             }
             Ok(result)
         })
@@ -328,7 +330,7 @@ impl OperationQueue for Connection {
         self.send(self.next_fault(), |store, network| async move {
             let is_queued = store.queue()?.reschedule(id, token, schedule).await?;
             if is_queued {
-                network.lock().change(key_of(id)).on_requeued(token);
+                network.lock().model_for_update(key_of(id)).on_requeued(token);
             }
             Ok(is_queued)
         })

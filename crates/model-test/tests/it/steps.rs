@@ -20,16 +20,22 @@ pub(crate) struct Key {
     pub(crate) namespace: usize,
     pub(crate) scope: &'static str,
     /// Whether the key's route has `on_unknown = "retry"` instead of `"hold"`.
-    pub(crate) retries: bool,
+    pub(crate) retries_unknown: bool,
 }
 
 impl Key {
     pub(crate) fn all() -> impl Iterator<Item = Self> {
-        (0..8).map(|n| Self { namespace: n / 4, scope: ["alice", "bob"][n / 2 % 2], retries: n % 2 == 1 })
+        let mut keys = Vec::new();
+        for namespace in 0..NAMESPACES.len() {
+            for scope in ["alice", "bob"] {
+                keys.extend([false, true].map(|retries_unknown| Self { namespace, scope, retries_unknown }));
+            }
+        }
+        keys.into_iter()
     }
 
     pub(crate) fn identity(self) -> Identity {
-        let key = if self.retries { "retry" } else { "hold" };
+        let key = if self.retries_unknown { "retry" } else { "hold" };
         samples::identity(self.scope, key).with_namespace(namespace(self.namespace))
     }
 }
@@ -44,8 +50,14 @@ pub(crate) struct Step {
     pub(crate) upstream: Upstream,
     /// Whether the upstream holds its responses to those requests until [`Action::Respond`].
     pub(crate) slow: bool,
-    /// A fault, and the number of this step's store calls that pass before it strikes.
-    pub(crate) fault: Option<(Fault, u8)>,
+    pub(crate) fault: Option<ScheduledFault>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ScheduledFault {
+    pub(crate) fault: Fault,
+    /// The number of store calls that succeed before the fault is injected.
+    pub(crate) after_calls: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +84,7 @@ pub(crate) enum Action {
     ResolveCompleted,
     ResolveFailed,
     /// Tries to read, resolve and purge the record from the other namespace.
-    Intrude,
+    AccessFromOtherNamespace,
     /// Enables encryption or rotates the key, then removes the old key.
     Rekey,
 }
@@ -167,7 +179,7 @@ impl ReferenceStateMachine for Scenario {
             (1, Action::PurgeAll),
             (3, Action::ResolveCompleted),
             (4, Action::ResolveFailed),
-            (2, Action::Intrude),
+            (2, Action::AccessFromOtherNamespace),
             (1, Action::Rekey),
         ]);
         let key = weighted([(40, state.key)].into_iter().chain(Key::all().map(|key| (1, key))));
@@ -188,13 +200,13 @@ impl ReferenceStateMachine for Scenario {
             (1, Some(Fault::Abandoned)),
         ]);
         (key, 0..2_usize, action, upstream, proptest::bool::weighted(0.2), fault, 0..3_u8)
-            .prop_map(|(key, node, action, upstream, slow, fault, skip)| Step {
+            .prop_map(|(key, node, action, upstream, slow, fault, after_calls)| Step {
                 key,
                 node,
                 action,
                 upstream,
                 slow,
-                fault: fault.map(|fault| (fault, skip)),
+                fault: fault.map(|fault| ScheduledFault { fault, after_calls }),
             })
             .boxed()
     }
@@ -203,7 +215,11 @@ impl ReferenceStateMachine for Scenario {
         state.key = step.key;
         match step.action {
             Action::Request | Action::RequestOtherBody | Action::Duplicates | Action::Enqueue | Action::Work => {
-                state.has_queued = step.action == Action::Enqueue || (state.has_queued && step.action != Action::Work);
+                match step.action {
+                    Action::Enqueue => state.has_queued = true,
+                    Action::Work => state.has_queued = false,
+                    _ => {}
+                }
                 state.has_slow_response |= step.slow;
                 state.has_delayed_call |= step.fault.is_some();
             }

@@ -18,7 +18,7 @@ use oncekey_store::{
 
 use crate::{Fixture, LEASE, existing_record, fenced, granted, samples};
 
-fn completed() -> Resolution {
+fn resolve_as_completed() -> Resolution {
     Resolution::Completed { response: samples::response("operator"), token: samples::token() }
 }
 
@@ -58,7 +58,7 @@ pub async fn resolve_failed_allows_retry(f: Fixture) {
 /// An expired claim counts as unknown even before a sweep.
 pub async fn expired_claim_can_be_resolved(f: Fixture) {
     for (key, resolution, state) in
-        [("completed", completed(), State::Completed), ("failed", Resolution::Failed, State::Failed)]
+        [("completed", resolve_as_completed(), State::Completed), ("failed", Resolution::Failed, State::Failed)]
     {
         let claim = f.claimed("acc-1", key).await;
         f.clock.advance(LEASE);
@@ -81,7 +81,7 @@ pub async fn only_unknown_records_are_resolved(f: Fixture) {
             f.finish(&claim, outcome).await;
         }
         let before = f.snapshot(&claim.identity).await;
-        for resolution in [completed(), Resolution::Failed] {
+        for resolution in [resolve_as_completed(), Resolution::Failed] {
             assert_eq!(f.other.resolve(id, resolution).await.expect("store call"), ResolveResult::NotUnknown(state));
         }
         let after = f.snapshot(&claim.identity).await;
@@ -92,7 +92,7 @@ pub async fn only_unknown_records_are_resolved(f: Fixture) {
 /// Missing and expired records return `NotFound`.
 pub async fn absent_record_is_not_resolved(f: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();
-    assert_eq!(f.store.resolve(absent, completed()).await.expect("store call"), ResolveResult::NotFound);
+    assert_eq!(f.store.resolve(absent, resolve_as_completed()).await.expect("store call"), ResolveResult::NotFound);
     let claim = f.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
     f.clock.advance(claim.lifetimes.unknown_ttl);
@@ -130,8 +130,11 @@ pub async fn command_reports_result_per_record(f: Fixture) {
     let running = f.claimed("acc-1", "running").await;
     let absent = samples::identity("acc-1", "absent").id();
     let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
-    let resolved =
-        f.other_admin().apply(&ids, &samples::command(AdminAction::Resolve(completed()))).await.expect("apply command");
+    let resolved = f
+        .other_admin()
+        .apply(&ids, &samples::command(AdminAction::Resolve(resolve_as_completed())))
+        .await
+        .expect("apply command");
     let not_unknown = ActionResult::NotUnknown;
     assert_eq!(
         resolved,
@@ -155,14 +158,16 @@ pub async fn command_rechecks_filter(f: Fixture) {
         Filter { scope: Some("acc-1".into()), state: Some(State::Failed), older_than, ..Filter::default() };
     let purge = AdminCommand { filter: Some(old_failed), ..samples::command(AdminAction::Purge) };
     let mut ids = Vec::new();
-    for (scope, key) in [("acc-1", "again"), ("acc-1", "still"), ("acc-1", "ended"), ("acc-2", "other")] {
+    for (scope, key) in
+        [("acc-1", "failed-again"), ("acc-1", "untouched"), ("acc-1", "completed-later"), ("acc-2", "other-scope")]
+    {
         let claim = f.finished(scope, key, samples::failed()).await;
         ids.push(claim.identity.id());
     }
     f.clock.advance(Duration::from_mins(10));
-    // After these retries, "again" is too recent for the filter and "ended" is no longer failed.
-    // "other" is in another scope, so only "still" matches.
-    for (key, outcome) in [("again", samples::failed()), ("ended", samples::completed("late"))] {
+    // After these retries, "failed-again" is too recent for the filter and "completed-later" is in
+    // another state. Only "untouched" still matches.
+    for (key, outcome) in [("failed-again", samples::failed()), ("completed-later", samples::completed("late"))] {
         let identity = samples::identity("acc-1", key);
         let current = f.snapshot(&identity).await.record;
         let expected = ExpectedRecord { token: current.token, state: current.state, expired: false };
@@ -175,15 +180,16 @@ pub async fn command_rechecks_filter(f: Fixture) {
         results,
         [ActionResult::Unmatched, ActionResult::Done, ActionResult::Unmatched, ActionResult::Unmatched]
     );
-    assert_eq!(f.snapshot(&samples::identity("acc-1", "again")).await.record.attempts, 2);
+    assert_eq!(f.snapshot(&samples::identity("acc-1", "failed-again")).await.record.attempts, 2);
 }
 
 /// A command with too many IDs has no effect.
 pub async fn oversized_command_is_rejected(f: Fixture) {
     let owner = f.owner().await;
+    // One more record than a command may name.
     let ids = join_all((0..=MAX_ADMIN_BATCH).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("k-{n}")), owner);
-        assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
+        assert_eq!(granted(&f.store.claim(claim.clone()).await), 1);
         f.finish(&claim, samples::failed()).await;
         claim.identity.id()
     }))
@@ -215,14 +221,14 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(f: Fixture) {
             let mut done = 0;
             for _ in 0..5 {
                 let results = store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
-                done += results.iter().filter(|results| **results == ActionResult::Done).count();
+                done += results.iter().filter(|result| **result == ActionResult::Done).count();
             }
             done
         }
     };
     let ((), first, second) = futures_util::future::join3(complete, purge(ids.clone()), purge(reversed)).await;
     let remaining = f.admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
-    let remaining = remaining.iter().filter(|results| **results == ActionResult::Done).count();
+    let remaining = remaining.iter().filter(|result| **result == ActionResult::Done).count();
     assert_eq!(first + second + remaining, 40);
 }
 

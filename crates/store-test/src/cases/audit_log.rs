@@ -15,7 +15,7 @@ use oncekey_store::{
 
 use crate::{Fixture, LEASE, samples};
 
-fn completed() -> AdminAction {
+fn resolve_as_completed() -> AdminAction {
     AdminAction::Resolve(Resolution::Completed { response: samples::response("operator"), token: samples::token() })
 }
 
@@ -30,7 +30,7 @@ fn subject(scope: &str, key: &str) -> AuditSubject {
     }
 }
 
-async fn unknown(f: &Fixture, scope: &str, key: &str) -> RecordId {
+async fn create_unknown(f: &Fixture, scope: &str, key: &str) -> RecordId {
     f.finished(scope, key, samples::unknown()).await.identity.id()
 }
 
@@ -46,22 +46,23 @@ async fn entries(f: &Fixture) -> Vec<AuditEntry> {
 
 /// Resolving and purging log the time, operator and states, and other handles see the entry.
 pub async fn every_change_is_logged(f: Fixture) {
+    // The quote and the non-ASCII letter expose escaping and encoding errors.
+    const SCOPE: &str = "acc'1 é";
     let started = f.now();
-    // The quote and the non-ASCII letter in the scope expose escaping and encoding errors.
-    let first = unknown(&f, "acc'1 é", "k-1").await;
-    assert_eq!(apply(&f, first, completed()).await, ActionResult::Done);
+    let first = create_unknown(&f, SCOPE, "k-1").await;
+    assert_eq!(apply(&f, first, resolve_as_completed()).await, ActionResult::Done);
     f.clock.advance(Duration::from_secs(1));
-    let second = f.claimed("acc'1 é", "k-2").await.identity.id();
+    let second = f.claimed(SCOPE, "k-2").await.identity.id();
     f.clock.advance(LEASE);
     let resolved = f.now();
     assert_eq!(apply(&f, second, AdminAction::Resolve(Resolution::Failed)).await, ActionResult::Done);
     assert_eq!(apply(&f, first, AdminAction::Purge).await, ActionResult::Done);
-    let expired = f.claimed("acc'1 é", "k-3").await.identity.id();
+    let expired = f.claimed(SCOPE, "k-3").await.identity.id();
     f.clock.advance(LEASE);
     assert_eq!(apply(&f, expired, AdminAction::Purge).await, ActionResult::Done);
 
     let entry = |at, key, before, after, response_status| {
-        let change = AuditChange::Record { subject: subject("acc'1 é", key), before, after, response_status };
+        let change = AuditChange::Record { subject: subject(SCOPE, key), before, after, response_status };
         AuditEntry { at, operator: samples::operator("call-1"), change }
     };
     let expected = [
@@ -77,17 +78,17 @@ pub async fn every_change_is_logged(f: Fixture) {
 /// oncekey issues itself after it has asked the upstream about an unknown outcome.
 pub async fn no_op_and_unaudited_commands_are_not_logged(f: Fixture) {
     let running = f.claimed("acc-1", "running").await.identity.id();
-    let lost = unknown(&f, "acc-1", "unknown").await;
+    let unknown = create_unknown(&f, "acc-1", "unknown").await;
     let absent = samples::identity("acc-1", "absent").id();
     assert_eq!(apply(&f, running, AdminAction::Purge).await, ActionResult::Live);
-    assert_eq!(apply(&f, running, completed()).await, ActionResult::NotUnknown(State::Processing));
+    assert_eq!(apply(&f, running, resolve_as_completed()).await, ActionResult::NotUnknown(State::Processing));
     assert_eq!(apply(&f, absent, AdminAction::Purge).await, ActionResult::NotFound);
-    assert_eq!(apply(&f, absent, completed()).await, ActionResult::NotFound);
+    assert_eq!(apply(&f, absent, resolve_as_completed()).await, ActionResult::NotFound);
     let other = Filter { scope: Some("acc-2".to_owned()), ..Filter::default() };
     let command = AdminCommand { filter: Some(other), ..samples::command(AdminAction::Purge) };
-    assert_eq!(f.admin().apply(&[lost], &command).await.expect("apply command"), [ActionResult::Unmatched]);
-    for action in [completed(), AdminAction::Purge] {
-        let results = f.admin().apply(&[lost], &AdminCommand::unaudited(action)).await.expect("apply command");
+    assert_eq!(f.admin().apply(&[unknown], &command).await.expect("apply command"), [ActionResult::Unmatched]);
+    for action in [resolve_as_completed(), AdminAction::Purge] {
+        let results = f.admin().apply(&[unknown], &AdminCommand::unaudited(action)).await.expect("apply command");
         assert_eq!(results, [ActionResult::Done]);
     }
     assert_eq!(entries(&f).await, []);
@@ -95,10 +96,10 @@ pub async fn no_op_and_unaudited_commands_are_not_logged(f: Fixture) {
 
 /// A retry after a lost reply succeeds without a second entry.
 pub async fn repeated_command_is_logged_once(f: Fixture) {
-    let id = unknown(&f, "acc-1", "k").await;
+    let id = create_unknown(&f, "acc-1", "k").await;
     let command = AdminCommand {
         filter: Some(Filter { state: Some(State::Unknown), ..Filter::default() }),
-        ..samples::command(completed())
+        ..samples::command(resolve_as_completed())
     };
     for _ in 0..2 {
         assert_eq!(f.admin().apply(&[id], &command).await.expect("apply command"), [ActionResult::Done]);
@@ -110,7 +111,7 @@ pub async fn repeated_command_is_logged_once(f: Fixture) {
 pub async fn audit_log_is_paginated(f: Fixture) {
     let mut ids = Vec::new();
     for n in 0..7 {
-        ids.push(unknown(&f, "acc-1", &format!("k-{n}")).await);
+        ids.push(create_unknown(&f, "acc-1", &format!("k-{n}")).await);
     }
     for batch in [&ids[..3], &ids[3..]] {
         f.admin().apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
@@ -144,7 +145,7 @@ pub async fn audit_log_is_paginated(f: Fixture) {
 /// Filters by record, namespace, scope and key can be combined, and never match a sweep.
 pub async fn audit_filters_apply(f: Fixture) {
     for (scope, key) in [("acc-1", "a"), ("acc-1", "b"), ("acc-2", "a")] {
-        let id = unknown(&f, scope, key).await;
+        let id = create_unknown(&f, scope, key).await;
         apply(&f, id, AdminAction::Purge).await;
     }
     f.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log sweep");

@@ -78,14 +78,15 @@ pub async fn finished_claim_is_not_granted_again(f: Fixture) {
     assert!(found.response.is_some());
 }
 
-/// 64 claims race across both handles, and all losers get the winner's record.
+/// Many claims race across both handles, and all losers get the winner's record.
 pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
+    const CLAIMANTS: usize = 64;
     for round in 0..8 {
         let identity = samples::identity("acc-1", &format!("race-{round}"));
         let owner = f.owner().await;
-        let barrier = Arc::new(Barrier::new(64));
+        let barrier = Arc::new(Barrier::new(CLAIMANTS));
         let mut tasks = JoinSet::new();
-        for number in 0..64 {
+        for number in 0..CLAIMANTS {
             let store = if number % 2 == 0 { f.store.clone() } else { f.other.clone() };
             let barrier = barrier.clone();
             let claim = samples::claim(&identity, owner);
@@ -94,18 +95,18 @@ pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
                 (claim.token, store.claim(claim).await.expect("claim"))
             });
         }
-        let (mut winners, mut seen) = (Vec::new(), Vec::new());
+        let (mut winners, mut tokens_seen_by_losers) = (Vec::new(), Vec::new());
         for (token, claimed) in tasks.join_all().await {
             match claimed {
                 ClaimResult::Granted { attempt, .. } => {
                     assert_eq!(attempt, 1);
                     winners.push(token);
                 }
-                ClaimResult::Exists(found) => seen.push(found.record.token),
+                ClaimResult::Exists(found) => tokens_seen_by_losers.push(found.record.token),
             }
         }
         assert_eq!(winners.len(), 1, "one claim is granted");
-        assert!(seen.iter().all(|token| *token == winners[0]), "all others find the winner's record");
+        assert!(tokens_seen_by_losers.iter().all(|token| *token == winners[0]), "all others find the winner's record");
     }
 }
 

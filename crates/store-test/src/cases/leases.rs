@@ -15,7 +15,7 @@ use futures_util::future::join_all;
 use oncekey_core::{EffectiveState, effective_state};
 use oncekey_store::RecordSnapshot;
 
-use crate::{Fixture, LEASE, samples};
+use crate::{Fixture, LEASE, existing_record, granted, samples};
 
 fn state_of(found: &RecordSnapshot) -> EffectiveState {
     effective_state(&found.record, found.now, found.owner_alive, true)
@@ -32,7 +32,7 @@ async fn is_alive(f: &Fixture, claim: &oncekey_store::Claim) -> bool {
             let page = admin.list(&oncekey_store::Filter::default(), None, 10).await.expect("list");
             seen.push(page.records[0].owner_alive);
         }
-        let existing = crate::existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
+        let existing = existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
         seen.push(existing.owner_alive);
     }
     assert!(seen.windows(2).all(|pair| pair[0] == pair[1]), "read paths disagree: {seen:?}");
@@ -56,7 +56,7 @@ pub async fn lease_expires_on_time(f: Fixture) {
 /// An owner has no lease before its first heartbeat.
 pub async fn owner_without_heartbeat_is_dead(f: Fixture) {
     let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
-    crate::granted(&f.store.claim(claim.clone()).await);
+    granted(&f.store.claim(claim.clone()).await);
     assert!(!is_alive(&f, &claim).await);
 }
 
@@ -92,7 +92,7 @@ pub async fn expired_record_is_still_returned(f: Fixture) {
     assert_eq!((found.now, found.record.times.expires), (expires, Some(expires)));
     assert_eq!(state_of(&found), EffectiveState::Absent);
     assert!(found.response.is_some());
-    crate::existing_record(f.store.claim(samples::claim(&claim.identity, claim.owner)).await);
+    existing_record(f.store.claim(samples::claim(&claim.identity, claim.owner)).await);
 }
 
 /// A batch read skips missing records and omits responses.
@@ -100,18 +100,18 @@ pub async fn get_metadata_omits_responses(f: Fixture) {
     let owners = [f.owner().await, f.owner().await, f.owner().await];
     let mut ids = join_all((0..300).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owners[n % owners.len()]);
-        assert_eq!(crate::granted(&f.store.claim(claim.clone()).await), 1);
+        assert_eq!(granted(&f.store.claim(claim.clone()).await), 1);
         if n % 2 == 0 {
             f.finish(&claim, samples::completed("x")).await;
         }
         claim.identity.id()
     }))
     .await;
-    ids.insert(0, samples::identity("acc-1", "absent").id());
-    let found = f.other.get_metadata(&ids).await.expect("get metadata");
+    let mut requested = vec![samples::identity("acc-1", "absent").id()];
+    requested.extend(&ids);
+    let found = f.other.get_metadata(&requested).await.expect("get metadata");
     let mut seen: Vec<_> = found.iter().map(|found| found.record.identity.id()).collect();
     seen.sort();
-    ids.remove(0);
     ids.sort();
     assert_eq!(seen, ids);
     assert!(found.iter().all(|found| found.response.is_none() && found.owner_alive));

@@ -31,6 +31,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
     // This read also fills the store's cache, if it has one, so the checks below cover leaks from it.
     assert_eq!(f.store.get_metadata(&ids).await.expect("read").len(), 4);
 
+    // The other namespace cannot read, resolve or purge the records.
     let other = f.other_admin();
     other.heartbeat(samples::owner(), crate::LEASE).await.expect("heartbeat");
     assert_eq!(other.get_metadata(&ids).await.expect("read").len(), 0);
@@ -42,6 +43,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
         let purge = AdminCommand { filter, ..samples::command(AdminAction::Purge) };
         assert_eq!(other.apply(&ids, &purge).await.expect("purge"), [ActionResult::NotFound; 4]);
     }
+    // Its listings and counts are empty, even if a filter names the first namespace.
     for namespace in [None, Some("default".to_owned())] {
         let filter = Filter { namespace: namespace.clone(), ..Filter::default() };
         assert_eq!(other.list(&filter, None, 10).await.expect("list").records.len(), 0);
@@ -55,6 +57,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
     }
     assert_eq!(other.count_scope(running.identity.scope(), 10).await.expect("count"), 0);
     assert_eq!(f.other_shadow_stats().load_shadow_counts(0).await.expect("load counts"), []);
+    // It refuses a claim that belongs to the first namespace.
     let foreign = other.claim(samples::claim_for("new")).await;
     assert!(matches!(foreign, Err(StoreError::Misconfigured(_))), "{foreign:?}");
 
@@ -71,12 +74,14 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
 const RESERVATION: Duration = Duration::from_secs(30);
 
 async fn enqueue(queue: &dyn OperationQueue, scope: &str, count: usize) {
-    // Some stores split the queue into 64 partitions by the first byte of the ID, and take turns
-    // between scopes only within a partition. Using only keys from partition 0 makes the order
-    // predictable in those stores too.
-    let identities =
-        (0..u32::MAX).map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()));
-    for identity in identities.filter(|identity| identity.id().as_bytes()[0] % 64 == 0).take(count) {
+    // Some stores split the queue into partitions by the first byte of the ID, and take turns between
+    // scopes only within a partition. Using a single partition makes the order predictable there too.
+    const PARTITIONS: u8 = 64;
+    let identities = (0..u32::MAX)
+        .map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()))
+        .filter(|identity| identity.id().as_bytes()[0] % PARTITIONS == 0)
+        .take(count);
+    for identity in identities {
         granted(&queue.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), QueuedRequest("request".into())).await);
     }
 }

@@ -141,8 +141,8 @@ pub async fn release_frees_key_and_quota(f: Fixture) {
     let first = f.claimed("acc-1", "k").await;
     let identity = &first.identity;
     let release = |token| f.store.record_outcome(identity.id(), token, outcome(Event::Release));
-    // A store with a cache must not keep serving the record after the release.
-    crate::existing_record(f.other.claim(samples::claim(identity, first.owner)).await); // Fills any cache.
+    // This duplicate fills the store's cache, if it has one. The release must invalidate it.
+    crate::existing_record(f.other.claim(samples::claim(identity, first.owner)).await);
     written(&release(first.token).await);
     assert!(f.get(identity).await.is_none());
     assert_eq!(f.store.count_scope(identity.scope(), 10).await.expect("count"), 0);
@@ -160,7 +160,7 @@ pub async fn release_frees_key_and_quota(f: Fixture) {
 /// nothing is *reverted*: the record becomes unknown again, and the attempt is not counted.
 pub async fn cause_is_stored_until_outcome_is_settled(f: Fixture) {
     let cause = Cause::Status(502);
-    let stored = async |claim: &Claim| {
+    let state_cause_attempts = async |claim: &Claim| {
         let record = f.snapshot(&claim.identity).await.record;
         (record.state, record.cause, record.attempts)
     };
@@ -168,20 +168,21 @@ pub async fn cause_is_stored_until_outcome_is_settled(f: Fixture) {
     // Each outcome is sent twice, as after a lost reply. A repeated revert must not lower the attempt
     // count again.
     for event in [Event::Revert(cause), Event::Complete] {
-        assert_eq!(stored(&claim).await, (State::Unknown, Some(cause), 1));
+        assert_eq!(state_cause_attempts(&claim).await, (State::Unknown, Some(cause), 1));
         let expected = ExpectedRecord { token: claim.token, state: State::Unknown, expired: false };
         claim = Claim { cause: Some(cause), ..samples::retry(&claim.identity, claim.owner, expected) };
         granted(&f.store.claim(claim.clone()).await);
-        assert_eq!(stored(&claim).await, (State::Processing, Some(cause), 2));
+        assert_eq!(state_cause_attempts(&claim).await, (State::Processing, Some(cause), 2));
         f.finish(&claim, outcome(event)).await;
         f.finish(&claim, outcome(event)).await;
     }
-    assert_eq!(stored(&claim).await, (State::Completed, None, 2));
+    assert_eq!(state_cause_attempts(&claim).await, (State::Completed, None, 2));
 
+    // A sweep sets the cause of an expired claim, and resolving the record clears it.
     let lost = f.claimed("acc-1", "lost").await;
     f.clock.advance(lost.lifetimes.run);
     f.other.sweep(f.now(), 10).await.expect("sweep");
-    assert_eq!(stored(&lost).await, (State::Unknown, Some(Cause::OwnerLost), 1));
+    assert_eq!(state_cause_attempts(&lost).await, (State::Unknown, Some(Cause::OwnerLost), 1));
     f.other.resolve(lost.identity.id(), Resolution::Failed).await.expect("resolve");
-    assert_eq!(stored(&lost).await, (State::Failed, None, 1));
+    assert_eq!(state_cause_attempts(&lost).await, (State::Failed, None, 1));
 }

@@ -20,7 +20,7 @@ use oncekey_store::{
 
 use crate::{Fixture, LEASE, existing_record, fenced, granted, samples};
 
-const RESERVE: Duration = Duration::from_secs(10);
+const RESERVATION: Duration = Duration::from_secs(10);
 
 fn request(text: &'static str) -> QueuedRequest {
     QueuedRequest(Bytes::from_static(text.as_bytes()))
@@ -41,7 +41,7 @@ async fn enqueue(f: &Fixture, scope: &str, key: &str) -> Claim {
 }
 
 async fn reserve(f: &Fixture) -> Vec<ReservedOperation> {
-    f.queue().reserve_due(100, RESERVE).await.expect("reserve")
+    f.queue().reserve_due(100, RESERVATION).await.expect("reserve")
 }
 
 async fn reserve_keys(f: &Fixture) -> Vec<String> {
@@ -79,7 +79,7 @@ pub async fn queued_request_round_trips(f: Fixture) {
     let bytes: Vec<u8> = (0..=255_u8).cycle().take(700_001).collect();
     let request = QueuedRequest(bytes.into());
     assert_eq!(granted(&f.queue().enqueue(claim.clone(), request.clone()).await), 0);
-    let due = f.other_queue().reserve_due(10, RESERVE).await.expect("reserve").pop().expect("queued operation");
+    let due = f.other_queue().reserve_due(10, RESERVATION).await.expect("reserve").pop().expect("queued operation");
     assert_eq!((due.request, due.queue_token), (request, claim.token));
     assert_eq!((due.snapshot.record.identity, due.snapshot.record.fingerprint), (claim.identity, claim.fingerprint));
 }
@@ -99,8 +99,8 @@ pub async fn enqueue_is_idempotent(f: Fixture) {
 pub async fn reservation_hides_operation(f: Fixture) {
     enqueue(&f, "acc-1", "k").await;
     assert_eq!(reserve(&f).await.len(), 1);
-    assert_eq!(f.other_queue().reserve_due(100, RESERVE).await.expect("reserve").len(), 0);
-    f.clock.advance(RESERVE);
+    assert_eq!(f.other_queue().reserve_due(100, RESERVATION).await.expect("reserve").len(), 0);
+    f.clock.advance(RESERVATION);
     assert_eq!(reserve(&f).await.len(), 1, "the reservation should expire");
 }
 
@@ -113,7 +113,7 @@ pub async fn only_one_worker_starts_operation(f: Fixture) {
     assert_eq!(existing_record(f.other.claim(two).await).record.token, one.token);
     let found = f.snapshot(&claim.identity).await;
     assert_eq!((found.record.owner, found.owner_alive, found.record.state), (one.owner, true, State::Processing));
-    f.clock.advance(RESERVE);
+    f.clock.advance(RESERVATION);
     // Unfinished operations are offered again after each reservation expires. `owner_alive` tells the
     // next worker whether the first is still running it or has died.
     let running = reserve(&f).await.pop().expect("not finished yet");
@@ -134,10 +134,10 @@ pub async fn known_outcome_discards_request(f: Fixture) {
         let started = start_claim(&f, &reserve(&f).await.pop().expect("queued operation")).await;
         assert_eq!(granted(&f.store.claim(started.clone()).await), 1);
         f.finish(&started, outcome).await;
-        f.clock.advance(RESERVE);
+        f.clock.advance(RESERVATION);
         assert_eq!(reserve_keys(&f).await, if is_retained { vec![key] } else { vec![] }, "{key}");
         f.queue().discard(claim.identity.id(), claim.token).await.expect("discard");
-        f.clock.advance(RESERVE);
+        f.clock.advance(RESERVATION);
         assert_eq!(reserve(&f).await.len(), 0, "{key}");
     }
 }
@@ -231,7 +231,7 @@ pub async fn queued_operation_can_be_purged(f: Fixture) {
     let started = f.other.claim(start).await;
     assert!(started.as_ref().is_err_and(StoreError::is_record_missing), "{started:?}");
     assert!(f.get(&claim.identity).await.is_none());
-    f.clock.advance(RESERVE);
+    f.clock.advance(RESERVATION);
     assert_eq!(reserve(&f).await.len(), 0);
 }
 
@@ -246,10 +246,10 @@ pub async fn busy_scope_does_not_starve_others(f: Fixture) {
     let many = samples::identity("many", "k");
     // Skipping "many" leaves the five operations of "few": one for the first call, four for the
     // second.
-    for limit in [1, 100] {
-        let others = f.queue().reserve_except(many.scope(), limit, RESERVE).await.expect("reserve");
+    for (limit, expected) in [(1, 1), (100, 4)] {
+        let others = f.queue().reserve_except(many.scope(), limit, RESERVATION).await.expect("reserve");
         let scopes: Vec<_> = others.iter().map(|due| due.snapshot.record.identity.scope().value()).collect();
-        assert_eq!(scopes, vec!["few"; if limit == 1 { 1 } else { 4 }]);
+        assert_eq!(scopes, vec!["few"; expected]);
         assert_eq!(others[0].request, request("first"));
     }
     for n in 5..10 {
@@ -258,11 +258,15 @@ pub async fn busy_scope_does_not_starve_others(f: Fixture) {
     // In arrival order, the first 130 operations would all belong to "many". A fair queue includes
     // the five new ones of "few". The test cannot require them among the first ten, because a store
     // may shard its queue and order each shard separately.
-    let next = f.queue().reserve_due(130, RESERVE).await.expect("reserve");
+    let next = f.queue().reserve_due(130, RESERVATION).await.expect("reserve");
     let few = next.iter().filter(|due| due.snapshot.record.identity.scope().value() == "few").count();
     assert_eq!((next.len(), few), (130, 5));
     let mut seen: HashSet<_> = next.iter().map(|due| due.snapshot.record.identity.id()).collect();
-    while let Some(more) = Some(reserve(&f).await).filter(|more| !more.is_empty()) {
+    loop {
+        let more = reserve(&f).await;
+        if more.is_empty() {
+            break;
+        }
         assert!(more.iter().all(|due| seen.insert(due.snapshot.record.identity.id())), "reserved twice");
     }
     // All 210 operations, except the five that `reserve_except` returned.
@@ -278,7 +282,7 @@ pub async fn every_operation_starts_once(f: Fixture) {
         let owner = f.owner().await;
         let mut started = 0;
         loop {
-            let due = store.reserve_due(16, RESERVE).await.expect("reserve");
+            let due = store.reserve_due(16, RESERVATION).await.expect("reserve");
             if due.is_empty() {
                 return started;
             }
@@ -296,19 +300,19 @@ pub async fn every_operation_starts_once(f: Fixture) {
 
 /// Gauges report the backlog and the time since its oldest operation was accepted, across retries.
 pub async fn gauges_report_backlog(f: Fixture) {
-    let none = f.admin().gauges().await.expect("gauges");
-    assert_eq!((none.backlog, none.oldest_queued), (0, None));
+    let empty = f.admin().gauges().await.expect("gauges");
+    assert_eq!((empty.backlog, empty.oldest_queued), (0, None));
     enqueue(&f, "acc-1", "a").await;
     f.clock.advance(Duration::from_mins(5));
     enqueue(&f, "acc-1", "b").await;
-    let two = f.admin().gauges().await.expect("gauges");
-    assert_eq!((two.backlog, two.oldest_queued), (2, Some(Duration::from_mins(5))));
-    assert_eq!(two.oldest_processing, None, "queued operations are not running");
-    assert_eq!((two.stats.records["processing"], two.stats.records["unknown"]), (2, 0));
+    let gauges = f.admin().gauges().await.expect("gauges");
+    assert_eq!((gauges.backlog, gauges.oldest_queued), (2, Some(Duration::from_mins(5))));
+    assert_eq!(gauges.oldest_processing, None, "queued operations are not running");
+    assert_eq!((gauges.stats.records["processing"], gauges.stats.records["unknown"]), (2, 0));
     for due in reserve(&f).await {
         let started = start_claim(&f, &due).await;
         granted(&f.store.claim(started.clone()).await);
-        let schedule = RetrySchedule { delay: RESERVE, attempts: 1 };
+        let schedule = RetrySchedule { delay: RESERVATION, attempts: 1 };
         assert!(f.queue().reschedule(started.identity.id(), started.token, schedule).await.expect("reschedule"));
     }
     assert_eq!(f.admin().gauges().await.expect("gauges").oldest_queued, Some(Duration::from_mins(5)));

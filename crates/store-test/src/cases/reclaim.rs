@@ -33,7 +33,8 @@ pub async fn failed_record_is_retried(f: Fixture) {
     assert_eq!((after.record.times.ended, after.record.times.expires), (None, None));
     assert!(after.record.response_status.is_none() && after.response.is_none());
     assert_eq!(
-        fenced(f.store.record_outcome(id, first.token, samples::completed("late")).await).map(|f| f.record.attempts),
+        fenced(f.store.record_outcome(id, first.token, samples::completed("late")).await)
+            .map(|found| found.record.attempts),
         Some(2)
     );
 }
@@ -43,7 +44,7 @@ pub async fn retry_keeps_fingerprint(f: Fixture) {
     let first = f.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let mut second = samples::retry(&first.identity, f.owner().await, expected);
-    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    second.fingerprint = samples::other_fingerprint();
     granted(&f.store.claim(second).await);
     assert_eq!(f.snapshot(&first.identity).await.record.fingerprint, first.fingerprint);
 }
@@ -57,7 +58,7 @@ pub async fn expired_record_is_replaced(f: Fixture) {
 
     let expected = ExpectedRecord { token: first.token, state: State::Completed, expired: true };
     let mut second = samples::retry(&first.identity, f.owner().await, expected);
-    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    second.fingerprint = samples::other_fingerprint();
     assert_eq!(granted(&f.store.claim(second.clone()).await), 1);
     let after = f.snapshot(&first.identity).await;
     assert_eq!((after.record.attempts, after.record.replays), (1, 0));

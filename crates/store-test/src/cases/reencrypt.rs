@@ -13,9 +13,12 @@ use tokio::task::JoinSet;
 
 use crate::{Fixture, samples, written};
 
+const NEW_DIGEST: [u8; 32] = [9; 32];
+
+/// Builds an update that applies only if the record has the token of `claim` and is in `state`.
 fn reencryption(claim: &Claim, state: State, body: Option<&'static str>) -> Reencryption {
     let recipe: Recipe = "v2 ignore=/at".parse().expect("recipe should be valid");
-    let fingerprint = Fingerprint::from_parts([9; 32], recipe);
+    let fingerprint = Fingerprint::from_parts(NEW_DIGEST, recipe);
     Reencryption { token: claim.token, state, fingerprint, response: body.map(samples::response) }
 }
 
@@ -43,12 +46,15 @@ pub async fn omitted_response_is_unchanged(f: Fixture) {
     let (claim, id) = completed(&f, "k").await;
     assert!(f.admin().reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
     assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("old")));
-    let bare = f.finished("acc-1", "bare", samples::failed()).await;
+    let without_response = f.finished("acc-1", "bare", samples::failed()).await;
     assert!(
-        f.admin().reencrypt(bare.identity.id(), reencryption(&bare, State::Failed, None)).await.expect("reencrypt")
+        f.admin()
+            .reencrypt(without_response.identity.id(), reencryption(&without_response, State::Failed, None))
+            .await
+            .expect("reencrypt")
     );
-    let found = f.snapshot(&bare.identity).await;
-    assert_eq!(found.record.fingerprint.digest(), &[9; 32]);
+    let found = f.snapshot(&without_response.identity).await;
+    assert_eq!(found.record.fingerprint.digest(), &NEW_DIGEST);
     assert!(found.response.is_none() && found.record.response_status.is_none());
 }
 

@@ -106,9 +106,14 @@ pub async fn failed_record_keeps_response(f: Fixture) {
 /// A 10 MiB body is stored intact.
 pub async fn large_body_round_trips(f: Fixture) {
     const LENGTH: usize = 10 * 1024 * 1024;
-    // The period is not a power of two, so a misplaced chunk changes the contents.
-    let period: Vec<u8> = (0..7 * 65_536_u32).map(|n| n.to_le_bytes()[usize::from(n % 7 == 0)]).collect();
-    let mut body = period.repeat(LENGTH.div_ceil(period.len()));
+    // An irregular pattern whose length is not a power of two, so a misplaced chunk changes the body.
+    let pattern: Vec<u8> = (0..7 * 65_536_u32)
+        .map(|n| {
+            let [low, high, ..] = n.to_le_bytes();
+            if n % 7 == 0 { high } else { low }
+        })
+        .collect();
+    let mut body = pattern.repeat(LENGTH.div_ceil(pattern.len()));
     body.truncate(LENGTH);
     round_trip(&f, "large", Event::Complete, samples::with_body(body.into())).await;
 }

@@ -18,12 +18,10 @@ fn count(route: &str, kind: &str, day: u32, count: u64) -> ShadowCount {
 }
 
 /// Returns the sorted counts from day `since` on.
-async fn load(store: &dyn ShadowStats, owner: OwnerId, since: u32) -> Vec<(u32, String, String, u64)> {
+async fn load(store: &dyn ShadowStats, owner: OwnerId, since: u32) -> Vec<ShadowCount> {
     store.save_shadow_counts(owner, &[]).await.expect("save an empty batch");
-    let counts = store.load_shadow_counts(since).await.expect("counts");
-    let mut counts: Vec<_> =
-        counts.into_iter().map(|count| (count.day, count.route, count.kind, count.count)).collect();
-    counts.sort();
+    let mut counts = store.load_shadow_counts(since).await.expect("counts");
+    counts.sort_by_key(|count| (count.day, count.route.clone(), count.kind.clone()));
     counts
 }
 
@@ -40,8 +38,8 @@ pub async fn shadow_counts_sum_owner_totals(f: Fixture) {
     f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
     // A stale total must not lower the count.
     f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
-    let row = |route: &str, kind: &str, count| (DAY, route.to_owned(), kind.to_owned(), count);
-    let expected = [row("*", "no_key", 7), row("/orders", "executed", 45), row("/orders", "replayed", 1)];
+    let expected =
+        [count("*", "no_key", DAY, 7), count("/orders", "executed", DAY, 45), count("/orders", "replayed", DAY, 1)];
     assert_eq!(load(f.shadow_stats(), one, 0).await, expected);
     assert_eq!(load(f.other_shadow_stats(), one, DAY).await, expected);
 }
@@ -51,7 +49,7 @@ pub async fn shadow_counts_are_per_day(f: Fixture) {
     let owner = samples::owner();
     let days = [count("/orders", "executed", DAY, 1), count("/orders", "executed", DAY + 1, 2)];
     f.shadow_stats().save_shadow_counts(owner, &days).await.expect("count");
-    let row = |day, count| (day, "/orders".to_owned(), "executed".to_owned(), count);
+    let row = |day, total| count("/orders", "executed", day, total);
     assert_eq!(load(f.shadow_stats(), owner, 0).await, [row(DAY, 1), row(DAY + 1, 2)]);
     assert_eq!(load(f.shadow_stats(), owner, DAY + 1).await, [row(DAY + 1, 2)]);
     let later = DAY + 1 + SHADOW_RETENTION_DAYS;

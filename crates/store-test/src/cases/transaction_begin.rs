@@ -36,14 +36,16 @@ pub async fn only_one_of_two_processes_commits(f: TransactionFixture) {
         BeginResult::Busy => {}
         BeginResult::Open { transaction, .. } => {
             let result = f.commit(transaction, "row", "second").await;
-            assert!(
-                matches!(result, TransactionResult::RetryableConflict)
-                    || matches!(&result, TransactionResult::RecordExists(existing) if existing.record.token == first.token)
-            );
+            match result {
+                TransactionResult::RetryableConflict => {}
+                TransactionResult::RecordExists(existing) => assert_eq!(existing.record.token, first.token),
+                result => panic!("the second transaction should lose, got {result:?}"),
+            }
         }
         BeginResult::Exists(found) => panic!("found a record before any commit: {found:?}"),
     }
-    assert_eq!((f.rows.count("row").await, f.base.snapshot(&first.identity).await.record.token), (1, first.token));
+    assert_eq!(f.rows.count("row").await, 1);
+    assert_eq!(f.base.snapshot(&first.identity).await.record.token, first.token);
 }
 
 /// 32 transactions race for one record across both handles.
@@ -98,8 +100,7 @@ pub async fn transaction_retries_failed_record(f: TransactionFixture) {
     let first = f.base.finished("acc-1", "k", samples::failed()).await;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let mut second = samples::retry(&first.identity, f.base.owner().await, expected);
-    // Any different fingerprint will do. It shows which of the two the record keeps.
-    second.fingerprint = oncekey_core::Fingerprint::from_parts([8; 32], oncekey_core::Recipe::default());
+    second.fingerprint = samples::other_fingerprint();
     let (attempt, transaction) = f.begin(&second).await;
     assert_eq!(attempt, 2);
     f.commit(transaction, "row", "second").await;

@@ -10,6 +10,7 @@ fn suite_lists_every_case() {
         let path = entry.expect("directory entry").path();
         let group = path.file_stem().expect("file name").display();
         let source = fs::read_to_string(&path).expect("read case module");
+        // In the macros, a list has the form `group: case_a case_b;`. A group may have several lists.
         let heading = format!(" {group}:\n");
         let lists = suite.split(&heading).skip(1).filter_map(|rest| rest.split(';').next());
         let listed: BTreeSet<&str> = lists.flat_map(str::split_whitespace).collect();

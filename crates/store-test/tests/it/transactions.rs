@@ -63,7 +63,7 @@ impl TransactionalStore for BrokenStore {
         }
         Ok(match result {
             BeginResult::Open { attempt, transaction } => {
-                let transaction = Box::new(BrokenTransaction(Some(transaction), self.defect));
+                let transaction = Box::new(BrokenTransaction { inner: Some(transaction), defect: self.defect });
                 BeginResult::Open { attempt, transaction }
             }
             result => result,
@@ -71,13 +71,16 @@ impl TransactionalStore for BrokenStore {
     }
 }
 
-/// Holds `None` after `finish`.
-struct BrokenTransaction(Option<Box<dyn Transaction>>, Defect);
+struct BrokenTransaction {
+    /// `None` after `finish`.
+    inner: Option<Box<dyn Transaction>>,
+    defect: Defect,
+}
 
 impl Drop for BrokenTransaction {
     fn drop(&mut self) {
-        if self.1 == Defect::StaysOpen {
-            std::mem::forget(self.0.take());
+        if self.defect == Defect::StaysOpen {
+            std::mem::forget(self.inner.take());
         }
     }
 }
@@ -85,11 +88,11 @@ impl Drop for BrokenTransaction {
 #[async_trait]
 impl Transaction for BrokenTransaction {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
-        self.0.as_ref().expect("not finished yet").handle()
+        self.inner.as_ref().expect("not finished yet").handle()
     }
 
     async fn finish(mut self: Box<Self>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
-        let action = match (self.1, action) {
+        let action = match (self.defect, action) {
             (Defect::CommitsRollbacks, TransactionAction::RollBack) => {
                 TransactionAction::Commit(samples::completed("rolled back"))
             }
@@ -103,7 +106,7 @@ impl Transaction for BrokenTransaction {
             }
             (_, action) => action,
         };
-        self.0.take().expect("not finished yet").finish(action).await
+        self.inner.take().expect("not finished yet").finish(action).await
     }
 }
 
@@ -115,6 +118,7 @@ async fn catches<F: Future<Output = ()>>(case: impl FnOnce(TransactionFixture) -
     AssertUnwindSafe(case(broken)).catch_unwind().await.is_err()
 }
 
+/// Defines one test per entry, which asserts that each listed case fails with the entry's defect.
 macro_rules! controls {
     ($($name:ident: $defect:ident is caught by $($group:ident::$case:ident),+;)+) => {$(
         #[tokio::test(start_paused = true)]
