@@ -22,80 +22,87 @@ pub(crate) enum StoreBug {
     IgnoresLeases,
 }
 
-pub(crate) struct BrokenStore(pub(crate) Arc<dyn Store>, pub(crate) StoreBug);
+pub(crate) struct BrokenStore {
+    inner: Arc<dyn Store>,
+    bug: StoreBug,
+}
 
 impl BrokenStore {
-    fn report(&self, snapshot: RecordSnapshot) -> RecordSnapshot {
-        RecordSnapshot { owner_alive: snapshot.owner_alive || self.1 == StoreBug::IgnoresLeases, ..snapshot }
+    pub(crate) fn new(inner: Arc<dyn Store>, bug: StoreBug) -> Self {
+        Self { inner, bug }
+    }
+
+    fn with_lease_bug(&self, snapshot: RecordSnapshot) -> RecordSnapshot {
+        RecordSnapshot { owner_alive: snapshot.owner_alive || self.bug == StoreBug::IgnoresLeases, ..snapshot }
     }
 }
 
 #[async_trait]
 impl Store for BrokenStore {
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        match self.0.claim(claim).await? {
-            ClaimResult::Exists(snapshot) if self.1 == StoreBug::GrantsAllClaims => {
+        match self.inner.claim(claim).await? {
+            ClaimResult::Exists(snapshot) if self.bug == StoreBug::GrantsAllClaims => {
                 Ok(ClaimResult::Granted { attempt: 1, now: snapshot.now })
             }
-            ClaimResult::Exists(snapshot) => Ok(ClaimResult::Exists(Box::new(self.report(*snapshot)))),
+            ClaimResult::Exists(snapshot) => Ok(ClaimResult::Exists(Box::new(self.with_lease_bug(*snapshot)))),
             granted @ ClaimResult::Granted { .. } => Ok(granted),
         }
     }
 
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        let Some(snapshot) = self.0.get(id).await? else { return Ok(WriteResult::Fenced(None)) };
-        match self.1 {
+        let Some(snapshot) = self.inner.get(id).await? else { return Ok(WriteResult::Fenced(None)) };
+        match self.bug {
             StoreBug::DropsOutcomes => {
                 let expires = snapshot.now.after(Duration::from_hours(1));
                 Ok(WriteResult::Written { expires, now: snapshot.now })
             }
-            StoreBug::IgnoresTokens => self.0.record_outcome(id, snapshot.record.token, outcome).await,
-            StoreBug::GrantsAllClaims | StoreBug::IgnoresLeases => self.0.record_outcome(id, token, outcome).await,
+            StoreBug::IgnoresTokens => self.inner.record_outcome(id, snapshot.record.token, outcome).await,
+            StoreBug::GrantsAllClaims | StoreBug::IgnoresLeases => self.inner.record_outcome(id, token, outcome).await,
         }
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        Ok(self.0.get(id).await?.map(|snapshot| self.report(snapshot)))
+        Ok(self.inner.get(id).await?.map(|snapshot| self.with_lease_bug(snapshot)))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        Ok(self.0.get_metadata(ids).await?.into_iter().map(|snapshot| self.report(snapshot)).collect())
+        Ok(self.inner.get_metadata(ids).await?.into_iter().map(|snapshot| self.with_lease_bug(snapshot)).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.0.heartbeat(owner, lease).await
+        self.inner.heartbeat(owner, lease).await
     }
 
     async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.0.release_lease(owner).await
+        self.inner.release_lease(owner).await
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
-        self.0.sweep(now, limit).await
+        self.inner.sweep(now, limit).await
     }
 
     async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.0.count_scope(scope, limit).await
+        self.inner.count_scope(scope, limit).await
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        self.0.add_replays(replays).await
+        self.inner.add_replays(replays).await
     }
 
     async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        self.0.resolve(id, resolution).await
+        self.inner.resolve(id, resolution).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        self.0.guarantee().await
+        self.inner.guarantee().await
     }
 
     fn namespace(&self) -> &Namespace {
-        self.0.namespace()
+        self.inner.namespace()
     }
 
     fn describe(&self) -> String {
-        self.0.describe()
+        self.inner.describe()
     }
 
     fn into_handle(self: Arc<Self>) -> StoreHandle {

@@ -7,6 +7,7 @@
 //! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
 //! and shared its response.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::policy::{OnUnknown, Policy};
@@ -14,21 +15,23 @@ use oncekey_core::{EffectiveState, State};
 use oncekey_store::{Clock, Resolution, ResolveResult, Store};
 use oncekey_store_test::{Fault, Gate, Op, samples};
 
-use crate::fixture::{Fixture, join, run_until_idle, send, setup, spawn};
+use crate::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
 use crate::upstream::{Behavior, Upstream};
 
+const WITHIN_LEASE: Duration = Duration::from_secs(29);
+
 /// Runs a call whose node is paused between the claim and the claim check.
-async fn run_with_pause(fixture: &Fixture, upstream: &std::sync::Arc<Upstream>, pause: Duration) -> String {
+async fn run_with_pause(fixture: &Fixture, upstream: &Arc<Upstream>, pause: Duration) -> String {
     let engine = fixture.node().await;
     let gate = Gate::default();
     let handler = upstream.handler();
     let mut call = upstream.call("k");
-    let held = gate.clone();
-    call.handler = std::sync::Arc::new(move |attempt| {
-        let held = held.clone();
+    let handler_gate = gate.clone();
+    call.handler = Arc::new(move |attempt| {
+        let handler_gate = handler_gate.clone();
         let handler = handler.clone();
         Box::pin(async move {
-            held.pass().await;
+            handler_gate.pass().await;
             handler(attempt).await
         })
     });
@@ -40,14 +43,11 @@ async fn run_with_pause(fixture: &Fixture, upstream: &std::sync::Arc<Upstream>, 
     join(first).await
 }
 
-const SHORT: Duration = Duration::from_secs(29);
-const LONG: Duration = Duration::from_secs(31);
-
 #[tokio::test(start_paused = true)]
 async fn fresh_claim_needs_no_store_read() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
-    assert_eq!(run_with_pause(&fixture, &upstream, SHORT).await, "first 1");
+    assert_eq!(run_with_pause(&fixture, &upstream, WITHIN_LEASE).await, "first 1");
     assert_eq!(fixture.store.calls(Op::Get), 0);
 }
 
@@ -55,7 +55,7 @@ async fn fresh_claim_needs_no_store_read() {
 async fn expired_claim_sends_nothing() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
-    assert_eq!(run_with_pause(&fixture, &upstream, LONG).await, "not executed");
+    assert_eq!(run_with_pause(&fixture, &upstream, PAST_LEASE).await, "not executed");
     assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
 }
 
@@ -64,7 +64,7 @@ async fn control_unchecked_sender_executes_expired_claim() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     upstream.send_unchecked();
-    run_with_pause(&fixture, &upstream, LONG).await;
+    run_with_pause(&fixture, &upstream, PAST_LEASE).await;
     assert_eq!(upstream.runs(), 1);
 }
 
@@ -77,7 +77,7 @@ async fn revalidated_claim_executes() {
     let gate = fixture.store.hold_after(Op::Claim);
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     gate.open();
     assert_eq!(join(first).await, "first 1");
     assert_eq!(fixture.store.calls(Op::Get), 1);
@@ -90,7 +90,7 @@ async fn failed_revalidation_sends_nothing() {
     let gate = fixture.store.hold_after(Op::Claim);
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     gate.open();
     assert_eq!(join(first).await, "not executed");
     assert_eq!(upstream.runs(), 0);
@@ -102,10 +102,10 @@ async fn pause_during_revalidation_sends_nothing() {
     let (claim, read) = (fixture.store.hold_after(Op::Claim), fixture.store.hold_after(Op::Get));
     let first = spawn(&engine, upstream.call("k"));
     claim.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     claim.open();
     read.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     read.open();
     assert_eq!(join(first).await, "not executed");
     assert_eq!(upstream.runs(), 0);
@@ -118,7 +118,7 @@ async fn replaced_claim_sends_nothing() {
     let gate = fixture.store.hold_after(Op::Claim);
     let first = spawn(&engine, upstream.call("k"));
     gate.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     fixture.store.resolve(samples::identity("acc-1", "k").id(), Resolution::Failed).await.expect("the store responds");
     assert_eq!(send(&other, upstream.call("k")).await, "first 1");
     gate.open();
@@ -137,7 +137,7 @@ async fn revalidated_claim_cannot_be_taken_over() {
     let sent = upstream.push_gated(Behavior::COMPLETE);
     let first = spawn(&engine, upstream.call("k"));
     claim.reached().await;
-    fixture.clock.advance(LONG);
+    fixture.clock.advance(PAST_LEASE);
     claim.open();
     sent.reached().await;
     let id = samples::identity("acc-1", "k").id();

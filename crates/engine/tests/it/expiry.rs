@@ -101,7 +101,8 @@ async fn heartbeats_keep_claims_valid() {
 
 #[tokio::test(start_paused = true)]
 async fn lease_renewal_cost_is_independent_of_running_calls() {
-    let writes = async |running: usize| {
+    // Returns the number of heartbeats in five minutes, and checks that nothing else reaches the store.
+    let heartbeats_with = async |running: usize| {
         let (fixture, upstream, engine) = setup_with(without_sweeps()).await;
         let mut calls = Vec::new();
         for number in 0..running {
@@ -110,18 +111,16 @@ async fn lease_renewal_cost_is_independent_of_running_calls() {
         }
         run_until_idle().await;
         assert_eq!(upstream.runs() as usize, running);
-        let count = || {
-            [Op::Heartbeat, Op::Claim, Op::RecordOutcome, Op::Get, Op::GetMetadata].map(|op| fixture.store.calls(op))
-        };
-        let before = count();
+        let other_calls = || [Op::Claim, Op::RecordOutcome, Op::Get, Op::GetMetadata].map(|op| fixture.store.calls(op));
+        let other_calls_before = other_calls();
+        let heartbeats_before = fixture.store.calls(Op::Heartbeat);
         advance_time(Duration::from_mins(5)).await;
-        let after = count();
-        [0, 1, 2, 3, 4].map(|op| after[op] - before[op])
+        assert_eq!(other_calls(), other_calls_before);
+        fixture.store.calls(Op::Heartbeat) - heartbeats_before
     };
-    let few = writes(1).await;
-    // The counts follow the order of the operations above, so only heartbeats reached the store.
-    assert!(few[0] > 0 && few[1..] == [0; 4], "{few:?}");
-    assert_eq!(writes(50).await, few);
+    let heartbeats = heartbeats_with(1).await;
+    assert!(heartbeats > 0);
+    assert_eq!(heartbeats_with(50).await, heartbeats);
 }
 
 #[tokio::test(start_paused = true)]

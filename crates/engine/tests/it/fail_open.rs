@@ -76,13 +76,17 @@ async fn local_duplicates_do_not_fail_open_concurrently() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn known_record_never_fails_open() {
+async fn unreadable_record_never_fails_open() {
     let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_next(Op::Claim, Fault::Corrupt);
     assert_eq!(send(&engine, upstream.fail_open_call("k")).await, "unreadable");
     assert_eq!(upstream.runs(), 0);
+}
 
-    // The duplicate sees the operation running on another node before the store fails.
+/// The duplicate sees the operation running on another node before the store fails.
+#[tokio::test(start_paused = true)]
+async fn record_seen_while_waiting_never_fails_open() {
+    let (fixture, upstream, engine) = setup().await;
     let node_store = fixture.store_handle();
     let failing_node = fixture.node_on(node_store.clone(), settings()).await;
     let running = upstream.push_gated(Behavior::Refuse);
@@ -100,10 +104,10 @@ async fn known_record_never_fails_open() {
 async fn record_seen_while_awaiting_permit_never_fails_open() {
     let (fixture, upstream, engine) = setup().await;
     let node_store = fixture.store_handle();
-    let full = fixture.node_on(node_store.clone(), Settings { max_inflight: 1, ..settings() }).await;
+    let saturated_node = fixture.node_on(node_store.clone(), Settings { max_inflight: 1, ..settings() }).await;
     let (original, running) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
-    let (other, busy) = start_gated(&full, &upstream, upstream.call("other"), Behavior::COMPLETE).await;
-    let duplicate = spawn(&full, upstream.fail_open_call("k"));
+    let (other, busy) = start_gated(&saturated_node, &upstream, upstream.call("other"), Behavior::COMPLETE).await;
+    let duplicate = spawn(&saturated_node, upstream.fail_open_call("k"));
     run_until_idle().await;
     node_store.fail_always(Op::Claim, Fault::NotApplied);
     busy.open();

@@ -18,6 +18,12 @@ use crate::upstream::{Behavior, Upstream};
 
 pub(crate) type RunningCall = JoinHandle<CallOutcome<u32>>;
 
+/// One second longer than the default lease.
+pub(crate) const PAST_LEASE: Duration = Duration::from_secs(31);
+
+/// One second longer than a claim lasts by default, which is `upstream_timeout` plus one lease.
+pub(crate) const PAST_DEADLINE: Duration = Duration::from_secs(631);
+
 /// Starts a store, an upstream and a node without a replay cache.
 pub(crate) async fn setup() -> (Fixture, Arc<Upstream>, Engine<u32>) {
     setup_with(settings()).await

@@ -1,5 +1,7 @@
 //! The job API.
 //!
+//! A job is an operation that the application runs directly, without HTTP.
+//!
 //! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
@@ -64,6 +66,10 @@ async fn job_identity_and_input_are_checked() {
     for (job, result) in others.into_iter().zip(["run 2", "run 3"]) {
         assert_eq!(run(&jobs, job, &runs).await, result);
     }
+}
+
+#[test]
+fn invalid_name_scope_or_key_is_rejected() {
     assert_eq!(Job::new("a", "", "k").unwrap_err(), InvalidJobError::Scope(ScopeError::Empty));
     assert_eq!(Job::new("a\n", "s", "k").unwrap_err(), InvalidJobError::Scope(ScopeError::InvalidCharacter));
     assert!(matches!(Job::new("a", "s", "k k").unwrap_err(), InvalidJobError::Key(KeyError::InvalidCharacter)));
@@ -81,7 +87,7 @@ async fn job_error_is_unknown_unless_not_executed() {
     let not_executed = |_| async { Err::<Bytes, _>(NotExecuted::because("no route to the mail server")) };
     assert_eq!(jobs.run(invoice("n"), not_executed).await, Err(JobError::NotExecuted));
     assert_eq!(run(&jobs, invoice("n"), &runs).await, "run 1");
-    let panics = |_| async { if true { panic!("test panic") } else { Ok::<Bytes, io::Error>(Bytes::new()) } };
+    let panics = async |_| -> io::Result<Bytes> { panic!("test panic") };
     assert_eq!(jobs.run(invoice("p"), panics).await, Err(UNKNOWN));
 }
 

@@ -80,13 +80,13 @@ async fn mismatch_is_rejected_in_every_state() {
 
 /// Returns a call whose recipe includes a header that varies between retries. Such calls match only
 /// under the old recipe.
-fn call_with_new_recipe(upstream: &Arc<Upstream>, header: u8) -> Call<u32> {
+fn call_with_new_recipe(upstream: &Arc<Upstream>, header_value: u8) -> Call<u32> {
     let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
     let old = Recipe::default();
     Call {
-        fingerprint: Fingerprint::from_parts([header; 32], recipe.clone()),
+        fingerprint: Fingerprint::from_parts([header_value; 32], recipe.clone()),
         refingerprint: Arc::new(move |recipe: &Recipe| {
-            Fingerprint::from_parts(if *recipe == old { [1; 32] } else { [header; 32] }, recipe.clone())
+            Fingerprint::from_parts(if *recipe == old { [1; 32] } else { [header_value; 32] }, recipe.clone())
         }),
         ..upstream.call("k")
     }
@@ -128,9 +128,11 @@ async fn mismatched_leader_does_not_reject_matching_calls() {
         };
         let others = [call(upstream.mismatched_call("k")), call(upstream.mismatched_call("k"))];
         let matching = [call(upstream.call("k")), call(upstream.call("k"))];
-        // An early call may join the first flight just before it ends and count as a waiter.
+        // An early call may arrive just before the first execution ends and count as a waiter.
         let matching = join_all(matching.into()).await;
-        assert!(matching.iter().all(|outcome| ["replay run 1", "waited run 1"].contains(&&**outcome)), "{matching:?}");
+        for outcome in matching {
+            assert!(outcome == "replay run 1" || outcome == "waited run 1", "{outcome}");
+        }
         assert_eq!(join_all(others.into()).await, ["mismatch", "mismatch"]);
     }
 }

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::broken_store::{BrokenStore, StoreBug};
 use crate::fixture::{
-    Fixture, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+    Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
 };
 use crate::upstream::{Behavior, Upstream};
 
@@ -107,7 +107,8 @@ async fn remote_waiter_replaces_cancelled_leader() {
     assert_eq!(join_all(vec![first, waiter]).await, ["not executed", "first 2"]);
 }
 
-/// Expires the owner's lease while a duplicate waits on another node.
+/// Expires the owner's lease while a duplicate waits on another node. Returns the duplicate's outcome
+/// and the number of executions.
 async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> (String, u32) {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
@@ -121,7 +122,7 @@ async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Stor
     dying.fail_always(Op::Heartbeat, Fault::NotApplied);
     let waiter = spawn(&other, upstream.call("k"));
     run_until_idle().await;
-    fixture.clock.advance(Duration::from_secs(31));
+    fixture.clock.advance(PAST_LEASE);
     let outcome = join(waiter).await;
     (outcome, upstream.runs())
 }
@@ -133,7 +134,7 @@ async fn dead_owner_yields_unknown_without_reexecution() {
 
 #[tokio::test(start_paused = true)]
 async fn control_store_ignoring_leases_hides_dead_owner() {
-    let (outcome, _) = run_with_dead_owner(|store| Arc::new(BrokenStore(store, StoreBug::IgnoresLeases))).await;
+    let (outcome, _) = run_with_dead_owner(|store| Arc::new(BrokenStore::new(store, StoreBug::IgnoresLeases))).await;
     assert_ne!(outcome, "unknown");
 }
 

@@ -32,9 +32,17 @@ async fn five_hundred_duplicates_execute_once() {
     assert_eq!(count(&outcomes, "waited run 1"), 499);
 }
 
-/// Races calls on real threads across two nodes. Returns the number of executions and original
-/// responses in each round.
-async fn rounds(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<(u32, usize)> {
+const CALLS_PER_ROUND: usize = 32;
+
+/// The result of sending one key's duplicates at the same time.
+#[derive(Debug)]
+struct Round {
+    executions: u32,
+    outcomes: Vec<String>,
+}
+
+/// Races duplicates on real threads across two nodes, with a new key in each round.
+async fn race_duplicates(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<Round> {
     let fixture = Fixture::new();
     let mut nodes = Vec::new();
     for _ in 0..2 {
@@ -46,26 +54,26 @@ async fn rounds(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) -> Vec<(u
         let call = |index: usize| {
             spawn(&nodes[index % 2], upstream.call_with_policy(&format!("key-{round}"), long_wait_policy()))
         };
-        let outcomes = join_all((0..32).map(call).collect()).await;
-        let firsts = count(&outcomes, "first 1");
-        let replays = count(&outcomes, "waited run 1") + count(&outcomes, "replay run 1");
-        // `usize::MAX` marks a round in which some call did not get the response of execution 1.
-        rounds.push((upstream.runs(), if firsts + replays == 32 { firsts } else { usize::MAX }));
+        let outcomes = join_all((0..CALLS_PER_ROUND).map(call).collect()).await;
+        rounds.push(Round { executions: upstream.runs(), outcomes });
     }
     rounds
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn duplicates_racing_on_two_nodes_execute_once() {
-    for (runs, firsts) in rounds(|store| store).await {
-        assert_eq!((runs, firsts), (1, 1));
+    for Round { executions, outcomes } in race_duplicates(|store| store).await {
+        assert_eq!(executions, 1);
+        assert_eq!(count(&outcomes, "first 1"), 1, "{outcomes:?}");
+        let replays = count(&outcomes, "waited run 1") + count(&outcomes, "replay run 1");
+        assert_eq!(replays, CALLS_PER_ROUND - 1, "{outcomes:?}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn control_store_granting_all_claims_executes_twice() {
-    let rounds = rounds(|store| Arc::new(BrokenStore(store, StoreBug::GrantsAllClaims))).await;
-    assert!(rounds.iter().any(|(runs, _)| *runs > 1), "{rounds:?}");
+    let rounds = race_duplicates(|store| Arc::new(BrokenStore::new(store, StoreBug::GrantsAllClaims))).await;
+    assert!(rounds.iter().any(|round| round.executions > 1), "{rounds:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -21,13 +21,12 @@ use oncekey_store_test::{Fault, Gate, Op, samples};
 use parking_lot::Mutex;
 
 use crate::fixture::{
-    Fixture, RunningCall, count, describe, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+    Fixture, PAST_LEASE, RunningCall, count, describe, join, join_all, run_until_idle, send, settings, setup, spawn,
+    start_gated,
 };
 use crate::upstream::{Behavior, Upstream, mismatched};
 
-const SETTLE: Duration = Duration::from_mins(10);
-/// One second longer than the default lease.
-const PAST_LEASE: Duration = Duration::from_secs(31);
+const SETTLE_TIME: Duration = Duration::from_mins(10);
 
 /// Returns scripted results in order, each behind a gate, and then `Absent`.
 #[derive(Default)]
@@ -99,7 +98,7 @@ impl Harness {
     }
 
     fn call_with_policy(&self, mock: &Arc<MockProbe>, policy: Policy) -> Call<u32> {
-        let policy = Policy { on_unknown: OnUnknown::Probe { settle: SETTLE }, ..policy };
+        let policy = Policy { on_unknown: OnUnknown::Probe { settle: SETTLE_TIME }, ..policy };
         Call { probe: Some(mock.probe()), ..self.upstream.call_with_policy("k", policy) }
     }
 
@@ -124,7 +123,7 @@ async fn probed_outcome_is_recorded_and_replayed() {
 async fn absent_operation_executes_only_after_settle_time() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
-    harness.fixture.clock.advance(SETTLE.saturating_sub(Duration::from_micros(1)));
+    harness.fixture.clock.advance(SETTLE_TIME.saturating_sub(Duration::from_micros(1)));
     assert_eq!(harness.retry(&mock).await, "unknown for now");
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
     harness.fixture.clock.advance(Duration::from_micros(1));
@@ -139,10 +138,10 @@ async fn probe_does_not_reset_settle_time() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
     for _ in 0..9 {
-        harness.fixture.clock.advance(SETTLE / 10);
+        harness.fixture.clock.advance(SETTLE_TIME / 10);
         assert_eq!(harness.retry(&mock).await, "unknown for now");
     }
-    harness.fixture.clock.advance(SETTLE / 10);
+    harness.fixture.clock.advance(SETTLE_TIME / 10);
     assert_eq!(harness.retry(&mock).await, "first 2");
 }
 
@@ -151,7 +150,7 @@ async fn settle_time_is_checked_before_probe() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
     let gate = mock.push_gated(ProbeResult::Absent);
-    harness.fixture.clock.advance(SETTLE.saturating_sub(Duration::from_secs(1)));
+    harness.fixture.clock.advance(SETTLE_TIME.saturating_sub(Duration::from_secs(1)));
     let retry = spawn(&harness.engine, harness.call(&mock));
     gate.reached().await;
     // The settle time ends during the probe. The upstream may have looked before then, so its `Absent`
@@ -166,7 +165,7 @@ async fn settle_time_is_checked_before_probe() {
 async fn inconclusive_probe_is_repeated() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([inconclusive(), inconclusive(), found()]);
-    harness.fixture.clock.advance(SETTLE);
+    harness.fixture.clock.advance(SETTLE_TIME);
     for expected in ["unknown for now", "unknown for now", "replay found"] {
         assert_eq!(harness.retry(&mock).await, expected);
     }
@@ -215,7 +214,7 @@ async fn exhausted_attempts_probe_but_do_not_execute() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([ProbeResult::Absent, found()]);
     let exhausted = || Policy { max_attempts: 1, ..Policy::default() };
-    harness.fixture.clock.advance(SETTLE);
+    harness.fixture.clock.advance(SETTLE_TIME);
     let retry = || harness.engine.run(harness.call_with_policy(&mock, exhausted()));
     assert_eq!(describe(&retry().await), "unknown for now");
     assert_eq!(describe(&retry().await), "replay found");
@@ -250,7 +249,7 @@ async fn inconclusive_probe_does_not_fence_owner() {
 
 #[tokio::test(start_paused = true)]
 async fn owner_outcome_during_probe_wins() {
-    for (elapsed, result) in [(Duration::ZERO, found()), (SETTLE, ProbeResult::Absent)] {
+    for (elapsed, result) in [(Duration::ZERO, found()), (SETTLE_TIME, ProbeResult::Absent)] {
         let (harness, gate, first) = stalled_owner().await;
         harness.fixture.clock.advance(elapsed);
         let mock = MockProbe::new([]);
@@ -277,7 +276,7 @@ async fn fenced_owner_gets_probed_outcome() {
 #[tokio::test(start_paused = true)]
 async fn absent_probes_on_two_nodes_execute_once() {
     let harness = Harness::new().await;
-    harness.fixture.clock.advance(SETTLE);
+    harness.fixture.clock.advance(SETTLE_TIME);
     let mock = MockProbe::new([]);
     let other = harness.fixture.node().await;
     let gates = [mock.push_gated(ProbeResult::Absent), mock.push_gated(ProbeResult::Absent)];
@@ -296,7 +295,7 @@ async fn absent_probes_on_two_nodes_execute_once() {
 #[tokio::test(start_paused = true)]
 async fn first_write_wins_between_conflicting_probes() {
     let harness = Harness::new().await;
-    harness.fixture.clock.advance(SETTLE);
+    harness.fixture.clock.advance(SETTLE_TIME);
     let other = harness.fixture.node().await;
     let (local, remote) = (MockProbe::new([]), MockProbe::new([]));
     let early = local.push_gated(found());
@@ -356,7 +355,7 @@ async fn probe_panic_affects_only_its_caller() {
 #[tokio::test(start_paused = true)]
 async fn missing_probe_holds_record() {
     let harness = Harness::new().await;
-    harness.fixture.clock.advance(SETTLE);
+    harness.fixture.clock.advance(SETTLE_TIME);
     let call = Call { probe: None, ..harness.call(&MockProbe::new([])) };
     assert_eq!(send(&harness.engine, call).await, "unknown");
     assert_eq!(harness.upstream.runs(), 1);

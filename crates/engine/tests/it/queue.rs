@@ -34,7 +34,7 @@ fn spawn_workers(engine: &Engine<u32>, upstream: &Arc<Upstream>, policy: Policy)
 fn spawn_workers_with(
     engine: &Engine<u32>,
     upstream: &Arc<Upstream>,
-    change: impl Fn(Call<u32>) -> Call<u32> + Send + Sync + 'static,
+    customize: impl Fn(Call<u32>) -> Call<u32> + Send + Sync + 'static,
 ) {
     let upstream = Arc::clone(upstream);
     engine.spawn_workers(
@@ -42,7 +42,7 @@ fn spawn_workers_with(
         Arc::new(move |reserved: &ReservedOperation| {
             let key = std::str::from_utf8(&reserved.request.0).map_err(|error| error.to_string())?;
             assert_eq!(reserved.snapshot.record.identity.key().as_str(), key);
-            Ok(change(Call { identity: reserved.snapshot.record.identity.clone(), ..upstream.call(key) }))
+            Ok(customize(Call { identity: reserved.snapshot.record.identity.clone(), ..upstream.call(key) }))
         }),
     );
 }
@@ -52,12 +52,13 @@ fn fixed_probe(result: ProbeResult) -> Probe {
 }
 
 impl Fixture {
-    /// Advances all clocks until the record has the effective `state`.
+    /// Advances all clocks until the record has the effective `state`, and returns the time that took.
     async fn advance_until(&self, key: &str, state: EffectiveState) -> Duration {
+        const STEP: Duration = Duration::from_millis(500);
         let mut elapsed = Duration::ZERO;
         while self.state(key).await != state {
-            self.advance(Duration::from_millis(500)).await;
-            elapsed += Duration::from_millis(500);
+            self.advance(STEP).await;
+            elapsed += STEP;
             assert!(elapsed < Duration::from_hours(2), "still in state {:?}", self.state(key).await);
         }
         elapsed
@@ -85,12 +86,12 @@ async fn queued_operation_executes_once_and_replays() {
 
 #[tokio::test(start_paused = true)]
 async fn rejected_operation_ends_at_once_and_keeps_its_record() {
-    // With `is_uncertain`, an earlier attempt ends unknown. The upstream's rejection of the retry does
+    // With `follows_unknown`, an earlier attempt ends unknown. The upstream's rejection of the retry does
     // not show whether that attempt took effect, so the record must stay unknown.
-    for (is_uncertain, is_transactional) in [(false, false), (true, false), (false, true), (true, true)] {
+    for (follows_unknown, is_transactional) in [(false, false), (true, false), (false, true), (true, true)] {
         let (fixture, upstream, engine) = setup().await;
         let policy = Arc::new(Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
-        if is_uncertain {
+        if follows_unknown {
             upstream.push(Behavior::Disconnect);
             engine.run(upstream.call("k")).await;
         }
@@ -102,10 +103,12 @@ async fn rejected_operation_ends_at_once_and_keeps_its_record() {
             transactions: is_transactional.then(|| transactions.clone() as _),
             ..call
         });
-        fixture.advance_until("k", if is_uncertain { EffectiveState::Unknown } else { EffectiveState::Failed }).await;
+        fixture
+            .advance_until("k", if follows_unknown { EffectiveState::Unknown } else { EffectiveState::Failed })
+            .await;
         fixture.advance(Duration::from_mins(2)).await;
-        assert_eq!(upstream.runs(), 1 + u32::from(is_uncertain), "the request is not sent again");
-        assert_eq!(fixture.snapshot("k").await.unwrap().response.is_some(), !is_uncertain);
+        assert_eq!(upstream.runs(), if follows_unknown { 2 } else { 1 }, "the request is not sent again");
+        assert_eq!(fixture.snapshot("k").await.unwrap().response.is_some(), !follows_unknown);
     }
 }
 
@@ -318,7 +321,7 @@ async fn call_is_not_accepted_while_its_enqueue_may_still_arrive() {
         assert!(send(&engine, enqueue_call(&upstream, "k")).await.starts_with("accepted"));
         spawn_workers(&engine, &upstream, Policy::default());
         fixture.advance_until("k", EffectiveState::Completed).await;
-        assert_eq!(upstream.runs(), 1 + u32::from(state == EffectiveState::Failed));
+        assert_eq!(upstream.runs(), if state == EffectiveState::Failed { 2 } else { 1 });
     }
 }
 
@@ -411,7 +414,7 @@ async fn draining_node_starts_no_operations() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn early_response_is_followed_by_recorded_outcome() {
+async fn execution_that_responds_early_records_its_outcome_later() {
     let (fixture, upstream, engine) = setup().await;
     let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::Continue).await;
     assert_eq!(join(first).await, "started 1");

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use oncekey_engine::Settings;
-use oncekey_store::Store;
+use oncekey_store::{Clock, Store};
 use oncekey_store_test::{Fault, Op, samples};
 
 use crate::fixture::{join_all, run_until_idle, send, settings, setup, setup_with, spawn};
@@ -62,8 +62,8 @@ async fn expired_record_counts_until_swept() {
     fixture.clock.advance(Duration::from_hours(49));
     assert_eq!(send(&engine, upstream.call("a")).await, "quota exceeded", "a new record, and not swept yet");
     assert_eq!(send(&engine, upstream.call("b")).await, "quota exceeded");
-    let now = fixture.store.heartbeat(samples::owner(), Duration::ZERO).await.expect("the store responds");
-    fixture.store.sweep(now, 100).await.expect("the store responds");
+    fixture.store.sweep(fixture.clock.now(), 100).await.expect("the store responds");
+    // The node caches the scope's record count for one second.
     fixture.clock.advance(Duration::from_secs(1));
     assert_eq!(send(&engine, upstream.call("b")).await, "first 2");
 }

@@ -21,18 +21,16 @@ use oncekey_store::{Clock, PurgeResult, Resolution, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Gate, Op, advance_time};
 
 use crate::fixture::{
-    Fixture, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
+    Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
 };
 use crate::upstream::{Behavior, Upstream, mismatched, open_gate};
 
-const PAST_LEASE: Duration = Duration::from_secs(31);
-
-fn policy() -> Policy {
+fn retry_policy() -> Policy {
     Policy { on_unknown: OnUnknown::Retry, ..Policy::default() }
 }
 
 fn call(upstream: &Arc<Upstream>) -> Call<u32> {
-    upstream.call_with_policy("k", policy())
+    upstream.call_with_policy("k", retry_policy())
 }
 
 #[tokio::test(start_paused = true)]
@@ -107,7 +105,7 @@ async fn concurrent_retries_take_over_once() {
 #[tokio::test(start_paused = true)]
 async fn exhausted_attempts_hold_record() {
     let (_, upstream, engine) = setup().await;
-    let call = || upstream.call_with_policy("k", Policy { max_attempts: 3, ..policy() });
+    let call = || upstream.call_with_policy("k", Policy { max_attempts: 3, ..retry_policy() });
     let mut outcomes = Vec::new();
     for _ in 0..5 {
         upstream.push(Behavior::Disconnect);
@@ -153,10 +151,10 @@ async fn takeover_fences_late_outcome() {
 #[tokio::test(start_paused = true)]
 async fn fenced_owner_reports_in_progress_during_takeover() {
     let StalledOwner { upstream, gate, first, rival, .. } = stalled_owner().await;
-    let (takeover, second) = start_gated(&rival, &upstream, call(&upstream), Behavior::COMPLETE).await;
+    let (takeover, takeover_gate) = start_gated(&rival, &upstream, call(&upstream), Behavior::COMPLETE).await;
     gate.open();
     assert_eq!(join(first).await, "in progress");
-    second.open();
+    takeover_gate.open();
     assert_eq!(join(takeover).await, "first 2");
 }
 
@@ -207,12 +205,12 @@ async fn outcome_between_read_and_takeover_wins() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     // Let the rival see the expired claim, then hold the claim that would replace it.
     fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open_gate()));
-    let second = fixture.store.hold_before(Op::Claim);
+    let takeover_claim = fixture.store.hold_before(Op::Claim);
     let retry = spawn(&rival, call(&upstream));
-    second.reached().await;
+    takeover_claim.reached().await;
     gate.open();
     assert_eq!(join(first).await, "first 1");
-    second.open();
+    takeover_claim.open();
     assert_eq!(join(retry).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }
@@ -222,7 +220,7 @@ async fn live_owner_is_not_taken_over_before_deadline() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let timing = Timing { upstream_timeout: Duration::from_hours(2), ..Timing::default() };
-    let call = || upstream.call_with_policy("k", Policy { timing, ..policy() });
+    let call = || upstream.call_with_policy("k", Policy { timing, ..retry_policy() });
     let (owner, rival) = (fixture.node().await, fixture.node().await);
     let (first, gate) = start_gated(&owner, &upstream, call(), Behavior::COMPLETE).await;
     for _ in 0..60 {
@@ -249,7 +247,8 @@ async fn clock_jump_does_not_allow_takeover() {
     assert_eq!(join(first).await, "first 1");
 }
 
-/// An owner that is paused between its claim and the check before its first byte.
+/// Runs a call whose owner is paused past its lease, after claiming and before sending. Calls
+/// `during_pause` at that point, and returns the call's outcome last.
 async fn run_with_pause(during_pause: impl AsyncFnOnce(&Fixture, &Arc<Upstream>)) -> (Fixture, Arc<Upstream>, String) {
     let (fixture, upstream, owner) = setup().await;
     let gate = fixture.store.hold_after(Op::Claim);

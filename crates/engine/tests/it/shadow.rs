@@ -1,4 +1,7 @@
 //! Shadow mode cases that the HTTP layer's tests do not cover.
+//!
+//! Shadow mode reports what would have happened to a request without affecting it. It keeps its
+//! records in a separate namespace.
 
 use std::sync::Arc;
 

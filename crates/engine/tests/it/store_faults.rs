@@ -42,8 +42,10 @@ async fn undecryptable_record_is_never_reexecuted() {
     for event in [Event::Complete, Event::Fail, Event::MarkUnknown(Cause::Timeout)] {
         for encrypts_fingerprint in [false, true] {
             let (fixture, upstream, engine) = setup().await;
+            // An unknown outcome has no response, so only its fingerprint can be encrypted.
+            let has_response = !matches!(event, Event::MarkUnknown(_));
             let mut claim = samples::claim(&upstream.call("k").identity, samples::owner());
-            claim.fingerprint = if encrypts_fingerprint || event == Event::MarkUnknown(Cause::Timeout) {
+            claim.fingerprint = if encrypts_fingerprint || !has_response {
                 Fingerprint::encrypted(b"sealed")
             } else {
                 upstream.call("k").fingerprint
@@ -52,7 +54,7 @@ async fn undecryptable_record_is_never_reexecuted() {
             fixture.store.heartbeat(claim.owner, Duration::from_mins(1)).await.expect("heartbeat should succeed");
             let waiting = encrypts_fingerprint.then(|| spawn(&engine, upstream.call("k")));
             run_until_idle().await;
-            let response = (event != Event::MarkUnknown(Cause::Timeout)).then(|| Arc::clone(&encrypted));
+            let response = has_response.then(|| Arc::clone(&encrypted));
             written(&fixture.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response }).await);
             for _ in 0..2 {
                 assert_eq!(send(&engine, upstream.call("k")).await, "unreadable", "{event:?}");

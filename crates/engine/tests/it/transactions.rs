@@ -75,7 +75,8 @@ async fn rows_and_record_commit_atomically() {
     assert_eq!(join(first).await, "first 1");
     assert_eq!(harness.fixture.state("k").await, EffectiveState::Completed);
     assert_eq!(harness.rows(), ["row 1"]);
-    assert_eq!((harness.run().await, harness.upstream.runs()), ("replay run 1".to_owned(), 1));
+    assert_eq!(harness.run().await, "replay run 1");
+    assert_eq!(harness.upstream.runs(), 1);
     assert_eq!(harness.transactions.open_count(), 0);
 }
 
@@ -83,7 +84,8 @@ async fn rows_and_record_commit_atomically() {
 async fn recorded_error_rolls_back_rows() {
     let harness = Harness::new().await;
     harness.upstream.push(Behavior::Respond(ResponseClass::Declined));
-    assert_eq!((harness.run().await, harness.run().await), ("first 1".to_owned(), "replay run 1".to_owned()));
+    assert_eq!(harness.run().await, "first 1");
+    assert_eq!(harness.run().await, "replay run 1");
     assert_eq!((harness.rows().len(), harness.upstream.runs()), (0, 1));
 }
 
@@ -95,7 +97,8 @@ async fn retryable_response_rolls_back_everything() {
         assert_eq!(harness.run().await, "first 1");
         harness.assert_nothing_committed().await;
         assert_eq!(harness.run().await, "first 2");
-        assert_eq!((harness.rows(), harness.upstream.attempts()), (vec!["row 2".to_owned()], vec![1, 1]));
+        assert_eq!(harness.rows(), ["row 2"]);
+        assert_eq!(harness.upstream.attempts(), [1, 1]);
     }
 }
 
@@ -112,10 +115,11 @@ async fn waiters_share_rolled_back_response() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn handler_failure_is_not_executed() {
+async fn handler_failure_rolls_back_and_counts_as_not_executed() {
     for behavior in [Behavior::Panic, Behavior::Disconnect, Behavior::Hang] {
         let harness = Harness::new().await;
         let (first, gate) = harness.start_gated(behavior).await;
+        // Send a duplicate one second before the execution times out.
         advance_time(Duration::from_secs(9 * 60 + 59)).await;
         let other = spawn(&harness.engine, Call { policy: Arc::new(long_wait_policy()), ..harness.call() });
         run_until_idle().await;
@@ -151,7 +155,8 @@ async fn commit_precedes_response_and_survives_disconnect() {
     run_until_idle().await;
     gate.open();
     run_until_idle().await;
-    assert_eq!((harness.rows(), harness.run().await), (vec!["row 1".to_owned()], "replay run 1".to_owned()));
+    assert_eq!(harness.rows(), ["row 1"]);
+    assert_eq!(harness.run().await, "replay run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -204,5 +209,6 @@ async fn stream_starts_after_commit_and_is_recorded_without_body() {
     assert_eq!((harness.rows().len(), harness.upstream.finished()), (1, 0), "committed while the stream is open");
     rest.open();
     run_until_idle().await;
-    assert_eq!((harness.upstream.finished(), harness.run().await), (1, "replay not stored".to_owned()));
+    assert_eq!(harness.upstream.finished(), 1);
+    assert_eq!(harness.run().await, "replay not stored");
 }

@@ -13,12 +13,14 @@ use std::time::Duration;
 
 use oncekey_core::{EffectiveState, State};
 use oncekey_engine::Settings;
-use oncekey_store::{Resolution, Store};
+use oncekey_store::{Clock, Resolution, Store};
 use oncekey_store_test::{Fault, Op, advance_time, samples};
 use tokio::time::Instant;
 
 use crate::broken_store::{BrokenStore, StoreBug};
-use crate::fixture::{Fixture, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
+use crate::fixture::{
+    Fixture, PAST_DEADLINE, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
+};
 use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
@@ -39,7 +41,7 @@ async fn control_store_dropping_outcomes_leaves_record_incomplete() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let engine =
-        fixture.node_on(Arc::new(BrokenStore(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
+        fixture.node_on(Arc::new(BrokenStore::new(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
     assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
     assert_ne!(fixture.state("k").await, EffectiveState::Completed);
 }
@@ -86,7 +88,7 @@ async fn outcome_over_byte_limit_is_recorded_without_body() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stripped_retry_preserves_already_written_body() {
+async fn retry_without_body_preserves_already_written_body() {
     let (fixture, upstream, engine) = setup_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
     // The first write stores the body but is never acknowledged. The zero byte limit makes the engine
     // retry without the body, which must not erase the stored one.
@@ -106,7 +108,7 @@ async fn abandoned_outcome_becomes_unknown() {
     advance_time(Duration::from_secs(70)).await;
     assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry");
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
-    fixture.clock.advance(Duration::from_secs(631));
+    fixture.clock.advance(PAST_DEADLINE);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }
@@ -116,14 +118,14 @@ async fn resolve_during_execution(bug: Option<StoreBug>) -> [String; 2] {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let store: Arc<dyn Store> = match bug {
-        Some(bug) => Arc::new(BrokenStore(fixture.store.clone(), bug)),
+        Some(bug) => Arc::new(BrokenStore::new(fixture.store.clone(), bug)),
         None => fixture.store.clone(),
     };
     let engine = fixture.node_on(store, settings()).await;
     let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
-    fixture.clock.advance(Duration::from_secs(631));
+    fixture.clock.advance(PAST_DEADLINE);
     let id = samples::identity("acc-1", "k").id();
-    let resolution = Resolution::Completed { response: samples::response("the operator's"), token: samples::token() };
+    let resolution = Resolution::Completed { response: samples::response("resolved"), token: samples::token() };
     fixture.store.resolve(id, resolution).await.expect("the store responds");
     gate.open();
     let first = join(first).await;
@@ -132,23 +134,20 @@ async fn resolve_during_execution(bug: Option<StoreBug>) -> [String; 2] {
 
 #[tokio::test(start_paused = true)]
 async fn operator_resolution_fences_late_outcome() {
-    assert_eq!(resolve_during_execution(None).await, ["waited the operator's", "replay the operator's"]);
+    assert_eq!(resolve_during_execution(None).await, ["waited resolved", "replay resolved"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn control_store_ignoring_tokens_skips_fencing() {
-    assert_ne!(
-        resolve_during_execution(Some(StoreBug::IgnoresTokens)).await,
-        ["waited the operator's".to_owned(), "replay the operator's".to_owned()]
-    );
+    assert_ne!(resolve_during_execution(Some(StoreBug::IgnoresTokens)).await, ["waited resolved", "replay resolved"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn late_outcome_is_recorded_without_takeover() {
     let (fixture, upstream, engine) = setup().await;
     let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
-    fixture.clock.advance(Duration::from_secs(631));
-    fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.expect("the store responds");
+    fixture.clock.advance(PAST_DEADLINE);
+    fixture.store.sweep(fixture.clock.now(), 10).await.expect("the store responds");
     assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, State::Unknown);
     gate.open();
     assert_eq!(join(first).await, "first 1");

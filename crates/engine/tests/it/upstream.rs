@@ -51,7 +51,7 @@ pub(crate) struct Upstream {
     finished: AtomicU32,
     attempts: Mutex<Vec<u32>>,
     script: Mutex<VecDeque<(Gate, Behavior)>>,
-    unchecked: AtomicBool,
+    skips_claim_check: AtomicBool,
 }
 
 impl Upstream {
@@ -73,7 +73,7 @@ impl Upstream {
 
     /// Skips the claim check before sending, for negative controls.
     pub(crate) fn send_unchecked(&self) {
-        self.unchecked.store(true, Ordering::SeqCst);
+        self.skips_claim_check.store(true, Ordering::SeqCst);
     }
 
     pub(crate) fn runs(&self) -> u32 {
@@ -151,10 +151,10 @@ impl Upstream {
 
     async fn run(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<u32> {
         let (gate, behavior) = self.script.lock().pop_front().unwrap_or_else(|| (open_gate(), Behavior::COMPLETE));
-        if !self.unchecked.load(Ordering::SeqCst)
-            && let Err(proof) = attempt.begin().await
+        if !self.skips_claim_check.load(Ordering::SeqCst)
+            && let Err(error) = attempt.begin().await
         {
-            return ExecutionResult::NotExecuted(proof);
+            return ExecutionResult::NotExecuted(error);
         }
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         self.attempts.lock().push(attempt.number);

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_engine::{Call, Settings};
-use oncekey_store_test::{advance_time, samples};
+use oncekey_store_test::{Gate, Op, advance_time, samples};
 use tokio::time::Instant;
 
 use crate::fixture::{count, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
@@ -74,7 +74,7 @@ async fn global_waiter_limit_excludes_cancelled_waiters() {
     let late = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
     assert!(!late.is_finished(), "the cancelled waiter frees its slot");
-    gates.iter().for_each(oncekey_store_test::Gate::open);
+    gates.iter().for_each(Gate::open);
     assert_eq!(join_all(firsts).await, ["first 1", "first 2"]);
     assert_eq!(join_all(vec![staying, late]).await, ["waited run 2", "waited run 1"]);
 }
@@ -101,7 +101,7 @@ async fn leader_drops_its_request_before_recording() {
     run_until_idle().await;
     // The references belong to this test, the leader and the ten waiters.
     assert_eq!(Arc::strong_count(&body), 12, "each call keeps its request in case the key is released");
-    let recording = fixture.store.hold_before(oncekey_store_test::Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::RecordOutcome);
     gate.open();
     recording.reached().await;
     assert_eq!(Arc::strong_count(&body), 11, "recording needs no body");
@@ -223,7 +223,7 @@ async fn one_scope_cannot_take_all_permits() {
 #[tokio::test(start_paused = true)]
 async fn full_node_shares_waiter_slots_between_scopes() {
     let (_, upstream, engine) = setup_with(Settings { max_waiters_all: 4, ..settings() }).await;
-    let gates = [(); 2].map(|()| upstream.push_gated(Behavior::COMPLETE));
+    let gates = ["acc-1", "acc-2"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     // Each scope sends one call that executes and four duplicates. The first scope takes all four
     // waiter slots, and must give up two of them to the second.
     let early: Vec<_> = (0..5).map(|_| spawn(&engine, upstream.call("k"))).collect();
@@ -231,7 +231,7 @@ async fn full_node_shares_waiter_slots_between_scopes() {
     let late: Vec<_> = (0..5).map(|_| spawn(&engine, in_other_scope(upstream.call("k")))).collect();
     run_until_idle().await;
     assert_eq!(engine.waiters(), 4);
-    gates.iter().for_each(oncekey_store_test::Gate::open);
+    gates.iter().for_each(Gate::open);
     assert_eq!(count(&join_all(early).await, "waited run 1"), 2);
     assert_eq!(count(&join_all(late).await, "waited run 2"), 2);
     assert_eq!(engine.waiters(), 0);

@@ -1,4 +1,4 @@
-//! Test bodies.
+//! Request and response bodies for tests, including ones that stall, fail or end early.
 
 use std::io::Write;
 use std::pin::Pin;
@@ -33,6 +33,7 @@ pub(crate) fn chunked<const N: usize>(chunks: [&'static [u8]; N]) -> TestBody {
     from_chunks(chunks.map(|chunk| Ok(Bytes::from_static(chunk))))
 }
 
+/// A body with the trailer `x-sum: 1`.
 pub(crate) fn with_trailers(bytes: &'static str) -> TestBody {
     with_trailer_map(bytes, HeaderMap::from_iter([(HeaderName::from_static("x-sum"), HeaderValue::from_static("1"))]))
 }
@@ -87,6 +88,7 @@ impl Body for TruncatedBody {
     }
 }
 
+/// Returns each of the 256 byte values once.
 pub(crate) fn all_bytes() -> Bytes {
     (0..=255).collect()
 }

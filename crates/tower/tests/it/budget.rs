@@ -22,7 +22,7 @@ const KIB: usize = 1024;
 const SMALL_BUDGET: u64 = 300 * 1024;
 
 /// Builds a request that takes all the request memory that one scope may use under `SMALL_BUDGET`.
-fn large(key: &str) -> Request<TestBody> {
+fn large_request(key: &str) -> Request<TestBody> {
     post(key).body(full(vec![7; 150 * KIB])).unwrap()
 }
 
@@ -32,7 +32,7 @@ async fn with_small_budget(upstream: Upstream) -> Harness {
 
 /// Returns whether a large request gets memory without waiting.
 async fn has_capacity(harness: &Harness, key: &str) -> bool {
-    let client = harness.spawn(large(key));
+    let client = harness.spawn(large_request(key));
     run_pending_tasks().await;
     let claimed = harness.state(key).await.is_some();
     client.abort();
@@ -44,7 +44,7 @@ async fn has_capacity(harness: &Harness, key: &str) -> bool {
 async fn requests_over_budget_wait_in_order() {
     let (gate, upstream) = gated(|_| Ok(created(vec![7; 90 * KIB])));
     let harness = with_small_budget(upstream).await;
-    let clients: Vec<_> = (0..20).map(|number| harness.spawn(large(&format!("k-{number}")))).collect();
+    let clients: Vec<_> = (0..20).map(|number| harness.spawn(large_request(&format!("k-{number}")))).collect();
     for (number, client) in clients.into_iter().enumerate() {
         run_pending_tasks().await;
         assert_eq!(harness.runs(), number + 1, "one at a time");
@@ -68,10 +68,10 @@ async fn small_bodies_never_wait() {
 async fn exhausted_budget_times_out_without_claim() {
     let (_gate, upstream) = gated(|_| Ok(created("")));
     let harness = with_small_budget(upstream).await;
-    let first = harness.spawn(large("first"));
+    let first = harness.spawn(large_request("first"));
     run_pending_tasks().await;
     let start = Instant::now();
-    let response = harness.send(large("k")).await;
+    let response = harness.send(large_request("k")).await;
     assert_eq!((problem(&response), start.elapsed()), (Some("overloaded"), Duration::from_secs(5)));
     assert_eq!((harness.runs(), harness.state("k").await), (1, None));
     // The gate never opens, so the first client is eventually told that its request is in progress.
@@ -79,7 +79,7 @@ async fn exhausted_budget_times_out_without_claim() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn body_of_unknown_length_is_charged_once_it_is_large() {
+async fn body_of_unknown_length_is_charged_once_it_is_large_request() {
     let harness = with_small_budget(Upstream::counting()).await;
     let (sender, body) = channel_body();
     let chunks = harness.spawn(post("chunks").body(body).unwrap());
@@ -124,15 +124,15 @@ async fn disconnect_releases_memory() {
     let (_sender, body) = channel_body();
     // Disconnect one client during its upload, one while it waits for memory and one during execution.
     disconnect(harness.spawn(post("half-sent").body(body).unwrap())).await;
-    let executing = harness.spawn(large("k-1"));
+    let executing = harness.spawn(large_request("k-1"));
     run_pending_tasks().await;
-    disconnect(harness.spawn(large("queued"))).await;
+    disconnect(harness.spawn(large_request("queued"))).await;
     disconnect(executing).await;
     gate.notify_one();
     run_pending_tasks().await;
     assert_eq!(harness.runs(), 1, "only the started request executed");
     // This request needs the scope's whole share, so it would fail if any memory had leaked.
-    let response = harness.spawn(large("k-2"));
+    let response = harness.spawn(large_request("k-2"));
     run_pending_tasks().await;
     gate.notify_one();
     assert_eq!(response.await.unwrap().body().len(), 90 * KIB);
@@ -215,10 +215,11 @@ async fn buffered_prefix_holds_memory_until_sent() {
     // of `max_response`. Its second chunk exceeds that limit and forces the switch to streaming.
     let setup = Setup { budget: 600 * 1024, ..Setup::with_policy(|policy| policy.recording.max_response = 150 * 1024) };
     let chunks = || Response::new(from_chunks([100, 100].map(|kib| Ok(Bytes::from(vec![7; kib * KIB])))));
-    let harness = setup.start(Upstream::new(move |number| async move {
-        Ok(if number == 0 { chunks() } else { created(vec![7; 100 * KIB]) })
-    }));
-    let harness = harness.await;
+    let upstream =
+        Upstream::new(
+            move |number| async move { Ok(if number == 0 { chunks() } else { created(vec![7; 100 * KIB]) }) },
+        );
+    let harness = setup.start(upstream).await;
     let unread = harness.head(order("stream")).await;
     let second = harness.spawn(order("k"));
     run_pending_tasks().await;
@@ -234,7 +235,7 @@ async fn requests_and_responses_do_not_deadlock() {
         Ok(created(vec![7; 95 * KIB]))
     }))
     .await;
-    let clients: Vec<_> = (0..50).map(|number| harness.spawn(large(&format!("k-{number}")))).collect();
+    let clients: Vec<_> = (0..50).map(|number| harness.spawn(large_request(&format!("k-{number}")))).collect();
     for client in clients {
         let response = client.await.unwrap();
         assert_eq!((response.status().as_u16(), response.body().len()), (201, 95 * KIB));
@@ -265,7 +266,7 @@ async fn one_scope_cannot_take_all_memory() {
         drop(harness.spawn(post(&format!("stalled-{number}")).body(body).unwrap()));
     }
     run_pending_tasks().await;
-    let mut request = large("k");
+    let mut request = large_request("k");
     request.headers_mut().insert("X-Account-Id", "acc-2".parse().unwrap());
     let start = Instant::now();
     assert_eq!(harness.send(request).await.status(), 201);

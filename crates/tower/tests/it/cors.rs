@@ -30,7 +30,7 @@ async fn send(
 }
 
 #[tokio::test(start_paused = true)]
-async fn replay_is_readable_from_each_allowed_origin_only() {
+async fn replay_has_cors_headers_only_for_allowed_origins() {
     let mut service = service(&[SHOP, ADMIN]).await;
     for origin in [SHOP, ADMIN] {
         let response = send(&mut service, post("k"), origin).await;
@@ -48,7 +48,7 @@ async fn replay_is_readable_from_each_allowed_origin_only() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn generated_responses_are_readable() {
+async fn generated_responses_have_cors_headers() {
     let mut service = service(&[ADMIN]).await;
     let poll = |key| Request::get(format!("/oncekey/operations/{}", id(key))).header("X-Account-Id", "acc-1");
     let queued = post("k").header("Prefer", "respond-async");
@@ -61,7 +61,7 @@ async fn generated_responses_are_readable() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn inner_service_decides_who_reads_its_own_responses() {
+async fn inner_service_cors_headers_pass_through() {
     let mut service = service(&[ADMIN]).await;
     for request in [Request::options("/orders"), Request::post("/orders"), post("k")] {
         assert_eq!(header_values(&send(&mut service, request, ADMIN).await, ALLOW_ORIGIN), [SHOP]);

@@ -1,8 +1,7 @@
 //! The `Oncekey-Outcome` header and the `on_unknown` policies.
 //!
 //! With this response header, the upstream *declares* the outcome instead of leaving it to the
-//! status. The header counts only on routes with `trust_outcome`. The value `theirs` marks data from
-//! the upstream.
+//! status. The header counts only on routes with `trust_outcome`.
 
 use bytes::Bytes;
 use http::{HeaderMap, Response, StatusCode};
@@ -15,12 +14,15 @@ use oncekey_engine::{Probe, ProbeResult};
 use crate::bodies::{TestBody, from_chunks, full};
 use crate::harness::*;
 
+const TRUSTED: bool = true;
+const UNTRUSTED: bool = false;
+
 fn trust_outcome(policy: &mut Policy) {
     policy.recording.trust_outcome = true;
 }
 
 fn head_with_outcome(status: u16, outcome: &[&str]) -> http::response::Builder {
-    let head = Response::builder().status(status).header("X-Theirs", "yes");
+    let head = Response::builder().status(status).header("X-Upstream", "yes");
     outcome.iter().fold(head, |head, value| head.header("Oncekey-Outcome", *value))
 }
 
@@ -33,10 +35,10 @@ fn response_with_outcome(status: u16, outcome: &[&str], body: TestBody) -> Respo
 async fn resulting_state(trusted: bool, status: u16, outcome: &'static [&'static str]) -> State {
     let setup = Setup::with_policy(|policy| policy.recording.trust_outcome = trusted);
     let harness =
-        setup.start(Upstream::respond_with(move || response_with_outcome(status, outcome, full("theirs")))).await;
+        setup.start(Upstream::respond_with(move || response_with_outcome(status, outcome, full("upstream")))).await;
     let first = harness.send(order("k")).await;
-    assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"theirs"[..]));
-    assert_eq!((header_values(&first, "X-Theirs"), header_values(&first, "Oncekey-Outcome")), (vec!["yes"], vec![]));
+    assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"upstream"[..]));
+    assert_eq!((header_values(&first, "X-Upstream"), header_values(&first, "Oncekey-Outcome")), (vec!["yes"], vec![]));
     let state = harness.state("k").await.expect("record should exist");
     let retry = harness.send(order("k")).await;
     assert_eq!(header_values(&retry, "Oncekey-Outcome"), Vec::<&str>::new());
@@ -52,9 +54,9 @@ async fn resulting_state(trusted: bool, status: u16, outcome: &'static [&'static
 #[tokio::test(start_paused = true)]
 async fn trusted_outcome_overrides_status() {
     for status in [200, 429, 500, 502, 503] {
-        assert_eq!(resulting_state(true, status, &["completed"]).await, State::Completed, "{status}");
-        assert_eq!(resulting_state(true, status, &["failed"]).await, State::Failed, "{status}");
-        assert_eq!(resulting_state(true, status, &["unknown"]).await, State::Unknown, "{status}");
+        assert_eq!(resulting_state(TRUSTED, status, &["completed"]).await, State::Completed, "{status}");
+        assert_eq!(resulting_state(TRUSTED, status, &["failed"]).await, State::Failed, "{status}");
+        assert_eq!(resulting_state(TRUSTED, status, &["unknown"]).await, State::Unknown, "{status}");
     }
 }
 
@@ -62,10 +64,10 @@ async fn trusted_outcome_overrides_status() {
 async fn untrusted_or_invalid_outcome_is_ignored() {
     for (status, state) in [(200, State::Completed), (429, State::Failed), (502, State::Unknown)] {
         for outcome in [&["completed"], &["failed"], &["unknown"]] {
-            assert_eq!(resulting_state(false, status, outcome).await, state, "{status} {outcome:?}");
+            assert_eq!(resulting_state(UNTRUSTED, status, outcome).await, state, "{status} {outcome:?}");
         }
         for outcome in [&["Failed"][..], &["done"], &[""], &["completed", "failed"], &["completed", "completed"]] {
-            assert_eq!(resulting_state(true, status, outcome).await, state, "{status} {outcome:?}");
+            assert_eq!(resulting_state(TRUSTED, status, outcome).await, state, "{status} {outcome:?}");
         }
     }
 }
@@ -90,7 +92,7 @@ async fn trusted_outcome_survives_truncation() {
 }
 
 /// Returns the problem code and record state for a response whose body stalls.
-async fn stalled(outcome: &'static [&'static str]) -> (Option<String>, Option<State>) {
+async fn result_of_stalled_body(outcome: &'static [&'static str]) -> (Option<String>, Option<State>) {
     let setup = Setup::with_policy(|policy| {
         trust_outcome(policy);
         policy.timing.upstream_timeout = MINUTE / 2;
@@ -109,10 +111,10 @@ async fn stalled(outcome: &'static [&'static str]) -> (Option<String>, Option<St
 
 #[tokio::test(start_paused = true)]
 async fn trusted_outcome_survives_timeout() {
-    assert_eq!(stalled(&["completed"]).await, (None, Some(State::Completed)));
-    assert_eq!(stalled(&["failed"]).await, (None, Some(State::Failed)));
+    assert_eq!(result_of_stalled_body(&["completed"]).await, (None, Some(State::Completed)));
+    assert_eq!(result_of_stalled_body(&["failed"]).await, (None, Some(State::Failed)));
     for outcome in [&[][..], &["unknown"]] {
-        assert_eq!(stalled(outcome).await, (Some("outcome-unknown".to_owned()), Some(State::Unknown)));
+        assert_eq!(result_of_stalled_body(outcome).await, (Some("outcome-unknown".to_owned()), Some(State::Unknown)));
     }
 }
 
@@ -132,9 +134,8 @@ async fn streamed_503_declared_completed_is_not_in_progress() {
         trust_outcome(policy);
         policy.recording.max_response = 1;
     };
-    let harness = Setup::with_policy(streaming)
-        .start(Upstream::respond_with(|| response_with_outcome(503, &["completed"], full("theirs"))));
-    let harness = harness.await;
+    let upstream = Upstream::respond_with(|| response_with_outcome(503, &["completed"], full("upstream")));
+    let harness = Setup::with_policy(streaming).start(upstream).await;
     assert_eq!(harness.send(order("k")).await.status(), 503);
     assert_eq!(problem(&harness.send(order("k")).await), Some("response-not-stored"));
     assert_eq!(harness.runs(), 1);
@@ -185,7 +186,7 @@ async fn probe_response_is_replayed() {
     let route = orders().on_unknown(OnUnknown::Probe { settle: MINUTE }).probe(Probe::new(|identity| {
         assert_eq!((identity.scope().value(), identity.key().as_str()), ("acc-1", "k"));
         Box::pin(async {
-            let headers = HeaderMap::from_iter([("x-theirs".parse().unwrap(), "yes".parse().unwrap())]);
+            let headers = HeaderMap::from_iter([("x-upstream".parse().unwrap(), "yes".parse().unwrap())]);
             let recording = &Policy::default().recording;
             let body = RecordedBody::Stored("order 7".into());
             ProbeResult::Completed(RecordedResponse::new(StatusCode::OK, &headers, body, recording).into())
@@ -197,6 +198,9 @@ async fn probe_response_is_replayed() {
     let retry = harness.send(order("k")).await;
     assert_eq!((retry.status().as_u16(), retry.body().as_ref()), (200, &b"order 7"[..]));
     assert!(replayed(&retry));
-    assert_eq!((header_values(&retry, "X-Theirs"), header_values(&retry, "Idempotency-Key")), (vec!["yes"], vec!["k"]));
+    assert_eq!(
+        (header_values(&retry, "X-Upstream"), header_values(&retry, "Idempotency-Key")),
+        (vec!["yes"], vec!["k"])
+    );
     assert_eq!(harness.runs(), 1);
 }

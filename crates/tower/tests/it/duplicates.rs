@@ -19,13 +19,15 @@ async fn concurrent_duplicates_execute_once() {
     let clients: Vec<_> = (0..20).map(|_| harness.spawn(order("k"))).collect();
     run_pending_tasks().await;
     gate.notify_one();
-    let mut first = 0;
+    let mut originals = 0;
     for client in clients {
         let response = client.await.unwrap();
         assert_eq!((response.status().as_u16(), response.body().as_ref()), (201, &b"once"[..]));
-        first += usize::from(!replayed(&response));
+        if !replayed(&response) {
+            originals += 1;
+        }
     }
-    assert_eq!((first, harness.runs()), (1, 1));
+    assert_eq!((originals, harness.runs()), (1, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -111,6 +113,7 @@ async fn waiter_takes_over_and_keeps_its_key_spelling() {
         _ => Ok(created(format!("run {number}"))),
     });
     let harness = Harness::new(upstream).await;
+    // `"k"`, `k` and `"k";p` are three spellings of one key.
     let first = harness.spawn(order("\"k\""));
     run_pending_tasks().await;
     let successor = harness.spawn(order("k"));
@@ -132,7 +135,7 @@ async fn waiter_takes_over_and_keeps_its_key_spelling() {
     assert_eq!(header_values(&waiter, "Idempotency-Key"), ["\"k\";p"]);
 }
 
-fn large() -> http::Request<TestBody> {
+fn large_request() -> http::Request<TestBody> {
     post("k").body(full(vec![7; 1024 * 1024])).unwrap()
 }
 
@@ -143,7 +146,7 @@ async fn waiter_holds_no_body() {
     let setup =
         Setup { budget: 4 * 1024 * 1024 + 4096, ..Setup::with_policy(|policy| policy.timing.wait = Some(MINUTE)) };
     let harness = setup.start(upstream).await;
-    let clients: Vec<_> = (0..20).map(|_| harness.spawn(large())).collect();
+    let clients: Vec<_> = (0..20).map(|_| harness.spawn(large_request())).collect();
     run_pending_tasks().await;
     gate.notify_one();
     let start = Instant::now();

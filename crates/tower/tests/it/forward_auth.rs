@@ -46,7 +46,7 @@ fn with_token(request: request::Builder, token: &str) -> Request<TestBody> {
 }
 
 /// Returns the identity headers of each request that reached the inner service.
-fn users(harness: &Harness) -> Vec<String> {
+fn forwarded_users(harness: &Harness) -> Vec<String> {
     let join = |headers: &HeaderMap| {
         let values = headers.get_all("x-user").iter().chain(headers.get_all("x_user"));
         values.map(|value| value.to_str().unwrap()).collect()
@@ -60,7 +60,7 @@ async fn scope_survives_token_refresh_and_cannot_be_forged() {
     for (token, body) in [("ann.1", "run 1"), ("ann.1", "run 1"), ("ann.2", "run 1"), ("bob.1", "run 2")] {
         assert_eq!(harness.send(with_token(post("k"), token)).await.body(), body);
     }
-    assert_eq!(users(&harness), ["ann", "bob"]);
+    assert_eq!(forwarded_users(&harness), ["ann", "bob"]);
     assert_eq!(calls.lock().len(), 4, "results must not be cached");
 }
 
@@ -112,7 +112,7 @@ async fn unprotected_requests_pass_without_the_forged_header() {
     for request in [Request::post("/orders"), Request::get("/orders"), post("k").uri("/other")] {
         assert_eq!(harness.send(with_token(request, "401")).await.status(), 201);
     }
-    assert_eq!(users(&harness), ["", "", ""]);
+    assert_eq!(forwarded_users(&harness), ["", "", ""]);
     assert_eq!(calls.lock().len(), 0);
 }
 
@@ -123,16 +123,16 @@ async fn body_is_authenticated_only_if_it_has_a_key() {
         let request = with_token(Request::post("/orders").header("Content-Type", "application/json"), token);
         assert_eq!(harness.send(request.map(|_| full(body))).await.status(), status);
     }
-    assert_eq!(users(&harness), ["bob", ""]);
+    assert_eq!(forwarded_users(&harness), ["bob", ""]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn shadow_mode_forwards_whatever_the_service_says() {
+async fn shadow_mode_forwards_denied_requests() {
     let (harness, _) = start(orders().shadow()).await;
     for token in ["bob.1", "401", "500", "hang"] {
         assert_eq!(harness.send(with_token(post("k"), token)).await.status(), 201);
     }
-    assert_eq!(users(&harness), ["bob", "", "", ""]);
+    assert_eq!(forwarded_users(&harness), ["bob", "", "", ""]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -170,23 +170,24 @@ async fn start_denying(route: Route, method: &'static str, body: &'static str) -
 
 #[tokio::test(start_paused = true)]
 async fn method_override_needs_both_permissions() {
-    for (denied, named, status) in
+    for (denied, override_value, status) in
         [("DELETE", "delete", 403), ("DELETE", "PUT, DELETE", 403), ("POST", "GET", 403), ("DELETE", "PUT", 201)]
     {
         let harness = start_denying(orders(), denied, "").await;
-        let request = with_token(post("k").header("X-HTTP-Method-Override", named), "ann.1");
-        assert_eq!(harness.send(request).await.status(), status, "{named}");
+        let request = with_token(post("k").header("X-HTTP-Method-Override", override_value), "ann.1");
+        assert_eq!(harness.send(request).await.status(), status, "{override_value}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn json_denial_has_an_error_member_in_stripe_profile() {
-    for (body, is_kept) in [(r#"{"detail":"no"}"#, false), (r#""no""#, false), (r#"{"error":{}}"#, true), ("no", true)]
+    for (body, is_unchanged) in
+        [(r#"{"detail":"no"}"#, false), (r#""no""#, false), (r#"{"error":{}}"#, true), ("no", true)]
     {
         let harness = start_denying(orders().profile(Profile::Stripe), "POST", body).await;
         let response = harness.send(order("k")).await;
-        assert_eq!((response.status().as_u16(), response.body() == body), (403, is_kept), "{body}");
-        if !is_kept {
+        assert_eq!((response.status().as_u16(), response.body() == body), (403, is_unchanged), "{body}");
+        if !is_unchanged {
             let document: serde_json::Value = serde_json::from_slice(response.body().as_ref()).unwrap();
             assert_eq!([&document["detail"], &document["error"]["type"]], ["no", "invalid_request_error"]);
         }

@@ -40,12 +40,21 @@ fn order(path: &str, key: Option<&str>) -> Request<Body> {
     request
 }
 
-/// Returns the status, the replay flag and the body.
-async fn send(app: &Router, request: Request<Body>) -> (u16, bool, String) {
+#[derive(Debug, PartialEq)]
+struct Reply {
+    status: u16,
+    replayed: bool,
+    body: String,
+}
+
+async fn send(app: &Router, request: Request<Body>) -> Reply {
     let (head, body) = app.clone().oneshot(request).await.unwrap().into_parts();
     let body = body.collect().await.unwrap().to_bytes();
-    let replayed = head.headers.contains_key("idempotent-replayed");
-    (head.status.as_u16(), replayed, String::from_utf8(body.to_vec()).unwrap())
+    Reply {
+        status: head.status.as_u16(),
+        replayed: head.headers.contains_key("idempotent-replayed"),
+        body: String::from_utf8(body.to_vec()).unwrap(),
+    }
 }
 
 #[tokio::test]
@@ -59,11 +68,18 @@ async fn wraps_axum_router_route_and_handler() {
         Router::new().route("/d", post(create_order)).layer(ServiceBuilder::new().layer(oncekey.layer())).layer(runs()),
     ];
     for (app, path) in apps.iter().zip(["/a", "/b", "/c", "/d"]) {
-        let (status, replayed, body) = send(app, order(path, Some(path.trim_matches('/')))).await;
+        let Reply { status, replayed, body } = send(app, order(path, Some(path.trim_matches('/')))).await;
         assert_eq!((status, replayed), (201, false));
         assert!(body.starts_with("run 1, attempt 1 of "), "{body}");
-        assert_eq!(send(app, order(path, Some(path.trim_matches('/')))).await, (201, true, body));
-        assert_eq!(send(app, order(path, None)).await, (201, false, "run 2".to_owned()), "without a key");
+        assert_eq!(
+            send(app, order(path, Some(path.trim_matches('/')))).await,
+            Reply { status: 201, replayed: true, body }
+        );
+        assert_eq!(
+            send(app, order(path, None)).await,
+            Reply { status: 201, replayed: false, body: "run 2".to_owned() },
+            "without a key"
+        );
     }
     oncekey.shutdown().await;
 }
@@ -80,12 +96,12 @@ async fn extractor_gets_body_and_rejection_is_recorded() {
         builder.header("Content-Type", "application/json").body(Body::from(body)).unwrap()
     };
     for replayed in [false, true] {
-        assert_eq!(send(&app, request("k", "12")).await, (200, replayed, "12".to_owned()));
-        let (status, is_replay, _) = send(&app, request("wrong", "{")).await;
+        assert_eq!(send(&app, request("k", "12")).await, Reply { status: 200, replayed, body: "12".to_owned() });
+        let Reply { status, replayed: is_replay, .. } = send(&app, request("wrong", "{")).await;
         assert_eq!((status, is_replay), (422, replayed));
     }
     let home = Request::get("/").header("Idempotency-Key", "k").body(Body::empty()).unwrap();
-    assert_eq!(send(&app, home).await, (200, false, "home".to_owned()));
+    assert_eq!(send(&app, home).await, Reply { status: 200, replayed: false, body: "home".to_owned() });
     oncekey.shutdown().await;
 }
 
@@ -99,10 +115,11 @@ async fn scope_comes_from_axum_extension() {
     let app = Router::new().route("/a", post(create_order)).layer(oncekey.layer()).layer(runs);
     let app_for = |user| app.clone().layer(Extension(User(user)));
     for (user, run, replayed) in [("ann", "run 1", false), ("bob", "run 2", false), ("ann", "run 1", true)] {
-        let (status, is_replay, body) = send(&app_for(user), order("/a", Some("k"))).await;
-        assert_eq!((status, is_replay, &body[..5]), (201, replayed, run), "{user}");
+        let Reply { status, replayed: is_replay, body } = send(&app_for(user), order("/a", Some("k"))).await;
+        assert_eq!((status, is_replay), (201, replayed), "{user}");
+        assert!(body.starts_with(run), "{user}: {body}");
     }
-    assert_eq!(send(&app, order("/a", Some("k"))).await.0, 400, "`X-Account-Id` is not a fallback");
+    assert_eq!(send(&app, order("/a", Some("k"))).await.status, 400, "`X-Account-Id` is not a fallback");
     oncekey.shutdown().await;
 }
 
@@ -162,9 +179,12 @@ mod nested_routers {
             Oncekey::builder(store.clone(), account_scope()).route(Route::post("/orders")).build().await.unwrap();
         let app = nest_twice(api().layer(oncekey.layer()));
         for replayed in [false, true] {
-            assert_eq!(send(&app, order("/a/orders", Some("k"))).await, (200, replayed, "/orders".to_owned()));
+            assert_eq!(
+                send(&app, order("/a/orders", Some("k"))).await,
+                Reply { status: 200, replayed, body: "/orders".to_owned() }
+            );
         }
-        assert_eq!(send(&app, order("/b/orders", Some("k"))).await.0, 409);
+        assert_eq!(send(&app, order("/b/orders", Some("k"))).await.status, 409);
         assert_eq!(&*store.get(id("k")).await.unwrap().unwrap().record.origin.path, "/a/orders");
     }
 
@@ -172,8 +192,8 @@ mod nested_routers {
     async fn routes_match_full_path() {
         let oncekey = builder().route(Route::post("/a/orders").require_key()).build().await.unwrap();
         let app = nest_twice(api().layer(oncekey.layer()));
-        assert_eq!(send(&app, order("/a/orders", None)).await.0, 400);
-        assert_eq!(send(&app, order("/b/orders", None)).await.0, 200);
+        assert_eq!(send(&app, order("/a/orders", None)).await.status, 400);
+        assert_eq!(send(&app, order("/b/orders", None)).await.status, 200);
     }
 
     #[tokio::test]
@@ -191,7 +211,7 @@ mod nested_routers {
             let case = format!("{winner} should take precedence over {}", loser.name());
             let oncekey = builder().route(loser).route(Route::post(winner).require_key()).build().await.unwrap();
             let app = nest_twice(api().layer(oncekey.layer()));
-            assert_eq!(send(&app, order("/a/orders", None)).await.0, 400, "{case}");
+            assert_eq!(send(&app, order("/a/orders", None)).await.status, 400, "{case}");
         }
     }
 
@@ -208,8 +228,8 @@ mod nested_routers {
         let accepted = app.clone().oneshot(order(uri, Some("k"))).await.unwrap();
         assert_eq!(accepted.status(), 202, "{uri}");
         let location = header_values(&accepted, "Location")[0];
-        let (status, _, body) = wait_until("the worker's response", async || {
-            Some(send(app, poll(&format!("{location}/response"), "acc-1")).await).filter(|(status, ..)| *status != 202)
+        let Reply { status, body, .. } = wait_until("the worker's response", async || {
+            Some(send(app, poll(&format!("{location}/response"), "acc-1")).await).filter(|reply| reply.status != 202)
         })
         .await;
         assert_eq!(status, 200, "{uri}");
@@ -231,7 +251,10 @@ mod nested_routers {
             let api = api().layer(oncekey.layer());
             let app = trim_slash(api.clone().nest("/a", api));
             assert_eq!(run_queued(&app, path).await, "/orders");
-            assert_eq!(send(&app, order(path, Some("k"))).await, (200, true, "/orders".to_owned()));
+            assert_eq!(
+                send(&app, order(path, Some("k"))).await,
+                Reply { status: 200, replayed: true, body: "/orders".to_owned() }
+            );
         }
     }
 
@@ -243,7 +266,7 @@ mod nested_routers {
             let oncekey = queueing(pattern).workers(1, api.clone()).build().await.unwrap();
             let app = nest_twice(api.clone().layer(oncekey.layer()));
             assert_eq!(run_queued(&app, "/a/orders?q=1").await, "/a/orders?q=1 /orders?q=1");
-            assert_eq!(send(&app, poll("/a/orders?q=1", "acc-1")).await.2, "list");
+            assert_eq!(send(&app, poll("/a/orders?q=1", "acc-1")).await.body, "list");
         }
     }
 
@@ -263,13 +286,14 @@ mod nested_routers {
         for request in [order("/a/orders", Some("k")), poll(&format!("{location}/response"), "acc-1")] {
             assert_eq!(header_values(&app.clone().oneshot(request).await.unwrap(), "Location"), [&location]);
         }
-        let (status, _, body) = send(&app, poll(&location, "acc-1")).await;
+        let Reply { status, body, .. } = send(&app, poll(&location, "acc-1")).await;
         assert!(status == 200 && body.contains(r#""status":"processing""#), "{status} {body}");
-        assert_eq!(send(&app, poll(&location, "acc-2")).await.0, 404);
+        assert_eq!(send(&app, poll(&location, "acc-2")).await.status, 404);
     }
 
     #[tokio::test]
     async fn location_never_names_another_host() {
+        // A browser would resolve `//orders` to the host `orders`. The prefix `/.` keeps it a path.
         let oncekey = queueing("/orders").enqueue_only().build().await.unwrap();
         let mut request = order("/orders", Some("k"));
         request.extensions_mut().insert(OriginalUri(Uri::from_static("//orders")));

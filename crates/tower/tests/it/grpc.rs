@@ -131,10 +131,10 @@ async fn trailer_status_is_classified_and_replayed() {
         (Code::Aborted, Some(State::Completed), 1),
     ] {
         let harness = Harness::new(counting_handler()).await;
-        harness.shop.fail_after_message(Status::new(code, "in the end"));
+        harness.shop.fail_after_message(Status::new(code, "failed after the message"));
         for _ in 0..2 {
             let response = harness.place("k", "tea").await.unwrap_err();
-            assert_eq!((response.code(), response.message()), (code, "in the end"));
+            assert_eq!((response.code(), response.message()), (code, "failed after the message"));
         }
         assert_eq!((harness.shop.runs(), harness.state("k").await), (runs, state), "{code:?}");
     }
@@ -142,7 +142,7 @@ async fn trailer_status_is_classified_and_replayed() {
 
 #[tokio::test]
 async fn retryable_statuses_are_not_replayed() {
-    let pushed_back = || {
+    let with_retry_delay = || {
         let mut status = Status::unavailable("later");
         status.metadata_mut().insert("grpc-retry-pushback-ms", "5".parse().unwrap());
         status
@@ -150,7 +150,7 @@ async fn retryable_statuses_are_not_replayed() {
     for (status, state) in [
         (Status::unauthenticated("who?"), None),
         (Status::permission_denied("no"), None),
-        (pushed_back(), Some(State::Failed)),
+        (with_retry_delay(), Some(State::Failed)),
     ] {
         let code = status.code();
         let harness = Harness::new(failing_handler(move || status.clone())).await;

@@ -90,7 +90,7 @@ pub(crate) fn created(body: impl Into<Bytes>) -> Response<TestBody> {
 }
 
 impl Clone for Upstream {
-    /// Tower allows a clone of a ready service to be unready.
+    /// A clone starts unready, as Tower allows. This detects a layer that calls it without polling it.
     fn clone(&self) -> Self {
         Self { requests: Arc::clone(&self.requests), script: Arc::clone(&self.script), ready: false }
     }
@@ -258,6 +258,11 @@ impl Harness {
 /// Counter values by route and by outcome or problem code.
 pub(crate) type Counts = BTreeMap<(String, String), u64>;
 
+/// Builds the expected counts of the `/orders` route.
+pub(crate) fn orders_counts<const N: usize>(counts: [(&str, u64); N]) -> Counts {
+    counts.map(|(label, count)| (("/orders".to_owned(), label.to_owned()), count)).into()
+}
+
 /// Returns the per-route counts since the last snapshot, by counter name.
 pub(crate) fn take_counters(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
     let mut all: BTreeMap<String, Counts> = BTreeMap::new();
@@ -268,10 +273,11 @@ pub(crate) fn take_counters(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
         if labels.is_empty() {
             continue;
         }
-        let other = labels.iter().find(|(name, _)| **name != "route").expect("counter should have a second label");
+        let (_, outcome_or_code) =
+            labels.iter().find(|(name, _)| **name != "route").expect("counter should have a second label");
         assert_eq!(labels.len(), 2, "{labels:?}");
         let by_label = all.entry(key.name().to_owned()).or_default();
-        by_label.insert((labels["route"].to_owned(), (*other.1).to_owned()), count);
+        by_label.insert((labels["route"].to_owned(), (*outcome_or_code).to_owned()), count);
     }
     all
 }
@@ -281,7 +287,7 @@ pub(crate) fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 's
     tokio::spawn(task)
 }
 
-/// Calls a service once it is ready.
+/// Waits until a service is ready, calls it and returns its response future without awaiting it.
 pub(crate) async fn call<S: Service<Request<TestBody>>>(service: &mut S, request: Request<TestBody>) -> S::Future {
     service.ready().await.ok().expect("service should become ready").call(request)
 }

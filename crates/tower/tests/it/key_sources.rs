@@ -44,8 +44,9 @@ async fn key_in_query_executes_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_inspected_body_passes_without_key() {
+async fn body_is_keyless_only_if_fully_read_and_without_key() {
     let harness = Setup::with_route(keyed_by("json:/id").max_request(100)).start(Upstream::counting()).await;
+    // An oversized body might contain a key, so it is rejected instead of being forwarded.
     let large = " ".repeat(101);
     let chunked = json_post().body(from_chunks([Ok(large.clone().into())])).unwrap();
     for request in [compressed(&large), chunked, event(large)] {
@@ -68,7 +69,7 @@ async fn shadow_mode_reads_key_from_body() {
     ] {
         assert_eq!(harness.send(event(body)).await.status(), 201);
         run_pending_tasks().await;
-        assert_eq!(harness.take_request_counts(), [(("/orders".to_owned(), outcome.to_owned()), 1)].into());
+        assert_eq!(harness.take_request_counts(), orders_counts([(outcome, 1)]));
     }
     assert_eq!(harness.runs(), 4);
 }

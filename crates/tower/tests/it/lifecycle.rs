@@ -88,7 +88,7 @@ async fn layers_outlive_dropped_handle() {
 }
 
 #[tokio::test]
-async fn route_options_reach_record() {
+async fn route_name_and_ttl_are_stored_in_record() {
     let store = StoreHandle::from(MemoryStore::default());
     let route = Route::post("/orders").policy(|policy| *policy = Policy::default()).require_key().ttl(MINUTE);
     let oncekey = Oncekey::builder(store.clone(), account_scope()).route(route).build().await.unwrap();

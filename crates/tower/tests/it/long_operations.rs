@@ -28,11 +28,10 @@ async fn only_owning_scope_can_long_poll() {
     assert_eq!(harness.send(status_request("acc-2", "k", "wait=3")).await.status(), 404);
     assert_eq!(harness.send(status_request("acc-1", "other", "wait=3")).await.status(), 404);
     assert_eq!(start.elapsed(), Duration::ZERO);
-    let own = harness.send(status_request("acc-1", "k", "wait=3")).await;
-    assert_eq!(
-        (own.status().as_u16(), header_values(&own, "Preference-Applied"), start.elapsed().as_secs()),
-        (200, vec!["wait"], 3)
-    );
+    let response = harness.send(status_request("acc-1", "k", "wait=3")).await;
+    assert_eq!(response.status(), 200);
+    assert_eq!(header_values(&response, "Preference-Applied"), ["wait"]);
+    assert_eq!(start.elapsed().as_secs(), 3);
 }
 
 /// Starts an operation whose handler responds with 202 before finishing.

@@ -22,8 +22,8 @@ async fn not_executed_in_error_chain_allows_retry() {
             if number > 0 {
                 return Ok(created("done"));
             }
-            let proof: oncekey_tower::BodyError = NotExecuted::because("refused").into();
-            Err((0..depth).fold(proof, |error, _| WrapperError(error).into()))
+            let not_executed: oncekey_tower::BodyError = NotExecuted::because("refused").into();
+            Err((0..depth).fold(not_executed, |error, _| WrapperError(error).into()))
         });
         let harness = Harness::new(upstream).await;
         assert_eq!(problem(&harness.send(order("k")).await), Some("upstream-unreachable"));
@@ -57,11 +57,11 @@ async fn truncated_response_leaves_outcome_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rejection_with_cut_body_is_delivered_and_allows_retry() {
+async fn rejection_with_truncated_body_is_delivered_and_allows_retry() {
     for status in [401, 429] {
         let harness = Harness::new(Upstream::new(move |number| async move {
-            let cut = Response::builder().status(status).body(from_chunks([Ok("half".into()), Err("reset")]))?;
-            Ok(if number == 0 { cut } else { created("done") })
+            let truncated = Response::builder().status(status).body(from_chunks([Ok("half".into()), Err("reset")]))?;
+            Ok(if number == 0 { truncated } else { created("done") })
         }))
         .await;
         let rejection = harness.send(order("k")).await;
@@ -94,6 +94,7 @@ async fn upstream_timeout_leaves_outcome_unknown() {
             }
             let (sender, body) = channel_body();
             sender.send(Ok("half".into())).unwrap();
+            // Leak the sender, so that the body never ends.
             std::mem::forget(sender);
             Ok(Response::new(body))
         });
@@ -126,13 +127,15 @@ async fn status_determines_record_state() {
     ];
     for (status, retry_after, state) in cases {
         let respond = move || {
-            let builder = Response::builder().status(status).header("WWW-Authenticate", "Bearer");
-            let builder = retry_after.into_iter().fold(builder, |builder, after| builder.header("Retry-After", after));
-            builder.body(full("theirs")).unwrap()
+            let mut builder = Response::builder().status(status).header("WWW-Authenticate", "Bearer");
+            if let Some(seconds) = retry_after {
+                builder = builder.header("Retry-After", seconds);
+            }
+            builder.body(full("upstream")).unwrap()
         };
         let harness = Harness::new(Upstream::respond_with(respond)).await;
         let first = harness.send(order("k")).await;
-        assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"theirs"[..]), "delivered unchanged");
+        assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"upstream"[..]), "delivered unchanged");
         assert_eq!((problem(&first), header_values(&first, "WWW-Authenticate")), (None, vec!["Bearer"]));
         assert_eq!(header_values(&first, "Oncekey-Operation-Id"), [id("k").to_string()]);
         assert_eq!(harness.state("k").await, Some(state), "{status} {retry_after:?}");
@@ -153,10 +156,10 @@ async fn route_overrides_status_classification() {
         policy.recording.retry_status = StatusSet::new(&[503, 201]);
         policy.recording.unknown_status = StatusSet::new(&[500]);
     });
-    let harness = setup.start(Upstream::new(|number| async move {
+    let upstream = Upstream::new(|number| async move {
         Ok(Response::builder().status([503, 201, 500][number]).body(full("")).unwrap())
-    }));
-    let harness = harness.await;
+    });
+    let harness = setup.start(upstream).await;
     // The 503 and the 201 allow a retry. The 500 leaves the outcome unknown, so the fourth request
     // gets oncekey's own 504 without executing.
     for status in [503, 201, 500, 504] {
@@ -206,7 +209,7 @@ async fn disconnect_does_not_cancel_execution() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_success_or_declaration_settles_earlier_attempt() {
+async fn unknown_outcome_is_settled_only_by_success_or_outcome_header() {
     use State::{Completed, Failed, Unknown};
 
     // `first` is the record's state if a first attempt gets this response. `retried` is its state if

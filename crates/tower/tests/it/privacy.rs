@@ -10,9 +10,9 @@ use crate::bodies::{TestBody, from_chunks, full};
 use crate::harness::*;
 
 const CANARIES: [&str; 6] =
-    ["KEY-CANARY", "SCOPE-CANARY", "BODY-CANARY", "TOKEN-CANARY", "ANSWER-CANARY", "COOKIE-CANARY"];
+    ["KEY-CANARY", "SCOPE-CANARY", "BODY-CANARY", "TOKEN-CANARY", "RESPONSE-CANARY", "COOKIE-CANARY"];
 
-fn secret(key: &str) -> http::request::Builder {
+fn request_with_secrets(key: &str) -> http::request::Builder {
     Request::post("/orders?q=BODY-CANARY")
         .header("Idempotency-Key", format!("KEY-CANARY-{key}"))
         .header("X-Account-Id", "SCOPE-CANARY")
@@ -38,31 +38,38 @@ async fn logs_problems_and_labels_contain_no_secrets() {
             let response =
                 |text: &'static str| Response::builder().header("Set-Cookie", "COOKIE-CANARY").body(full(text));
             match number {
-                0 => Ok(response("ANSWER-CANARY").unwrap()),
+                0 => Ok(response("RESPONSE-CANARY").unwrap()),
                 1 => Err(NotExecuted::because("refused").into()),
                 2 => Err("reset".into()),
-                3 => Ok(Response::new(from_chunks([Ok("ANSWER-CANARY".into()), Err("reset")]))),
+                3 => Ok(Response::new(from_chunks([Ok("RESPONSE-CANARY".into()), Err("reset")]))),
                 4 => panic!("injected panic"),
-                _ => Ok(response("ANSWER-CANARY, and too long to be kept").unwrap()),
+                _ => Ok(response("RESPONSE-CANARY, and too long to be kept").unwrap()),
             }
         }))
         .await;
     let mut responses = Vec::new();
+    // Each new key gets the upstream's next result, after which it is named.
     for key in ["done", "done", "unsent", "reset", "cut", "panics", "long", "long"] {
-        responses.push(harness.send(secret(key).body(body()).unwrap()).await);
+        responses.push(harness.send(request_with_secrets(key).body(body()).unwrap()).await);
     }
-    responses.push(harness.send(secret("done").body(full("BODY-CANARY 2")).unwrap()).await);
-    responses.push(harness.send(secret("a b").body(body()).unwrap()).await);
-    responses.push(harness.send(secret("x").header("X-Account-Id", "SCOPE-CANARY").body(body()).unwrap()).await);
+    // A reused key, an invalid key, a repeated scope header and a truncated request.
+    responses.push(harness.send(request_with_secrets("done").body(full("BODY-CANARY 2")).unwrap()).await);
+    responses.push(harness.send(request_with_secrets("a b").body(body()).unwrap()).await);
     responses.push(
-        harness.send(secret("x").body(from_chunks([Ok("BODY-CANARY".into()), Err("BODY-CANARY")])).unwrap()).await,
+        harness.send(request_with_secrets("x").header("X-Account-Id", "SCOPE-CANARY").body(body()).unwrap()).await,
     );
+    responses.push(
+        harness
+            .send(request_with_secrets("x").body(from_chunks([Ok("BODY-CANARY".into()), Err("BODY-CANARY")])).unwrap())
+            .await,
+    );
+    // Store failures while claiming and while recording.
     for fault in [Fault::NotApplied, Fault::Corrupt, Fault::RequestLost, Fault::ReplyLost] {
         harness.store.fail_next(Op::Claim, fault);
-        responses.push(harness.send(secret("store").body(body()).unwrap()).await);
+        responses.push(harness.send(request_with_secrets("store").body(body()).unwrap()).await);
     }
     harness.store.fail_next(Op::RecordOutcome, Fault::RequestLost);
-    responses.push(harness.send(secret("record").body(body()).unwrap()).await);
+    responses.push(harness.send(request_with_secrets("record").body(body()).unwrap()).await);
     let text = log.text();
     assert!(
         text.contains("the outcome is unknown") && text.contains("cannot read record"),
@@ -74,6 +81,7 @@ async fn logs_problems_and_labels_contain_no_secrets() {
     for response in problems {
         assert_clean("a problem", std::str::from_utf8(response.body()).unwrap());
         let mut headers = response.headers().clone();
+        // A response echoes the client's own key.
         headers.remove("Idempotency-Key");
         assert_clean("a problem header", &format!("{headers:?}"));
     }

@@ -113,7 +113,7 @@ async fn invalid_or_oversized_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn key_reused() {
+async fn key_reused_response() {
     let harness = Harness::new(Upstream::counting()).await;
     harness.send(keyed()).await;
     let other = harness.send(post("\"k\"").body(full(r#"{"amount":1300}"#)).unwrap()).await;
@@ -121,7 +121,7 @@ async fn key_reused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn response_not_stored() {
+async fn response_not_stored_includes_original_status() {
     let harness = Setup::with_policy(|policy| policy.recording.max_response = 3).start(Upstream::counting()).await;
     harness.send(keyed()).await;
     let retry = harness.send(keyed()).await;
@@ -131,7 +131,7 @@ async fn response_not_stored() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn upstream_unreachable() {
+async fn upstream_unreachable_response() {
     let harness = Harness::new(Upstream::new(|_| async { Err(NotExecuted::because("refused").into()) })).await;
     let expected = ExpectedProblem {
         has_retry_after: true,
@@ -142,7 +142,7 @@ async fn upstream_unreachable() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn outcome_unknown() {
+async fn outcome_unknown_response() {
     let harness = Harness::new(Upstream::new(|_| async { Err("reset".into()) })).await;
     for _ in 0..2 {
         let expected = record_problem(504, "outcome-unknown", "Outcome unknown", "same-key");
@@ -169,7 +169,7 @@ async fn store_unavailable_and_record_unreadable() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn overloaded() {
+async fn overloaded_response() {
     let setup = Setup { budget: 300 * 1024, ..Setup::default() };
     let harness = setup.start(Upstream::new(|_| std::future::pending())).await;
     let large = |key| post(key).body(full(vec![0; 150 * 1024])).unwrap();
@@ -185,7 +185,7 @@ async fn overloaded() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_progress() {
+async fn in_progress_response() {
     let harness = Harness::new(Upstream::new(|_| std::future::pending())).await;
     let first = harness.spawn(keyed());
     run_pending_tasks().await;

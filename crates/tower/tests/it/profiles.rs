@@ -111,6 +111,8 @@ async fn request_for_another_handler_cannot_suppress_webhook() {
     let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
     let mut overridden = event();
     overridden.headers_mut().insert("x-http-method-override", "OPTIONS".parse().unwrap());
+    // These paths normalize to `/hooks/a`, but the upstream might route them to another handler. If
+    // its 2xx were recorded, the real event would be treated as a duplicate and never delivered.
     let paths = ["/notes/..%2Fhooks%2Fa", "/notes/%2e%2E/hooks/a", "/notes/..;x/hooks/a", "/hooks/b%2F..%2Fa"];
     for forged in paths.into_iter().map(|path| delivery(path, "forged")).chain([overridden]) {
         assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"));

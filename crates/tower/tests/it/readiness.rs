@@ -53,17 +53,26 @@ enum Readiness {
 
 /// A service whose readiness the test controls.
 #[derive(Clone)]
-struct ManualService(Arc<Mutex<(Readiness, Vec<Waker>)>>, Upstream);
+struct ManualService {
+    state: Arc<Mutex<ReadinessState>>,
+    upstream: Upstream,
+}
+
+struct ReadinessState {
+    readiness: Readiness,
+    wakers: Vec<Waker>,
+}
 
 impl ManualService {
     fn new() -> Self {
-        Self(Arc::new(Mutex::new((Readiness::Ready, Vec::new()))), Upstream::counting())
+        let state = ReadinessState { readiness: Readiness::Ready, wakers: Vec::new() };
+        Self { state: Arc::new(Mutex::new(state)), upstream: Upstream::counting() }
     }
 
     fn set_readiness(&self, readiness: Readiness) {
-        let mut state = self.0.lock();
-        state.0 = readiness;
-        state.1.drain(..).for_each(Waker::wake);
+        let mut state = self.state.lock();
+        state.readiness = readiness;
+        state.wakers.drain(..).for_each(Waker::wake);
     }
 }
 
@@ -73,19 +82,19 @@ impl Service<Request<RequestBody>> for ManualService {
     type Future = BoxFuture<'static, UpstreamResult>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), BodyError>> {
-        let mut state = self.0.lock();
-        match state.0 {
-            Readiness::Ready => self.1.poll_ready(cx),
+        let mut state = self.state.lock();
+        match state.readiness {
+            Readiness::Ready => self.upstream.poll_ready(cx),
             Readiness::Failed => Poll::Ready(Err("closed".into())),
             Readiness::Pending => {
-                state.1.push(cx.waker().clone());
+                state.wakers.push(cx.waker().clone());
                 Poll::Pending
             }
         }
     }
 
     fn call(&mut self, request: Request<RequestBody>) -> Self::Future {
-        self.1.call(request)
+        self.upstream.call(request)
     }
 }
 
@@ -133,5 +142,5 @@ async fn claim_lost_during_readiness_wait_prevents_execution() {
     assert_eq!(store.purge(id("k")).await.unwrap(), PurgeResult::Done);
     inner.set_readiness(Readiness::Ready);
     assert_eq!(problem(&response.await.unwrap().unwrap()), Some("upstream-unreachable"));
-    assert_eq!(inner.1.runs(), 0);
+    assert_eq!(inner.upstream.runs(), 0);
 }

@@ -84,8 +84,8 @@ async fn transient_headers_are_not_replayed() {
         let builder = FIRST_ONLY.iter().fold(Response::builder(), |b, name| b.header(*name, "a").header(*name, "b"));
         builder.header("X-Kept", "kept").body(full("")).unwrap()
     };
-    let drop = |policy: &mut Policy| policy.recording.drop_headers = vec![HeaderName::from_static("x-dropped")];
-    let harness = Setup::with_policy(drop).start(Upstream::respond_with(response)).await;
+    let drop_header = |policy: &mut Policy| policy.recording.drop_headers = vec![HeaderName::from_static("x-dropped")];
+    let harness = Setup::with_policy(drop_header).start(Upstream::respond_with(response)).await;
     let (first, replay) = original_and_replay(&harness).await;
     for name in FIRST_ONLY {
         assert_eq!(header_values(&first, name), ["a", "b"], "{name}");
@@ -112,9 +112,9 @@ async fn reserved_upstream_headers_are_removed() {
             .header("Idempotent-Replayed", "true")
             .header("Oncekey-Problem", "key-reused")
             .header("Oncekey-Outcome", "failed")
-            .header("Oncekey-Operation-Id", "theirs")
-            .header("Idempotency-Key", "theirs")
-            .header("Idempotency-Key", "theirs too")
+            .header("Oncekey-Operation-Id", "forged")
+            .header("Idempotency-Key", "forged")
+            .header("Idempotency-Key", "forged too")
             .body(full(""))
             .unwrap()
     };
@@ -184,11 +184,11 @@ async fn other_node_replays_response() {
 #[tokio::test(start_paused = true)]
 async fn max_response_is_inclusive() {
     for (len, stored) in [(999, true), (1000, true), (1001, false)] {
-        for chunk in [1001, 300] {
+        for chunk_size in [1001, 300] {
             let response = move || {
                 let bytes = Bytes::from(vec![7; len]);
                 let chunks: Vec<_> = bytes
-                    .chunks(chunk)
+                    .chunks(chunk_size)
                     .map(|chunk| Ok(http_body::Frame::data(Bytes::copy_from_slice(chunk))))
                     .collect();
                 let body = http_body_util::StreamBody::new(futures_util::stream::iter(chunks));
@@ -198,7 +198,7 @@ async fn max_response_is_inclusive() {
             let harness = Setup::with_policy(limit).start(Upstream::respond_with(response)).await;
             assert_eq!(harness.send(order("k")).await.body().len(), len, "the first client receives the full body");
             let replay = harness.send(order("k")).await;
-            assert_eq!(problem(&replay), (!stored).then_some("response-not-stored"), "{len} in chunks of {chunk}");
+            assert_eq!(problem(&replay), (!stored).then_some("response-not-stored"), "{len} in chunks of {chunk_size}");
             assert_eq!(harness.runs(), 1);
         }
     }

@@ -52,6 +52,7 @@ async fn counters_start_at_zero() {
     let mut snapshot = take_counters(&metrics);
     assert_eq!(snapshot.remove("oncekey_problems_total").unwrap(), zero_counts(&codes));
     let mut outcomes = zero_counts(&OUTCOMES);
+    // Requests that match no route are counted under the route `-`.
     outcomes.insert(("-".to_owned(), "unguarded".to_owned()), 0);
     assert_eq!(snapshot.remove("oncekey_requests_total").unwrap(), outcomes);
     assert!(snapshot.is_empty());
@@ -68,6 +69,7 @@ fn take_histograms(metrics: &Snapshotter) -> BTreeMap<String, Vec<f64>> {
     all
 }
 
+/// Sends `request` and asserts that it increments only `outcome` and, if given, the problem `code`.
 async fn assert_counts<B>(harness: &Harness, request: Request<B>, outcome: &str, code: Option<&str>)
 where
     B: http_body::Body<Data = bytes::Bytes> + Send + 'static,
@@ -167,8 +169,7 @@ async fn disconnected_clients_count_once() {
     run_pending_tasks().await;
     clients.iter().for_each(tokio::task::JoinHandle::abort);
     run_pending_tasks().await;
-    let label = |outcome: &str| ("/orders".to_owned(), outcome.to_owned());
-    assert_eq!(harness.take_request_counts(), BTreeMap::from([(label("rejected"), 1), (label("in_progress"), 2)]));
+    assert_eq!(harness.take_request_counts(), orders_counts([("rejected", 1), ("in_progress", 2)]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -181,7 +182,5 @@ async fn duplicates_count_as_waited_or_in_progress() {
     for client in clients {
         client.await.unwrap();
     }
-    let label = |outcome: &str| ("/orders".to_owned(), outcome.to_owned());
-    let expected = [(label("executed"), 1), (label("waited"), 2), (label("in_progress"), 1)];
-    assert_eq!(harness.take_request_counts(), BTreeMap::from(expected));
+    assert_eq!(harness.take_request_counts(), orders_counts([("executed", 1), ("waited", 2), ("in_progress", 1)]));
 }

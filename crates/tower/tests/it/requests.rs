@@ -23,8 +23,8 @@ async fn adds_operation_id_attempt_and_identity_encoding() {
             .header("X-Twice", "2")
             .header("X-Twice", "1")
             .header("Accept-Encoding", "gzip, br")
-            .header("Oncekey-Operation-Id", "mine")
-            .header("Oncekey-Operation-Id", "mine too")
+            .header("Oncekey-Operation-Id", "forged")
+            .header("Oncekey-Operation-Id", "forged too")
             .header("Oncekey-Attempt", "7")
             .body(from_chunks([Ok(all_bytes()), Ok(Bytes::new()), Ok(all_bytes())]))
             .unwrap()
@@ -53,7 +53,7 @@ async fn forwarded_key_is_stable_across_attempts() {
     let harness = setup.start(Upstream::respond_with(|| Response::builder().status(429).body(full("")).unwrap())).await;
     let request = |account: &str| {
         let request = Request::post("/orders").header("Idempotency-Key", "abc").header("X-Account-Id", account);
-        request.header("Idempotence-Key", "mine").header("Idempotence-Key", "too").body(full("")).unwrap()
+        request.header("Idempotence-Key", "forged").header("Idempotence-Key", "forged too").body(full("")).unwrap()
     };
     for account in ["acc-1", "acc-1", "acc-2"] {
         assert_eq!(harness.send(request(account)).await.status(), 429);
@@ -95,7 +95,7 @@ async fn unkeyed_traffic_streams_unchanged() {
         [("/orders", &[][..]), ("/else", &[("Idempotency-Key", "k"), ("Idempotency-Key", "l")][..])]
     {
         let sent =
-            [("Oncekey-Attempt", "7"), ("Accept-Encoding", "br"), ("Oncekey-Problem", "theirs"), ("Connection", "x")];
+            [("Oncekey-Attempt", "7"), ("Accept-Encoding", "br"), ("Oncekey-Problem", "forged"), ("Connection", "x")];
         let request = Request::post(path);
         let request =
             sent.iter().chain(key_headers).fold(request, |request, (name, value)| request.header(*name, *value));

@@ -103,7 +103,7 @@ async fn key_is_shared_across_routes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn spelling_does_not_bypass_route() {
+async fn alternative_path_spellings_match_route() {
     let routes = ["/Orders/", "/orders/{id}/pay", "/caf%C3%A9/%7Bx%7D", "/{*rest}"].map(route_at);
     for (expected, paths) in [
         ("/Orders/", &["/orders", "/ORDERS", "//orders//", "/%4frders", "/orders;a=1", "/orders%2F"][..]),

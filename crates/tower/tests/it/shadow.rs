@@ -19,7 +19,7 @@ async fn take_outcomes(harness: &Harness) -> BTreeMap<String, u64> {
     harness.take_request_counts().into_iter().map(|((_, outcome), count)| (outcome, count)).collect()
 }
 
-fn once(outcome: &str) -> BTreeMap<String, u64> {
+fn single_count(outcome: &str) -> BTreeMap<String, u64> {
     BTreeMap::from([(outcome.to_owned(), 1)])
 }
 
@@ -36,14 +36,13 @@ async fn requests_pass_through_and_count_predicted_outcome() {
         };
         Ok(Response::builder()
             .status(status)
-            .header("Oncekey-Problem", "mine")
+            .header("Oncekey-Problem", "from-upstream")
             .body(full(format!("{number}")))
             .unwrap())
     });
     let harness = Setup::with_route(orders().shadow().max_request(100)).start(upstream).await;
     let large = || post("k").body(full("x".repeat(101))).unwrap();
-    // Every request is forwarded, so row N (counted from 0) gets the upstream's result for `number`
-    // N.
+    // Every request is forwarded, so each row gets the upstream's next result.
     for (request, outcome) in [
         (order("k"), "shadow_executed"),
         (order("k"), "shadow_replayed"),
@@ -68,13 +67,14 @@ async fn requests_pass_through_and_count_predicted_outcome() {
                 assert_eq!(response.body(), &runs.to_string());
                 assert_eq!(
                     (header_values(&response, "Oncekey-Problem"), header_values(&response, "Idempotency-Key").len()),
-                    (vec!["mine"], 0)
+                    (vec!["from-upstream"], 0)
                 );
             }
+            // The upstream fails its calls 2 and 3, and the layer passes those errors on.
             Err(error) => assert!([2, 3].contains(&runs), "{error}"),
         }
         assert_eq!(harness.runs(), runs + 1, "{outcome}");
-        assert_eq!(take_outcomes(&harness).await, once(outcome), "run {runs}");
+        assert_eq!(take_outcomes(&harness).await, single_count(outcome), "run {runs}");
     }
     assert!(harness.store.get(id("k")).await.unwrap().is_none(), "shadow mode must not create real records");
 }
@@ -90,17 +90,17 @@ async fn slow_or_failing_store_does_not_delay_requests() {
     // Requests are evaluated in arrival order, even though both have finished.
     let both = BTreeMap::from([("shadow_executed".to_owned(), 1), ("shadow_replayed".to_owned(), 1)]);
     assert_eq!(take_outcomes(&harness).await, both);
-    for (op, key) in [(Op::Claim, "failed-claim"), (Op::RecordOutcome, "failed-outcome")] {
-        // Fail the claim, or both outcome writes. A new key writes two shadow records: one that
-        // detects its reuse in other scopes, and one for the request itself.
-        for _ in 0..if op == Op::RecordOutcome { 2 } else { 1 } {
+    // Fail the claim, or both outcome writes. A new key writes two shadow records: one that detects its
+    // reuse in other scopes, and one for the request itself.
+    for (op, key, failures) in [(Op::Claim, "failed-claim", 1), (Op::RecordOutcome, "failed-outcome", 2)] {
+        for _ in 0..failures {
             harness.store.fail_next(op, Fault::NotApplied);
         }
         assert_eq!(harness.send(order(key)).await.status(), 201);
-        assert_eq!(take_outcomes(&harness).await, once("shadow_store_error"), "{op:?}");
+        assert_eq!(take_outcomes(&harness).await, single_count("shadow_store_error"), "{op:?}");
         // Neither failure leaves a claim that would later count as unknown.
         harness.send(order(key)).await;
-        assert_eq!(take_outcomes(&harness).await, once("shadow_executed"), "{op:?}");
+        assert_eq!(take_outcomes(&harness).await, single_count("shadow_executed"), "{op:?}");
     }
 }
 
@@ -121,10 +121,10 @@ async fn concurrent_duplicate_counts_as_waited() {
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
     assert_eq!(harness.send(order("k")).await.body(), "1");
-    assert_eq!(take_outcomes(&harness).await, once("shadow_waited"));
+    assert_eq!(take_outcomes(&harness).await, single_count("shadow_waited"));
     gate.notify_one();
     assert_eq!(first.await.unwrap().body(), "0");
-    assert_eq!(take_outcomes(&harness).await, once("shadow_executed"));
+    assert_eq!(take_outcomes(&harness).await, single_count("shadow_executed"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -143,7 +143,7 @@ async fn disconnected_client_counts_once() {
     let both = BTreeMap::from([("shadow_executed".to_owned(), 1), ("shadow_rejected".to_owned(), 1)]);
     assert_eq!(take_outcomes(&harness).await, both);
     harness.send(order("k")).await;
-    assert_eq!(take_outcomes(&harness).await, once("shadow_replayed"), "the operation would have completed");
+    assert_eq!(take_outcomes(&harness).await, single_count("shadow_replayed"), "the operation would have completed");
 }
 
 #[tokio::test(start_paused = true)]
@@ -158,10 +158,10 @@ async fn request_over_budget_counts_as_missed() {
     assert_eq!(harness.send(large("one")).await.status(), 201);
     assert_eq!(harness.send(large("other")).await.status(), 201);
     assert_eq!(harness.requests.lock()[1].body().len(), 300 * 1024);
-    assert_eq!(take_outcomes(&harness).await, once("shadow_missed"));
+    assert_eq!(take_outcomes(&harness).await, single_count("shadow_missed"));
     gate.open();
     // Large bodies are fingerprinted on the blocking pool, so poll for the result.
-    while take_outcomes(&harness).await != once("shadow_executed") {}
+    while take_outcomes(&harness).await != single_count("shadow_executed") {}
 }
 
 #[tokio::test(start_paused = true)]

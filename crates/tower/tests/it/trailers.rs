@@ -25,6 +25,12 @@ async fn send_and_collect(harness: &Harness, request: Request<TestBody>) -> (Hea
     (head.headers, body.collect().await.unwrap())
 }
 
+/// Sends a request and returns the `Trailer` header of its response.
+async fn announcement(harness: &Harness, request: Request<TestBody>) -> Option<HeaderValue> {
+    let (mut headers, _) = send_and_collect(harness, request).await;
+    headers.remove("trailer")
+}
+
 fn header_pairs(trailers: Option<&HeaderMap>) -> Vec<(String, Vec<u8>)> {
     let lines = trailers.into_iter().flatten();
     lines.map(|(name, value)| (name.as_str().to_owned(), value.as_bytes().to_vec())).collect()
@@ -47,7 +53,7 @@ async fn forbidden_trailers_are_removed() {
         ("Set-Cookie", "a=1"),
         ("Idempotent-Replayed", "true"),
         ("Oncekey-Outcome", "failed"),
-        ("Idempotency-Key", "theirs"),
+        ("Idempotency-Key", "forged"),
         ("X-Sum", "1"),
     ];
     for stream in [false, true] {
@@ -55,7 +61,8 @@ async fn forbidden_trailers_are_removed() {
         let harness =
             Setup::with_policy(|policy| policy.recording.stream = stream).start(Upstream::respond_with(response)).await;
         // Check the original response and, if it was buffered, its replay.
-        for _ in 0..if stream { 1 } else { 2 } {
+        let requests = if stream { 1 } else { 2 };
+        for _ in 0..requests {
             let (_, response) = send_and_collect(&harness, order("k")).await;
             assert_eq!(response.trailers(), Some(&header_map(&[("X-Sum", "2"), ("X-Sum", "1")])));
         }
@@ -73,18 +80,15 @@ async fn trailers_are_announced_to_http1_clients_with_te() {
         };
         let harness = Harness::new(Upstream::respond_with(response)).await;
         for _ in 0..2 {
-            assert!(!send_and_collect(&harness, order("k")).await.0.contains_key("trailer"));
-            assert!(!send_and_collect(&harness, order_with_te(Version::HTTP_2)).await.0.contains_key("trailer"));
-            assert_eq!(send_and_collect(&harness, order_with_te(Version::HTTP_11)).await.0["trailer"], "x-sum, x-b");
+            assert!(announcement(&harness, order("k")).await.is_none());
+            assert!(announcement(&harness, order_with_te(Version::HTTP_2)).await.is_none());
+            assert_eq!(announcement(&harness, order_with_te(Version::HTTP_11)).await.unwrap(), "x-sum, x-b");
         }
     }
     let harness =
         Harness::new(Upstream::respond_with(|| Response::builder().header("Trailer", "X").body(full("")).unwrap()))
             .await;
-    assert!(
-        !send_and_collect(&harness, order_with_te(Version::HTTP_11)).await.0.contains_key("trailer"),
-        "the response has no trailers"
-    );
+    assert!(announcement(&harness, order_with_te(Version::HTTP_11)).await.is_none(), "the response has no trailers");
 }
 
 #[tokio::test(start_paused = true)]
@@ -103,10 +107,8 @@ async fn streamed_response_keeps_trailers_and_announcement() {
     let harness =
         Setup::with_policy(|policy| policy.recording.stream = true).start(Upstream::respond_with(response)).await;
     let (headers, response) = send_and_collect(&harness, order("k")).await;
-    assert_eq!(
-        (&headers["trailer"], &response.trailers().unwrap()["x-sum"]),
-        (&"X-Sum".parse().unwrap(), &"1".parse().unwrap())
-    );
+    assert_eq!(headers["trailer"], "X-Sum");
+    assert_eq!(response.trailers().unwrap()["x-sum"], "1");
     let (_, replay) = send_and_collect(&harness, order("k")).await;
     assert_eq!((replay.trailers(), harness.runs()), (response.trailers(), 1));
 }
@@ -153,10 +155,10 @@ proptest! {
     fn replay_matches_original_including_trailers((headers, body, trailers) in any_response()) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         runtime.block_on(async move {
-            let sent = (headers.clone(), Bytes::from(body.clone()), trailers.clone());
+            let (sent_body, sent_trailers) = (body.clone(), trailers.clone());
             let harness = Harness::new(Upstream::respond_with(move || {
-                let mut response = Response::new(with_trailer_map(sent.1.clone(), sent.2.clone()));
-                *response.headers_mut() = sent.0.clone();
+                let mut response = Response::new(with_trailer_map(sent_body.clone(), sent_trailers.clone()));
+                *response.headers_mut() = headers.clone();
                 response
             })).await;
             let (first, first_body) = send_and_collect(&harness, order_with_te(Version::HTTP_11)).await;

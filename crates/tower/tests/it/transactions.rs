@@ -1,7 +1,4 @@
 //! Transactional mode: how each response affects the handler's rows and the record.
-//!
-//! In the tables, `rows` is the number of the handler's rows that are committed, and `recorded` is
-//! whether the response is stored for replay.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -32,6 +29,20 @@ struct Fixture {
     runs: Arc<AtomicUsize>,
     metrics: metrics_util::debugging::Snapshotter,
 }
+
+/// What the requests so far have left behind.
+#[derive(Debug, PartialEq)]
+struct Effects {
+    /// The number of the handler's rows that are committed.
+    rows: usize,
+    /// Whether the response is stored for replay.
+    recorded: bool,
+    /// How often the handler was called.
+    runs: usize,
+}
+
+/// Leaves a route's policy unchanged.
+fn default_policy(_: &mut Policy) {}
 
 fn buffer(handle: &TransactionHandle) -> &RowBuffer {
     handle.0.downcast_ref::<RowBuffer>().expect("transaction should be scripted")
@@ -75,10 +86,12 @@ impl Fixture {
         collect_body(self.service.clone().oneshot(request).await.unwrap()).await
     }
 
-    /// Returns the row count, whether a record exists, and the handler's call count.
-    async fn effects(&self) -> (usize, bool, usize) {
-        let record = self.store.get(id("k")).await.unwrap().is_some();
-        (self.transactions.rows().len(), record, self.runs.load(Ordering::SeqCst))
+    async fn effects(&self) -> Effects {
+        Effects {
+            rows: self.transactions.rows().len(),
+            recorded: self.store.get(id("k")).await.unwrap().is_some(),
+            runs: self.runs.load(Ordering::SeqCst),
+        }
     }
 
     async fn recorded(&self) -> Arc<RecordedResponse> {
@@ -87,7 +100,7 @@ impl Fixture {
 }
 
 fn status_response(status: u16) -> Response<TestBody> {
-    Response::builder().status(status).header("X-Theirs", "yes").body(full("theirs")).unwrap()
+    Response::builder().status(status).header("X-Handler", "yes").body(full("handler")).unwrap()
 }
 
 /// A 2xx or 3xx commits. Most 4xx are final answers, so they are recorded although the rows are rolled
@@ -107,15 +120,15 @@ async fn status_determines_commit_and_record() {
         (502, 0, false),
         (503, 0, false),
     ] {
-        let fixture = Fixture::respond_with(|_| {}, move || Ok(status_response(status))).await;
+        let fixture = Fixture::respond_with(default_policy, move || Ok(status_response(status))).await;
         let first = fixture.send(order("k")).await;
-        assert_eq!((first.status().as_u16(), &first.body()[..], replayed(&first)), (status, &b"theirs"[..], false));
-        assert_eq!((header_values(&first, "X-Theirs"), problem(&first)), (vec!["yes"], None), "delivered unchanged");
+        assert_eq!((first.status().as_u16(), &first.body()[..], replayed(&first)), (status, &b"handler"[..], false));
+        assert_eq!((header_values(&first, "X-Handler"), problem(&first)), (vec!["yes"], None), "delivered unchanged");
         assert_eq!(header_values(&first, "Oncekey-Operation-Id").len(), 1);
-        assert_eq!(fixture.effects().await, (rows, recorded, 1), "{status}");
+        assert_eq!(fixture.effects().await, Effects { rows, recorded, runs: 1 }, "{status}");
         let retry = fixture.send(order("k")).await;
         assert_eq!((retry.status().as_u16(), replayed(&retry)), (status, recorded));
-        assert_eq!(fixture.effects().await, (rows, recorded, if recorded { 1 } else { 2 }), "{status}");
+        assert_eq!(fixture.effects().await, Effects { rows, recorded, runs: if recorded { 1 } else { 2 } }, "{status}");
         let counts = take_counters(&fixture.metrics).remove("oncekey_requests_total").unwrap();
         let count = |outcome: &str| counts.get(&("/orders".to_owned(), outcome.to_owned())).copied().unwrap_or(0);
         assert_eq!(
@@ -130,7 +143,7 @@ async fn retry_status_and_declared_outcome_apply() {
     let fixture =
         Fixture::respond_with(|policy| policy.recording.retry_status.insert(409), || Ok(status_response(409))).await;
     fixture.send(order("k")).await;
-    assert_eq!(fixture.effects().await, (0, false, 1));
+    assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: false, runs: 1 });
     for (status, declared, rows, recorded) in [
         (500, "completed", 0, true),
         (429, "completed", 0, true),
@@ -144,7 +157,7 @@ async fn retry_status_and_declared_outcome_apply() {
         };
         let fixture = Fixture::respond_with(|policy| policy.recording.trust_outcome = true, respond).await;
         fixture.send(order("k")).await;
-        assert_eq!(fixture.effects().await, (rows, recorded, 1), "{status} {declared}");
+        assert_eq!(fixture.effects().await, Effects { rows, recorded, runs: 1 }, "{status} {declared}");
     }
 }
 
@@ -156,18 +169,18 @@ async fn panic_error_and_truncation_roll_back() {
         || Ok(Response::new(from_chunks([Ok("half".into()), Err("reset")]))),
     ];
     for failure in failures {
-        let fixture = Fixture::respond_with(|_| {}, failure).await;
+        let fixture = Fixture::respond_with(default_policy, failure).await;
         assert_eq!(problem(&fixture.send(order("k")).await), Some("upstream-unreachable"));
-        assert_eq!(fixture.effects().await, (0, false, 1));
+        assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: false, runs: 1 });
         fixture.send(order("k")).await;
-        assert_eq!(fixture.effects().await, (0, false, 2), "a retry runs");
+        assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: false, runs: 2 }, "a retry runs");
     }
 }
 
 /// The gate delays the rollback so that the second request arrives in time to wait for the first.
 #[tokio::test(start_paused = true)]
 async fn waiter_receives_rolled_back_response() {
-    let fixture = Fixture::respond_with(|_| {}, || Ok(status_response(500))).await;
+    let fixture = Fixture::respond_with(default_policy, || Ok(status_response(500))).await;
     let gate = Gate::default();
     fixture.transactions.fail_finish(FinishFault::Held(gate.clone()));
     let send = |fixture: &Fixture| fixture.service.clone().oneshot(order("k")).boxed();
@@ -182,7 +195,7 @@ async fn waiter_receives_rolled_back_response() {
         responses.each_ref().map(|response| (response.status().as_u16(), replayed(response))),
         [(500, false), (500, true)]
     );
-    assert_eq!(fixture.effects().await, (0, false, 1));
+    assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: false, runs: 1 });
 }
 
 #[tokio::test(start_paused = true)]
@@ -194,13 +207,13 @@ async fn failed_commit_never_returns_success() {
         (FinishFault::ReplyLost, "outcome-unknown", true),
         (FinishFault::RequestLost, "outcome-unknown", false),
     ] {
-        let fixture = Fixture::respond_with(|_| {}, || Ok(status_response(201))).await;
+        let fixture = Fixture::respond_with(default_policy, || Ok(status_response(201))).await;
         fixture.transactions.fail_finish(fault);
         let first = fixture.send(order("k")).await;
-        assert_eq!((problem(&first), header_values(&first, "X-Theirs").len()), (Some(code), 0));
+        assert_eq!((problem(&first), header_values(&first, "X-Handler").len()), (Some(code), 0));
         assert_eq!(header_values(&first, "Retry-After").len(), 1, "response should have Retry-After");
         assert_eq!(replayed(&fixture.send(order("k")).await), recorded);
-        assert_eq!(fixture.effects().await, (1, true, if recorded { 1 } else { 2 }));
+        assert_eq!(fixture.effects().await, Effects { rows: 1, recorded: true, runs: if recorded { 1 } else { 2 } });
     }
 }
 
@@ -208,28 +221,26 @@ async fn failed_commit_never_returns_success() {
 async fn retained_attempt_does_not_hold_transaction() {
     let attempts = Arc::new(parking_lot::Mutex::new(Vec::new()));
     let handler_attempts = Arc::clone(&attempts);
-    let fixture = Fixture::new(
-        |_| {},
-        move |request| {
-            let extensions = request.extensions();
-            let found = extensions.get::<TransactionHandle>().is_some();
-            handler_attempts.lock().extend(extensions.get::<Attempt>().cloned());
-            Ok(created(if found { "within" } else { "without" }))
-        },
-    )
+    let fixture = Fixture::new(default_policy, move |request| {
+        let extensions = request.extensions();
+        let found = extensions.get::<TransactionHandle>().is_some();
+        handler_attempts.lock().extend(extensions.get::<Attempt>().cloned());
+        Ok(created(if found { "has transaction" } else { "no transaction" }))
+    })
     .await;
-    assert_eq!(fixture.send(order("k")).await.body(), "within");
-    assert_eq!((fixture.effects().await, attempts.lock().len()), ((0, true, 1), 1), "the transaction still commits");
+    assert_eq!(fixture.send(order("k")).await.body(), "has transaction");
+    assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: true, runs: 1 }, "the transaction still commits");
+    assert_eq!(attempts.lock().len(), 1);
     assert!(attempts.lock()[0].transaction.is_none());
 }
 
 /// Returns a placeholder response whose closure builds the real one inside the transaction.
-fn deferred(make: impl FnOnce(&RowBuffer) -> Response<Bytes> + Send + 'static) -> Response<TestBody> {
+fn deferred(build: impl FnOnce(&RowBuffer) -> Response<Bytes> + Send + 'static) -> Response<TestBody> {
     let mut placeholder = Response::new(full("placeholder"));
     placeholder.extensions_mut().insert(BeforeCommitHandler::new(Box::new(|connection| {
         let buffer = connection.downcast_ref::<RowBuffer>().expect("transaction should be scripted");
         buffer.write("row");
-        make(buffer)
+        build(buffer)
     })));
     placeholder
 }
@@ -237,23 +248,24 @@ fn deferred(make: impl FnOnce(&RowBuffer) -> Response<Bytes> + Send + 'static) -
 #[tokio::test(start_paused = true)]
 async fn deferred_response_is_classified_normally() {
     for (status, rows, recorded) in [(201, 1, true), (404, 0, true), (429, 0, false), (500, 0, false)] {
-        let make = move |_: &_| {
+        let build = move |_: &_| {
             Ok(deferred(move |_| {
                 let response =
-                    Response::builder().status(status).header("Oncekey-Problem", "theirs").header("X-Theirs", "yes");
-                response.body("made".into()).unwrap()
+                    Response::builder().status(status).header("Oncekey-Problem", "handler").header("X-Handler", "yes");
+                response.body("deferred".into()).unwrap()
             }))
         };
-        let fixture = Fixture::new(|_| {}, make).await;
+        let fixture = Fixture::new(default_policy, build).await;
         let first = fixture.send(order("k")).await;
-        assert_eq!((first.status().as_u16(), &first.body()[..], problem(&first)), (status, &b"made"[..], None));
-        assert_eq!((header_values(&first, "X-Theirs"), fixture.effects().await), (vec!["yes"], (rows, recorded, 1)));
+        assert_eq!((first.status().as_u16(), &first.body()[..], problem(&first)), (status, &b"deferred"[..], None));
+        assert_eq!(header_values(&first, "X-Handler"), ["yes"]);
+        assert_eq!(fixture.effects().await, Effects { rows, recorded, runs: 1 });
         let retry = fixture.send(order("k")).await;
-        assert_eq!((&retry.body()[..], replayed(&retry)), (&b"made"[..], recorded));
+        assert_eq!((&retry.body()[..], replayed(&retry)), (&b"deferred"[..], recorded));
     }
-    let fixture = Fixture::new(|_| {}, |_| Ok(deferred(|_| panic!("injected panic")))).await;
+    let fixture = Fixture::new(default_policy, |_| Ok(deferred(|_| panic!("injected panic")))).await;
     assert_eq!(problem(&fixture.send(order("k")).await), Some("upstream-unreachable"));
-    assert_eq!(fixture.effects().await, (0, false, 1));
+    assert_eq!(fixture.effects().await, Effects { rows: 0, recorded: false, runs: 1 });
 }
 
 /// For a deferred response, the trace context is on the placeholder.
@@ -265,8 +277,8 @@ async fn trace_context_is_recorded_for_direct_and_deferred_responses() {
         Ok(response)
     };
     let fixtures = [
-        Fixture::new(|_| {}, move |_| traced(created("now"))).await,
-        Fixture::new(|_| {}, move |_| traced(deferred(|_| Response::new("made".into())))).await,
+        Fixture::new(default_policy, move |_| traced(created("now"))).await,
+        Fixture::new(default_policy, move |_| traced(deferred(|_| Response::new("deferred".into())))).await,
     ];
     for fixture in fixtures {
         fixture.send(order("k")).await;
@@ -277,17 +289,18 @@ async fn trace_context_is_recorded_for_direct_and_deferred_responses() {
 #[tokio::test(start_paused = true)]
 async fn oversized_deferred_response_retries_and_is_not_stored() {
     let large = |_: &_| Ok(deferred(|_| Response::new(vec![b'x'; 1024 * 1024 + 1].into())));
-    let fixture = Fixture::new(|_| {}, large).await;
+    let fixture = Fixture::new(default_policy, large).await;
     // The first transaction conflicts, so the engine runs the handler a second time.
     fixture.transactions.fail_finish(FinishFault::RetryableConflict);
     assert_eq!(fixture.send(order("k")).await.body().len(), 1024 * 1024 + 1, "the full body is delivered");
-    assert_eq!((fixture.effects().await, &fixture.recorded().await.body), ((1, true, 2), &RecordedBody::NotStored));
+    assert_eq!(fixture.effects().await, Effects { rows: 1, recorded: true, runs: 2 });
+    assert_eq!(fixture.recorded().await.body, RecordedBody::NotStored);
     assert_eq!(problem(&fixture.send(order("k")).await), Some("response-not-stored"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn deferred_work_without_transaction_is_unknown() {
-    let harness = Harness::new(Upstream::new(|_| async { Ok(deferred(|_| Response::new("made".into()))) })).await;
+    let harness = Harness::new(Upstream::new(|_| async { Ok(deferred(|_| Response::new("deferred".into()))) })).await;
     assert_eq!(problem(&harness.send(order("k")).await), Some("outcome-unknown"));
 }
 
@@ -295,7 +308,7 @@ async fn deferred_work_without_transaction_is_unknown() {
 async fn stream_starts_after_commit() {
     let events =
         || Ok(Response::builder().header("Content-Type", "text/event-stream").body(full("data: 1\n\n")).unwrap());
-    let fixture = Fixture::respond_with(|_| {}, events).await;
+    let fixture = Fixture::respond_with(default_policy, events).await;
     let gate = Gate::default();
     fixture.transactions.fail_finish(FinishFault::Held(gate.clone()));
     let first = spawn(fixture.service.clone().oneshot(order("k")).boxed());
@@ -304,26 +317,25 @@ async fn stream_starts_after_commit() {
     assert!(!first.is_finished());
     gate.open();
     let first = first.await.unwrap().unwrap();
-    assert_eq!((fixture.effects().await, &fixture.recorded().await.body), ((1, true, 1), &RecordedBody::NotStored));
+    assert_eq!(fixture.effects().await, Effects { rows: 1, recorded: true, runs: 1 });
+    assert_eq!(fixture.recorded().await.body, RecordedBody::NotStored);
     assert_eq!(collect_body(first).await.body(), "data: 1\n\n");
 }
 
 #[tokio::test(start_paused = true)]
 async fn grpc_status_determines_commit() {
-    // The codes are `OK`, `NOT_FOUND`, `INTERNAL`, `UNAVAILABLE` and a missing status. Five zero
-    // bytes are an empty gRPC message.
+    const EMPTY_MESSAGE: &[u8] = &[0; 5];
+    // The codes are `OK`, `NOT_FOUND`, `INTERNAL`, `UNAVAILABLE` and a missing status.
     for (code, rows, recorded) in [("0", 1, true), ("5", 0, true), ("13", 0, false), ("14", 0, false), ("", 0, false)] {
         let response = move || {
             let status =
                 (!code.is_empty()).then(|| (HeaderName::from_static("grpc-status"), HeaderValue::from_static(code)));
-            let body = with_trailer_map(&b"\0\0\0\0\0"[..], HeaderMap::from_iter(status));
+            let body = with_trailer_map(EMPTY_MESSAGE, HeaderMap::from_iter(status));
             Ok(Response::builder().header("Content-Type", "application/grpc").body(body).unwrap())
         };
-        let fixture = Fixture::respond_with(|_| {}, response).await;
-        fixture
-            .send(post("k").header("Content-Type", "application/grpc").body(full(&b"\0\0\0\0\0"[..])).unwrap())
-            .await;
-        assert_eq!(fixture.effects().await, (rows, recorded, 1), "{code}");
+        let fixture = Fixture::respond_with(default_policy, response).await;
+        fixture.send(post("k").header("Content-Type", "application/grpc").body(full(EMPTY_MESSAGE)).unwrap()).await;
+        assert_eq!(fixture.effects().await, Effects { rows, recorded, runs: 1 }, "{code}");
     }
 }
 

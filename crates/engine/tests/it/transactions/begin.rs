@@ -43,7 +43,7 @@ async fn remote_duplicate_waits_without_transaction() {
     run_until_idle().await;
     assert_eq!((harness.transactions.open_count(), harness.transactions.max_open()), (1, 1));
     assert_eq!(join_all(duplicates).await, ["in progress"; 5]);
-    assert_eq!(started.elapsed().as_secs(), 1, "after `wait`");
+    assert_eq!(started.elapsed().as_secs(), 1, "duplicates give up after the `wait` setting");
     run_until_idle().await;
     gate.open();
     assert_eq!(join(running).await, "first 1");
@@ -124,7 +124,8 @@ async fn hung_begin_times_out() {
     let gate = Gate::default();
     harness.transactions.fail_begin(BeginFault::Held(gate.clone()));
     let started = Instant::now();
-    assert_eq!((harness.run().await, started.elapsed().as_secs()), ("store unavailable".to_owned(), 5));
+    assert_eq!(harness.run().await, "store unavailable");
+    assert_eq!(started.elapsed().as_secs(), 5);
     gate.open();
     run_until_idle().await;
     assert_eq!((harness.transactions.open_count(), harness.upstream.runs()), (0, 0));
@@ -143,7 +144,8 @@ async fn non_transactional_records_follow_normal_rules() {
         let harness = Harness::new().await;
         harness.upstream.push(behavior);
         harness.engine.run(harness.upstream.call("k")).await;
-        assert_eq!((&harness.run().await[..], harness.upstream.attempts()), (retry, attempts));
+        assert_eq!(harness.run().await, retry);
+        assert_eq!(harness.upstream.attempts(), attempts);
     }
 }
 
@@ -157,7 +159,8 @@ async fn rollback_leaves_failed_record_unchanged() {
         assert_eq!(harness.run().await, expected);
         assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Failed, 0));
     }
-    assert_eq!((harness.run().await, harness.rows().len()), ("first 4".to_owned(), 1));
+    assert_eq!(harness.run().await, "first 4");
+    assert_eq!(harness.rows().len(), 1);
     assert_eq!(harness.upstream.attempts(), [1, 2, 2, 2], "rolled-back attempts are not counted");
 }
 
@@ -182,7 +185,8 @@ async fn only_committed_records_count_towards_quota() {
         harness.upstream.push(Behavior::FAIL);
         assert!(run(key).await.starts_with("first"));
     }
-    assert_eq!((run("a").await, run("b").await), ("first 4".to_owned(), "first 5".to_owned()));
+    assert_eq!(run("a").await, "first 4");
+    assert_eq!(run("b").await, "first 5");
     assert_eq!(run("c").await, "quota exceeded");
-    assert_eq!(Arc::strong_count(&harness.transactions), 1);
+    assert_eq!(Arc::strong_count(&harness.transactions), 1, "no call is still in memory");
 }

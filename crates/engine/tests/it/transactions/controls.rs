@@ -5,12 +5,12 @@
 
 use std::process::Command;
 
-/// Returns whether `test` passes with the bug named `rule` injected. An empty name injects none.
-fn passes(test: &str, rule: &str) -> bool {
+/// Returns whether `test` passes with the bug named `bug` injected. An empty name injects none.
+fn passes(test: &str, bug: &str) -> bool {
     let binary = std::env::current_exe().expect("this binary has a path");
     let run = Command::new(binary)
         .args(["--exact", test])
-        .env("ONCEKEYTEST_BREAK", rule)
+        .env("ONCEKEYTEST_BREAK", bug)
         .output()
         .expect("the test binary runs");
     let stdout = String::from_utf8_lossy(&run.stdout).into_owned();
@@ -19,8 +19,8 @@ fn passes(test: &str, rule: &str) -> bool {
 }
 
 #[test]
-fn control_each_broken_rule_fails_its_test() {
-    for (rule, test) in [
+fn control_each_injected_bug_fails_its_test() {
+    for (bug, test) in [
         ("respond_before_record", "commit_precedes_response_and_survives_disconnect"),
         ("cancel_on_disconnect", "commit_precedes_response_and_survives_disconnect"),
         ("commit_errors", "retryable_response_rolls_back_everything"),
@@ -29,7 +29,7 @@ fn control_each_broken_rule_fails_its_test() {
         ("assume_commit_succeeded", "finish::ambiguous_commit_is_resolved_by_retry"),
     ] {
         let test = format!("transactions::{test}");
-        assert!(passes(&test, ""), "{test} must pass when no rule is broken");
-        assert!(!passes(&test, rule), "{test} must fail with {rule}");
+        assert!(passes(&test, ""), "{test} must pass without an injected bug");
+        assert!(!passes(&test, bug), "{test} must fail with {bug}");
     }
 }

@@ -24,7 +24,8 @@ async fn deferred_response_selects_commit_or_rollback() {
     ] {
         let harness = Harness::new().await;
         harness.upstream.push(Behavior::Defer(class));
-        assert_eq!((harness.run().await, harness.rows().len()), ("first 1".to_owned(), rows));
+        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.rows().len(), rows);
         assert_eq!(harness.run().await, retry);
     }
 }

@@ -20,16 +20,19 @@ use crate::upstream::Behavior;
 
 #[tokio::test(start_paused = true)]
 async fn conflicting_transaction_retries_and_commits_once() {
-    for times in [1, 10] {
+    for conflicts in [1, 10] {
         let harness = Harness::new().await;
-        (0..times).for_each(|_| harness.transactions.fail_finish(FinishFault::RetryableConflict));
-        assert_eq!(harness.run().await, format!("first {}", times + 1));
-        assert_eq!(harness.rows(), [format!("row {}", times + 1)]);
-        assert_eq!(harness.run().await, format!("replay run {}", times + 1));
+        for _ in 0..conflicts {
+            harness.transactions.fail_finish(FinishFault::RetryableConflict);
+        }
+        assert_eq!(harness.run().await, format!("first {}", conflicts + 1));
+        assert_eq!(harness.rows(), [format!("row {}", conflicts + 1)]);
+        assert_eq!(harness.run().await, format!("replay run {}", conflicts + 1));
     }
 }
 
-/// The handler's error probably describes the conflict. A success response would be false.
+/// After the last retry, an error response is passed on, because it probably describes the conflict.
+/// A success response is withheld, because nothing was committed.
 #[tokio::test(start_paused = true)]
 async fn exhausted_conflict_retries_never_report_success() {
     let cases = [
@@ -72,7 +75,8 @@ async fn ambiguous_commit_is_resolved_by_retry() {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(fault);
         assert_eq!(harness.run().await, "unknown for now");
-        assert_eq!((&harness.run().await[..], harness.rows()), (retry, rows.map(str::to_owned).to_vec()));
+        assert_eq!(harness.run().await, retry);
+        assert_eq!(harness.rows(), rows);
     }
 }
 
@@ -94,13 +98,14 @@ async fn failed_rollback_counts_as_rollback() {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(fault);
         harness.upstream.push(Behavior::FAIL);
-        assert_eq!((harness.run().await, harness.rows().len()), ("first 1".to_owned(), 0));
+        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.rows().len(), 0);
         assert_eq!(harness.run().await, "first 2");
     }
 }
 
-/// The store reports this when a handler committed by itself. Its error response may then be false,
-/// so no waiter may take over.
+/// A store reports an ambiguous rollback if the handler issued its own `COMMIT`. The operation may then
+/// have taken effect despite the handler's error, so no waiter may execute it again.
 #[tokio::test(start_paused = true)]
 async fn ambiguous_rollback_is_unknown() {
     for behavior in [Behavior::FAIL, Behavior::Disconnect, Behavior::Panic, Behavior::Refuse] {
@@ -115,14 +120,15 @@ async fn ambiguous_rollback_is_unknown() {
     }
 }
 
-/// A retry may find the transaction still open.
+/// The response waits for the rollback, so that a retry does not find the transaction still open.
 #[tokio::test(start_paused = true)]
 async fn hung_rollback_waits_for_store_timeout() {
     let harness = Harness::new().await;
     harness.transactions.fail_finish(FinishFault::Held(Gate::default()));
     harness.upstream.push(Behavior::FAIL);
     let started = Instant::now();
-    assert_eq!((harness.run().await, started.elapsed().as_secs()), ("first 1".to_owned(), 5));
+    assert_eq!(harness.run().await, "first 1");
+    assert_eq!(started.elapsed().as_secs(), 5);
 }
 
 /// A non-transactional claim can commit a record while the transaction is open.

@@ -9,7 +9,7 @@ use oncekey_store_test::{FinishFault, RowBuffer, ScriptedTransactions};
 
 use crate::fixture::Fixture;
 
-fn write(attempt: &Attempt) {
+fn write_row(attempt: &Attempt) {
     let transaction = attempt.transaction.as_ref().expect("transaction should exist");
     transaction.0.downcast_ref::<RowBuffer>().expect("handle should be a RowBuffer").write("row");
 }
@@ -22,19 +22,19 @@ async fn job_rows_and_record_commit_atomically() {
     let job = || Job::new("book", "acc-1", "m-1").expect("job should be valid").transactional(transactions.clone());
 
     let fails = |attempt: Attempt| async move {
-        write(&attempt);
+        write_row(&attempt);
         Err::<Bytes, _>(io::Error::other("out of stock"))
     };
     assert_eq!(jobs.run(job(), fails).await, Err(JobError::NotExecuted), "any error rolls back");
-    let panics = |attempt: Attempt| async move {
-        write(&attempt);
-        if true { panic!("test panic") } else { Ok::<Bytes, io::Error>(Bytes::new()) }
+    let panics = async |attempt: Attempt| -> io::Result<Bytes> {
+        write_row(&attempt);
+        panic!("test panic")
     };
     assert_eq!(jobs.run(job(), panics).await, Err(JobError::NotExecuted));
     assert_eq!(transactions.rows(), [""; 0]);
 
     let succeeds = |attempt: Attempt| async move {
-        write(&attempt);
+        write_row(&attempt);
         Ok::<_, io::Error>("booked")
     };
     transactions.fail_finish(FinishFault::ReplyLost);

@@ -112,11 +112,9 @@ async fn record_span_reports_commit_failures() {
     let harness = Harness::new().await;
     harness.transactions.fail_finish(FinishFault::RetryableConflict);
     harness.run().await;
-    let runs = ["claim granted", "execute completed", "record complete again"];
-    assert_eq!(
-        collector.take(),
-        [&runs[..], &["claim granted", "execute completed", "record complete written"]].concat()
-    );
+    let first_try = ["claim granted", "execute completed", "record complete again"];
+    let second_try = ["claim granted", "execute completed", "record complete written"];
+    assert_eq!(collector.take(), [first_try, second_try].concat());
 }
 
 #[tokio::test(start_paused = true)]
@@ -139,7 +137,7 @@ async fn busy_wait_produces_one_span() {
         let local = harness.fixture.node().await;
         let (running, gate) = harness.start_gated(Behavior::Respond(class)).await;
         let wait_timer = Arc::new(Stopwatch::default());
-        let slow = harness.upstream.push_gated(Behavior::COMPLETE);
+        let duplicate_gate = harness.upstream.push_gated(Behavior::COMPLETE);
         let duplicate = spawn(&local, Call { wait_timer: Arc::clone(&wait_timer), ..harness.call() });
         advance_time(Duration::from_millis(700)).await;
         assert_eq!(collector.take(), ["claim granted", "claim busy"]);
@@ -150,7 +148,7 @@ async fn busy_wait_produces_one_span() {
         let spent = wait_timer.elapsed();
         advance_time(Duration::from_secs(5)).await;
         assert_eq!(wait_timer.elapsed(), spent, "execution must not count as waiting");
-        slow.open();
+        duplicate_gate.open();
         join(duplicate).await;
         run_until_idle().await;
         assert_eq!(collector.take(), spans);
@@ -168,7 +166,7 @@ async fn wait_span_reports_timeout() {
     assert_eq!(join(duplicate).await, "in progress");
     run_until_idle().await;
     assert_eq!(collector.take(), ["claim granted", "claim busy", "wait in_progress"]);
-    assert_eq!(wait_timer.elapsed().as_secs(), 1, "`wait`");
+    assert_eq!(wait_timer.elapsed().as_secs(), 1, "the duplicate gives up after the `wait` setting");
     gate.open();
     join(running).await;
 }

@@ -62,7 +62,8 @@ impl Shop {
     fn place(&self, request: Request<Order>) -> BoxFuture<'static, Result<Response<Receipt>, Status>> {
         let keyed = request.metadata().contains_key("idempotency-key");
         let attempt = request.extensions().get::<Attempt>();
-        assert_eq!(attempt.map(|attempt| attempt.number >= 1), keyed.then_some(true), "keyed calls have an attempt");
+        assert_eq!(attempt.is_some(), keyed, "only keyed calls have an attempt");
+        assert!(attempt.is_none_or(|attempt| attempt.number >= 1));
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         (self.handler)(number, request.into_inner())
     }
