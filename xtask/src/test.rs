@@ -12,6 +12,9 @@ use crate::{Result, tidy, tools};
 /// Every step selects the same packages and features, so that all steps and tiers share one build.
 const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
 
+const TESTS_PER_CORE: usize = 4;
+const MAX_PARALLEL_TESTS: usize = 64;
+
 /// How much to test. Each tier includes the previous one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
@@ -92,10 +95,11 @@ impl<'a> Options<'a> {
         if let Some(unknown) = options.only.filter(|step| !names.contains(step)) {
             return Err(format!("unknown step \"{unknown}\"; use one of {}", names.join(", ")));
         }
-        if let Some(arg) = options.nextest_args.first()
-            && *options.only.get_or_insert("tests") != "tests"
-        {
-            return Err(format!("unexpected argument \"{arg}\"; only the `tests` step takes arguments"));
+        if let Some(arg) = options.nextest_args.first() {
+            if options.only.is_some_and(|step| step != "tests") {
+                return Err(format!("unexpected argument \"{arg}\"; only the `tests` step takes arguments"));
+            }
+            options.only = Some("tests");
         }
         Ok(options)
     }
@@ -173,7 +177,9 @@ fn tests(options: &Options) -> Result {
     command.env("NEXTEST_DOUBLE_SPAWN", "0");
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         // Most tests spend more time waiting for a server or a timeout than computing.
-        command.env("NEXTEST_TEST_THREADS", (4 * std::thread::available_parallelism()?.get()).min(64).to_string());
+        let cores = std::thread::available_parallelism()?.get();
+        let threads = (cores * TESTS_PER_CORE).min(MAX_PARALLEL_TESTS);
+        command.env("NEXTEST_TEST_THREADS", threads.to_string());
     }
 
     workspace::run(&mut command).map_err(|error| {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const EDGES: [(&str, &[&str]); 28] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -88,30 +88,31 @@ const EDGES: [(&str, &[&str]); 28] = [
 ];
 
 /// Crates that any crate may use as a dev-dependency.
-const FOR_TESTS: [&str; 5] =
+const TEST_SUPPORT: [&str; 5] =
     ["oncekey-store-test", "oncekey-testkit", "oncekey-store-sqlite", "oncekey-store-postgres", "oncekey-store-sealed"];
 
 /// Checks the output of `cargo metadata --no-deps`.
 pub(super) fn check(metadata: &Value) -> Vec<String> {
     let packages = list(&metadata["packages"]);
-    let names: Vec<_> = packages.iter().map(|package| text(&package["name"])).collect();
-    let mut findings = Vec::new();
+    let workspace_crates: Vec<_> = packages.iter().map(|package| text(&package["name"])).collect();
+    let mut violations = Vec::new();
     for package in packages {
         let name = text(&package["name"]);
-        let Some((_, allowed)) = EDGES.iter().find(|(known, _)| *known == name) else {
-            findings.push(format!("{name}: declare its allowed dependencies in xtask/src/tidy/edges.rs"));
+        let Some((_, allowed)) = ALLOWED_DEPENDENCIES.iter().find(|(known, _)| *known == name) else {
+            violations.push(format!("{name}: declare its allowed dependencies in xtask/src/tidy/edges.rs"));
             continue;
         };
         for dependency in list(&package["dependencies"]) {
-            let (to, for_tests) = (text(&dependency["name"]), dependency["kind"] == "dev");
-            let is_ours = names.contains(&to);
-            if is_ours && !allowed.contains(&to) && !(for_tests && FOR_TESTS.contains(&to)) {
-                let what = if for_tests { "its tests may not depend on" } else { "may not depend on" };
-                findings.push(format!("{name}: {what} {to}"));
+            let target = text(&dependency["name"]);
+            let is_dev = dependency["kind"] == "dev";
+            let is_allowed = allowed.contains(&target) || (is_dev && TEST_SUPPORT.contains(&target));
+            if workspace_crates.contains(&target) && !is_allowed {
+                let rule = if is_dev { "its tests may not depend on" } else { "may not depend on" };
+                violations.push(format!("{name}: {rule} {target}"));
             }
         }
     }
-    findings
+    violations
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -134,7 +135,7 @@ mod tests {
             let dependency = (name == from).then(|| json!({ "name": to, "kind": kind }));
             json!({ "name": name, "dependencies": dependency.into_iter().collect::<Vec<_>>() })
         };
-        let packages: Vec<_> = EDGES.iter().map(|(name, _)| package(name)).collect();
+        let packages: Vec<_> = ALLOWED_DEPENDENCIES.iter().map(|(name, _)| package(name)).collect();
         check(&json!({ "packages": packages }))
     }
 

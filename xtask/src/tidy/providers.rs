@@ -17,15 +17,15 @@ const PROVIDER: &str = "aws-lc-rs";
 /// Checks the output of `cargo tree`. Unlike `Cargo.lock`, it omits unused optional dependencies.
 pub(super) fn check(tree: &str) -> Vec<String> {
     let is_built = |name: &str| tree.lines().any(|line| line.split(' ').next() == Some(name));
-    let mut findings: Vec<_> = FORBIDDEN
+    let mut violations: Vec<_> = FORBIDDEN
         .iter()
         .filter(|(name, _)| is_built(name))
         .map(|(name, why)| format!("{name}: {why} is not allowed; run `cargo tree -i {name}` to see what uses it"))
         .collect();
     if !is_built(PROVIDER) {
-        findings.push(format!("{PROVIDER}: missing from the dependency tree"));
+        violations.push(format!("{PROVIDER}: missing from the dependency tree"));
     }
-    findings
+    violations
 }
 
 #[cfg(test)]
