@@ -177,7 +177,7 @@ pub(crate) async fn authorize(State(admin): State<Arc<AdminState>>, mut request:
 
 fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result<Role, ApiError> {
     let presented =
-        single_header(headers, &AUTHORIZATION).and_then(|value| bearer(value.as_bytes())).unwrap_or_default();
+        single_header(headers, &AUTHORIZATION).and_then(|value| bearer_token(value.as_bytes())).unwrap_or_default();
     let matches = |token: &Option<AdminToken>| token.as_ref().is_some_and(|token| token.matches(presented));
     // Always compare both tokens so that timing reveals nothing about either.
     match (matches(&tokens.read_write), matches(&tokens.read_only)) {
@@ -192,9 +192,10 @@ fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result
     }
 }
 
-fn bearer(value: &[u8]) -> Option<&[u8]> {
-    let (scheme, rest) = value.split_at_checked(7)?;
-    scheme.eq_ignore_ascii_case(b"Bearer ").then(|| rest.trim_ascii())
+fn bearer_token(value: &[u8]) -> Option<&[u8]> {
+    const PREFIX: &[u8] = b"Bearer ";
+    let (prefix, token) = value.split_at_checked(PREFIX.len())?;
+    prefix.eq_ignore_ascii_case(PREFIX).then(|| token.trim_ascii())
 }
 
 fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
@@ -222,7 +223,10 @@ fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
 /// Returns a header that occurs exactly once. Intermediaries may disagree on which of several values applies.
 fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a HeaderValue> {
     let mut values = headers.get_all(name).iter();
-    values.next().filter(|_| values.next().is_none())
+    match (values.next(), values.next()) {
+        (Some(value), None) => Some(value),
+        _ => None,
+    }
 }
 
 /// Returns whether a `Host` value names this machine. The port is ignored so that port forwarding

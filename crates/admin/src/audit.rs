@@ -20,6 +20,9 @@ use crate::schema::{AuditAction, AuditSource, RecordState};
 
 const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
 
+/// Distinguishes audit cursors from record cursors.
+const CURSOR_KIND: &str = "audit";
+
 /// An audit log entry. Fields that do not apply are null, such as the record fields of a sweep.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = AuditEntry)]
@@ -149,17 +152,21 @@ pub struct AuditListView {
     responses((status = 200, description = "A page of the audit log.", body = AuditListView)),
 )]
 pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParams) -> ApiResult<AuditListView> {
-    let (filter, cursor, limit) = parse(query?.0)?;
+    let AuditQuery { filter, cursor, limit } = parse_query(query?.0)?;
     let page = admin.call_store(admin.store().audit_log(&filter, cursor, limit)).await?;
     let entries = page.entries.into_iter().map(AuditView::new).collect();
     let next = page.next.as_ref().map(|cursor| query::encode_cursor(CURSOR_KIND, cursor));
     Ok(Json(AuditListView { entries, next }))
 }
 
-/// Distinguishes audit cursors from record cursors.
-const CURSOR_KIND: &str = "audit";
+/// The parsed query of `GET /api/audit`.
+struct AuditQuery {
+    filter: AuditFilter,
+    cursor: Option<Cursor>,
+    limit: u32,
+}
 
-fn parse(pairs: Vec<(String, String)>) -> Result<(AuditFilter, Option<Cursor>, u32), ApiError> {
+fn parse_query(pairs: Vec<(String, String)>) -> Result<AuditQuery, ApiError> {
     let mut filter = AuditFilter::default();
     let mut cursor = None;
     let mut limit = query::DEFAULT_LIMIT;
@@ -175,8 +182,9 @@ fn parse(pairs: Vec<(String, String)>) -> Result<(AuditFilter, Option<Cursor>, u
             "scope" => filter.scope = Some(value),
             "key" => filter.key = Some(value),
             "limit" => limit = query::parse_limit(&value)?,
-            _ => cursor = Some(query::decode_cursor(CURSOR_KIND, &value)?),
+            "cursor" => cursor = Some(query::decode_cursor(CURSOR_KIND, &value)?),
+            _ => return Err(query::unknown_parameter(&name, &PARAMETERS)),
         }
     }
-    Ok((filter, cursor, limit))
+    Ok(AuditQuery { filter, cursor, limit })
 }

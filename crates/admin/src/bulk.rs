@@ -88,7 +88,7 @@ pub(crate) async fn resolve(
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<BulkResultView> {
-    let request: BulkResolveJson = parse(body, "{\"filter\":{…},\"as\":\"completed\" or \"failed\",\"response\":{…}")?;
+    let request: BulkResolveJson = parse_body(body, r#"{"filter":{…},"as":"completed" or "failed","response":{…}}"#)?;
     let action = RecordAction::Resolve(ResolveRequest::new(request.state, request.response)?);
     let operator = operator(&caller, validate_reason(request.reason)?)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
@@ -105,23 +105,23 @@ pub(crate) async fn purge(
     Extension(caller): Extension<Caller>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<BulkResultView> {
-    let request: BulkPurgeJson = parse(body, "{\"filter\":{…}")?;
+    let request: BulkPurgeJson = parse_body(body, r#"{"filter":{…}}"#)?;
     let operator = operator(&caller, validate_reason(request.reason)?)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
     run(&admin, BulkRequest { filter, action: RecordAction::Purge, dry_run: request.dry_run, operator }).await
 }
 
-/// Parses a JSON body. `shape` shows the expected object in the error message, without its closing
-/// brace.
-fn parse<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) -> Result<T, ApiError> {
+/// Parses a JSON body. The error message shows `shape` as the expected form.
+fn parse_body<T: DeserializeOwned>(body: Result<Bytes, BytesRejection>, shape: &str) -> Result<T, ApiError> {
     serde_json::from_slice(&body?).map_err(|error| {
         ApiError::bad_request(format!(
-            "{error}; expected {shape}}}, optionally with \"reason\" or \"dry_run\": true, or with \"all\": \
+            "{error}; expected {shape}, optionally with \"reason\" or \"dry_run\": true, or with \"all\": \
              true instead of a filter. Nothing was changed."
         ))
     })
 }
 
+/// Finds the matching records and, unless this is a dry run, changes them batch by batch.
 async fn run(admin: &AdminState, bulk: BulkRequest) -> ApiResult<BulkResultView> {
     if let Some(reason) = bulk.action.validation_error(&bulk.filter) {
         return Err(ApiError::bad_request(reason));
@@ -141,6 +141,7 @@ async fn run(admin: &AdminState, bulk: BulkRequest) -> ApiResult<BulkResultView>
             break;
         }
         let results = admin.call_store(admin.store().apply(batch, &command)).await;
+        // Evict the records from the replay cache even if the call failed, because it may have been applied.
         for id in batch {
             (admin.options.node.invalidate)(*id);
         }

@@ -40,14 +40,17 @@ impl std::fmt::Debug for EventView {
 /// the earlier record are included.
 pub fn history(record: &Record, view: &RecordView, entries: &[AuditEntry]) -> Vec<EventView> {
     let mut events = claim_events(record);
-    events.extend(
-        outcome_event(record).filter(|(at, _)| !entries.iter().any(|entry| is_resolution(entry) && entry.at == *at)),
-    );
-    events.extend(entries.iter().filter_map(|entry| Some((entry.at, operator_event(entry)?))));
+    if let Some(outcome) = outcome_event(record) {
+        // If an operator set the outcome, the audit entry describes the same event in more detail.
+        let set_by_operator = entries.iter().any(|entry| is_resolution(entry) && entry.at == outcome.at);
+        if !set_by_operator {
+            events.push(outcome);
+        }
+    }
+    events.extend(entries.iter().filter_map(operator_event));
     // The sort is stable, so the record's events precede audit entries with the same time.
-    events.sort_by_key(|(at, _)| *at);
-    let to_view = |(at, (event, detail)): Event| EventView { at: Some(at.to_string()), event, detail };
-    let mut events: Vec<_> = events.into_iter().map(to_view).collect();
+    events.sort_by_key(|event| event.at);
+    let mut events: Vec<_> = events.into_iter().map(Event::into_view).collect();
     // The claim has expired, but the store has not marked the record unknown yet, so the event has no
     // time.
     if record.state == State::Processing && view.state == State::Unknown.name() {
@@ -61,8 +64,18 @@ pub fn history(record: &Record, view: &RecordView, entries: &[AuditEntry]) -> Ve
     events
 }
 
-/// The time, kind and description of an event.
-type Event = (Timestamp, (&'static str, String));
+/// An event whose time is known.
+struct Event {
+    at: Timestamp,
+    kind: &'static str,
+    detail: String,
+}
+
+impl Event {
+    fn into_view(self) -> EventView {
+        EventView { at: Some(self.at.to_string()), event: self.kind, detail: self.detail }
+    }
+}
 
 fn claim_events(record: &Record) -> Vec<Event> {
     let Record { owner, times, .. } = record;
@@ -71,17 +84,21 @@ fn claim_events(record: &Record) -> Vec<Event> {
             0 => "Queued for execution.".to_owned(),
             attempts => format!("Queued for a retry after attempt {attempts}."),
         };
-        return vec![(times.started, ("accepted", detail))];
+        return vec![Event { at: times.started, kind: "accepted", detail }];
     }
     if record.attempts <= 1 {
-        return vec![(times.created, ("claimed", format!("Claimed and executed by node {owner}.")))];
+        let detail = format!("Claimed and executed by node {owner}.");
+        return vec![Event { at: times.created, kind: "claimed", detail }];
     }
     let detail = format!(
         "Attempt {} by node {owner}. Each earlier attempt failed, or had an unknown outcome that an operator \
          or the route's on_unknown setting allowed to be retried.",
         record.attempts
     );
-    vec![(times.created, ("claimed", "Claimed for the first time.".to_owned())), (times.started, ("attempted", detail))]
+    vec![
+        Event { at: times.created, kind: "claimed", detail: "Claimed for the first time.".to_owned() },
+        Event { at: times.started, kind: "attempted", detail },
+    ]
 }
 
 fn outcome_event(record: &Record) -> Option<Event> {
@@ -94,25 +111,25 @@ fn outcome_event(record: &Record) -> Option<Event> {
         State::Failed => "The operation had no effect or may be retried; the next retry executes it.".to_owned(),
         State::Unknown => "The outcome is unknown; the operation may have taken effect.".to_owned(),
     };
-    Some((record.times.ended?, (record.state.name(), detail)))
+    Some(Event { at: record.times.ended?, kind: record.state.name(), detail })
 }
 
-/// Returns whether an operator resolved the record in this entry. The history shows such an entry
-/// instead of the outcome event that it caused.
+/// Returns whether an operator resolved the record in this entry.
 fn is_resolution(entry: &AuditEntry) -> bool {
     matches!(entry.change, AuditChange::Record { after: Some(_), .. })
 }
 
-fn operator_event(entry: &AuditEntry) -> Option<(&'static str, String)> {
+fn operator_event(entry: &AuditEntry) -> Option<Event> {
     let AuditChange::Record { before, after, .. } = &entry.change else { return None };
     let operator = &entry.operator;
     let from = operator.address.as_deref().map_or_else(String::new, |from| format!(" from {from}"));
     let reason_suffix = operator.reason.as_deref().map_or_else(String::new, |reason| format!(": {reason}"));
     let attribution = format!("by {} ({}{from}){reason_suffix}", operator.name, operator.via);
-    Some(match after {
+    let (kind, detail) = match after {
         Some(after) => ("resolved", format!("Resolved from {before} as {after} {attribution}")),
         None => ("purged", format!("Purged while {before} {attribution}")),
-    })
+    };
+    Some(Event { at: entry.at, kind, detail })
 }
 
 fn format_count(count: u64) -> String {

@@ -81,16 +81,19 @@ pub(crate) async fn sweep(
 }
 
 async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), ApiError> {
-    if let Some(now) = admin.call_store(store_now(admin.store())).await? {
-        if !admin.is_store_time_trusted(now) {
-            return Err(ApiError::new(
-                StatusCode::SERVICE_UNAVAILABLE,
-                "The store's clock ran ahead of this node's; no records expire until it is trusted again.",
-            ));
-        }
-        while admin.call_store(totals.step(admin.store(), now)).await? {}
+    let Some(now) = admin.call_store(store_now(admin.store())).await? else { return Ok(()) };
+    if !admin.is_store_time_trusted(now) {
+        return Err(ApiError::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "The store's clock ran ahead of this node's; no records expire until it is trusted again.",
+        ));
     }
-    Ok(())
+    loop {
+        let has_more = admin.call_store(totals.step(admin.store(), now)).await?;
+        if !has_more {
+            return Ok(());
+        }
+    }
 }
 
 /// Returns record counts, the store's size and the guarantee levels.

@@ -14,6 +14,11 @@ use crate::schema::RecordState;
 pub(crate) const DEFAULT_LIMIT: u32 = 100;
 const MAX_LIMIT: u32 = 1000;
 
+/// Distinguishes record cursors from audit cursors.
+pub(crate) const CURSOR_KIND: &str = "records";
+
+const PARAMETERS: [&str; 8] = ["namespace", "scope", "key", "state", "route", "older_than", "limit", "cursor"];
+
 /// The parsed query of `GET /api/records`.
 #[derive(Debug)]
 pub(crate) struct ListQuery {
@@ -136,12 +141,7 @@ fn set_filter(filter: &mut Filter, name: &str, value: String) -> Result<(), ApiE
     Ok(())
 }
 
-/// Distinguishes record cursors from audit cursors.
-pub(crate) const CURSOR_KIND: &str = "records";
-
-const PARAMETERS: [&str; 8] = ["namespace", "scope", "key", "state", "route", "older_than", "limit", "cursor"];
-
-fn unknown_parameter(name: &str, names: &[&str]) -> ApiError {
+pub(crate) fn unknown_parameter(name: &str, names: &[&str]) -> ApiError {
     ApiError::bad_request(format!("Unknown parameter `{name}`; allowed: {}.", names.join(", ")))
 }
 

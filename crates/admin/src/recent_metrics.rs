@@ -22,7 +22,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_SAMPLES: usize = 360;
 
 /// Metrics that are summed across routes, and their field names in a sample.
-const SUMS: [(&str, &str); 11] = [
+const SUMMED_METRICS: [(&str, &str); 11] = [
     ("oncekey_wait_seconds_sum", "wait_sum"),
     ("oncekey_wait_seconds_count", "wait_count"),
     ("oncekey_execution_seconds_sum", "execution_sum"),
@@ -148,25 +148,32 @@ impl RecentMetrics {
         if let Some(up) = sample.store_up {
             inner.store.update(if up { DependencyStatus::Ok } else { DependencyStatus::Failing }, at);
         }
-        let increased = |count: fn(&Sample) -> Option<&f64>| {
-            count(&sample).unwrap_or(&0.0) > inner.samples.back().and_then(count).unwrap_or(&0.0)
-        };
-        // The upstream is failing if it was unreachable or an execution ended as unknown. Retries
-        // of an unknown record are also counted as `unknown`, but never call the upstream.
-        let responded = increased(|sample| sample.requests.get("executed"));
-        let unreachable = increased(|sample| sample.problems.get("upstream-unreachable"));
-        let attempted = increased(|sample| sample.sums.get("execution_count"));
-        let unknown = increased(|sample| sample.requests.get("unknown"));
-        match (responded, unreachable || attempted && unknown) {
-            (true, _) => inner.upstream.update(DependencyStatus::Ok, at),
-            (false, true) => inner.upstream.update(DependencyStatus::Failing, at),
-            (false, false) => {}
+        if let Some(status) = upstream_status(inner.samples.back(), &sample) {
+            inner.upstream.update(status, at);
         }
         if inner.samples.len() == MAX_SAMPLES {
             inner.samples.pop_front();
         }
         inner.samples.push_back(sample);
     }
+}
+
+/// Infers the upstream's health from the counters that increased between two samples. Returns `None`
+/// if they show neither a success nor a failure.
+fn upstream_status(previous: Option<&Sample>, current: &Sample) -> Option<DependencyStatus> {
+    let increased = |counter: fn(&Sample) -> Option<&f64>| {
+        let before = previous.and_then(counter).unwrap_or(&0.0);
+        let after = counter(current).unwrap_or(&0.0);
+        after > before
+    };
+    if increased(|sample| sample.requests.get("executed")) {
+        return Some(DependencyStatus::Ok);
+    }
+    let unreachable = increased(|sample| sample.problems.get("upstream-unreachable"));
+    // Retries of an unknown record are also counted as `unknown`, but never call the upstream.
+    let execution_ended_unknown =
+        increased(|sample| sample.sums.get("execution_count")) && increased(|sample| sample.requests.get("unknown"));
+    (unreachable || execution_ended_unknown).then_some(DependencyStatus::Failing)
 }
 
 fn unix_seconds(clock: &dyn Clock) -> u64 {
@@ -181,12 +188,12 @@ fn parse_sample(text: &str) -> Sample {
         let Ok(value) = value.parse::<f64>() else { continue };
         let name = series.split('{').next().unwrap_or_default();
         match name {
-            "oncekey_requests_total" => add(&mut sample.requests, label(series, "outcome"), value),
-            "oncekey_problems_total" => add(&mut sample.problems, label(series, "code"), value),
+            "oncekey_requests_total" => add_to_label(&mut sample.requests, label_value(series, "outcome"), value),
+            "oncekey_problems_total" => add_to_label(&mut sample.problems, label_value(series, "code"), value),
             "oncekey_store_up" => sample.store_up = Some(value > 0.0),
             _ => {
-                if let Some((_, short)) = SUMS.iter().find(|(long, _)| *long == name) {
-                    *sample.sums.entry(short).or_default() += value;
+                if let Some((_, field)) = SUMMED_METRICS.iter().find(|(metric, _)| *metric == name) {
+                    *sample.sums.entry(field).or_default() += value;
                 }
             }
         }
@@ -194,13 +201,13 @@ fn parse_sample(text: &str) -> Sample {
     sample
 }
 
-fn add(sums: &mut BTreeMap<String, f64>, label: Option<&str>, value: f64) {
+fn add_to_label(sums: &mut BTreeMap<String, f64>, label: Option<&str>, value: f64) {
     if let Some(label) = label {
         *sums.entry(label.to_owned()).or_default() += value;
     }
 }
 
-fn label<'a>(series: &'a str, name: &str) -> Option<&'a str> {
+fn label_value<'a>(series: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = series.split_once(&format!("{name}=\""))?;
     rest.split('"').next()
 }
@@ -220,6 +227,27 @@ mod tests {
         oncekey_wait_seconds_sum{route=\"/orders\"} 0.5\n\
         oncekey_store_up 1\n";
 
+    /// The counters that determine the upstream's status.
+    #[derive(Default)]
+    struct Counters {
+        executed: u32,
+        unreachable: u32,
+        unknown: u32,
+        executions: u32,
+    }
+
+    impl Counters {
+        fn render(&self) -> String {
+            let Self { executed, unreachable, unknown, executions } = self;
+            format!(
+                "oncekey_requests_total{{route=\"/\",outcome=\"executed\"}} {executed}\n\
+                 oncekey_problems_total{{route=\"/\",code=\"upstream-unreachable\"}} {unreachable}\n\
+                 oncekey_requests_total{{route=\"/\",outcome=\"unknown\"}} {unknown}\n\
+                 oncekey_execution_seconds_count{{route=\"/\"}} {executions}\n"
+            )
+        }
+    }
+
     #[test]
     fn sample_sums_across_routes() {
         let sample = parse_sample(TEXT);
@@ -231,44 +259,41 @@ mod tests {
 
     #[test]
     fn status_records_time_of_last_change() {
+        use DependencyStatus::{Failing, Ok, Unseen};
+
         let clock = Arc::new(ManualClock::at(Timestamp::from_micros(1_000_000_000_000_000)));
         let recent = RecentMetrics::new(clock.clone());
+        let start = recent.snapshot().started;
+        // Each sample is taken five seconds after the previous one.
         let sample = |text: &str| {
             clock.advance(Duration::from_secs(5));
             recent.record_sample(text);
-            let snapshot = recent.snapshot();
-            (snapshot.upstream, snapshot.store)
+            recent.snapshot()
         };
-        let start = recent.snapshot().started;
-        let (upstream, store) = sample("oncekey_store_up 1\n");
-        assert_eq!(upstream, TimedState { state: DependencyStatus::Unseen, since: start });
-        assert_eq!(store, TimedState { state: DependencyStatus::Ok, since: start + 5 });
-        let executed = |count: u32, unreachable: u32| {
-            format!(
-                "oncekey_requests_total{{route=\"/\",outcome=\"executed\"}} {count}\n\
-                 oncekey_problems_total{{route=\"/\",code=\"upstream-unreachable\"}} {unreachable}\noncekey_store_up 0\n"
-            )
-        };
-        let (upstream, store) = sample(&executed(1, 0));
-        assert_eq!(upstream, TimedState { state: DependencyStatus::Ok, since: start + 10 });
-        assert_eq!(store, TimedState { state: DependencyStatus::Failing, since: start + 10 });
-        assert_eq!(sample(&executed(1, 0)).0.since, start + 10, "the upstream was not called");
-        assert_eq!(sample(&executed(1, 2)).0, TimedState { state: DependencyStatus::Failing, since: start + 20 });
-        assert_eq!(sample(&executed(1, 3)).0.since, start + 20);
-        assert_eq!(sample(&executed(2, 3)).0, TimedState { state: DependencyStatus::Ok, since: start + 30 });
-        let unknown = |count: u32, executions: u32| {
-            executed(2, 3)
-                + &format!(
-                    "oncekey_requests_total{{route=\"/\",outcome=\"unknown\"}} {count}\n\
-                     oncekey_execution_seconds_count{{route=\"/\"}} {executions}\n"
-                )
-        };
-        assert_eq!(
-            sample(&unknown(1, 0)).0.state,
-            DependencyStatus::Ok,
-            "a retry of an unknown record does not call the upstream"
-        );
-        assert_eq!(sample(&unknown(2, 1)).0, TimedState { state: DependencyStatus::Failing, since: start + 40 });
+
+        let snapshot = sample("oncekey_store_up 1\n");
+        assert_eq!(snapshot.upstream, TimedState { state: Unseen, since: start });
+        assert_eq!(snapshot.store, TimedState { state: Ok, since: start + 5 });
+
+        let mut counters = Counters { executed: 1, ..Counters::default() };
+        let snapshot = sample(&format!("{}oncekey_store_up 0\n", counters.render()));
+        assert_eq!(snapshot.upstream, TimedState { state: Ok, since: start + 10 });
+        assert_eq!(snapshot.store, TimedState { state: Failing, since: start + 10 });
+        assert_eq!(sample(&counters.render()).upstream.since, start + 10, "the upstream was not called");
+
+        counters.unreachable += 2;
+        assert_eq!(sample(&counters.render()).upstream, TimedState { state: Failing, since: start + 20 });
+        counters.unreachable += 1;
+        assert_eq!(sample(&counters.render()).upstream.since, start + 20, "the upstream is still failing");
+        counters.executed += 1;
+        assert_eq!(sample(&counters.render()).upstream, TimedState { state: Ok, since: start + 30 });
+
+        counters.unknown += 1;
+        let upstream = sample(&counters.render()).upstream;
+        assert_eq!(upstream.state, Ok, "a retry of an unknown record does not call the upstream");
+        counters.unknown += 1;
+        counters.executions += 1;
+        assert_eq!(sample(&counters.render()).upstream, TimedState { state: Failing, since: start + 40 });
     }
 
     #[test]

@@ -162,7 +162,9 @@ impl ResponseJson {
             (text, None) => Bytes::from(text.unwrap_or_default()),
             (None, Some(base64)) => Bytes::from(STANDARD.decode(base64).map_err(ResolveRequestError::Base64)?),
         };
-        if matches!(self.status, 204 | 205 | 304) && !body.is_empty() {
+        let forbids_body =
+            matches!(status, StatusCode::NO_CONTENT | StatusCode::RESET_CONTENT | StatusCode::NOT_MODIFIED);
+        if forbids_body && !body.is_empty() {
             return Err(ResolveRequestError::BodyNotAllowed(self.status));
         }
         // This response will be replayed to clients, so drop the headers that would not be recorded
@@ -219,10 +221,18 @@ impl<'de> Visitor<'de> for HeaderLinesVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<HeaderLines, A::Error> {
-        std::iter::from_fn(|| map.next_entry().transpose()).collect::<Result<_, _>>().map(HeaderLines)
+        let mut lines = Vec::new();
+        while let Some(line) = map.next_entry()? {
+            lines.push(line);
+        }
+        Ok(HeaderLines(lines))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<HeaderLines, A::Error> {
-        std::iter::from_fn(|| seq.next_element().transpose()).collect::<Result<_, _>>().map(HeaderLines)
+        let mut lines = Vec::new();
+        while let Some(line) = seq.next_element()? {
+            lines.push(line);
+        }
+        Ok(HeaderLines(lines))
     }
 }

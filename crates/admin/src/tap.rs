@@ -22,7 +22,7 @@ use utoipa::openapi::{Object, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::options::AdminState;
-use crate::query::validate_params;
+use crate::query::{unknown_parameter, validate_params};
 use crate::response::ApiError;
 use crate::view::IdentityView;
 
@@ -183,8 +183,12 @@ pub(crate) async fn tap(
     let filter = parse_filter(pairs, &source.outcomes)?;
     let events = (source.open)(filter).map_err(map_tap_error)?;
     let lines = unfold(events, async |mut events| {
-        let next = timeout(KEEPALIVE_INTERVAL, events.next()).await;
-        let line = next.unwrap_or(Some(TapLine::Skipped { skipped: 0 }))?;
+        let line = match timeout(KEEPALIVE_INTERVAL, events.next()).await {
+            Ok(Some(line)) => line,
+            Ok(None) => return None,
+            // The stream is idle, so send a keepalive.
+            Err(_) => TapLine::Skipped { skipped: 0 },
+        };
         let mut text = serde_json::to_vec(&line).expect("tap lines contain only strings and finite numbers");
         text.push(b'\n');
         Some((Ok::<_, std::convert::Infallible>(Bytes::from(text)), events))
@@ -213,7 +217,8 @@ fn parse_filter(pairs: Vec<(String, String)>, outcomes: &[&'static str]) -> Resu
             "method" => filter.method = Some(value.to_ascii_uppercase()),
             "scope" => filter.scope = Some(value),
             "key" => filter.key = Some(value),
-            _ => filter.id = Some(parse_id(&value)?),
+            "id" => filter.id = Some(parse_id(&value)?),
+            _ => return Err(unknown_parameter(&name, &PARAMETERS)),
         }
     }
     Ok(filter)

@@ -296,9 +296,9 @@ impl StoreArguments {
     }
 }
 
+/// Returns the flags that were given. Each item is a flag's name, the setting it overrides and its value.
 fn collect_flags<const N: usize>(flags: [(&'static str, &'static str, Option<String>); N]) -> Vec<Flag> {
-    let flag = |(name, setting, text): (_, _, Option<String>)| Some(Flag { name, setting, text: text? });
-    flags.into_iter().filter_map(flag).collect()
+    flags.into_iter().filter_map(|(name, setting, value)| value.map(|text| Flag { name, setting, text })).collect()
 }
 
 /// Arguments of `migrate`.

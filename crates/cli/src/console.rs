@@ -61,19 +61,24 @@ impl Console<'_> {
 /// Substitutes `\u{…}` for characters that could move the cursor, change colors or reorder text. Use
 /// it for all client input, such as scopes, paths and bodies.
 pub(crate) fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for character in text.chars() {
-        if needs_escape(character) { escaped.extend(character.escape_unicode()) } else { escaped.push(character) }
-    }
-    escaped
+    escape_where(text, needs_escape)
 }
 
 /// Like [`escape`], but preserves newlines and tabs.
 pub(crate) fn escape_lines(text: &str) -> String {
-    text.split('\n')
-        .map(|line| line.split('\t').map(escape).collect::<Vec<_>>().join("\t"))
-        .collect::<Vec<_>>()
-        .join("\n")
+    escape_where(text, |character| needs_escape(character) && !matches!(character, '\n' | '\t'))
+}
+
+fn escape_where(text: &str, should_escape: impl Fn(char) -> bool) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if should_escape(character) {
+            escaped.extend(character.escape_unicode());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
 }
 
 /// Matches control characters and invisible formatting characters, such as joiners and

@@ -46,7 +46,8 @@ pub(crate) async fn run(console: &mut Console<'_>) -> Result<(), CliError> {
 
 /// Generates a new key for each run, because records outlive the demo but orders do not.
 fn fresh_key() -> Result<String, CliError> {
-    Ok(format!("order-{:04x}", getrandom::u32().map_err(CliError::failed)? & 0xffff))
+    let suffix = getrandom::u32().map_err(CliError::failed)? & 0xffff;
+    Ok(format!("order-{suffix:04x}"))
 }
 
 struct BoundListener {

@@ -51,16 +51,18 @@ pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Consol
 fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<(), CliError> {
     let bodies: Vec<_> = requests.iter().map(Explanation::body).collect();
     let recipe = requests.first().map(Explanation::recipe).unwrap_or_default();
-    let forms: Vec<_> =
+    let canonical_forms: Vec<_> =
         requests.iter().zip(&bodies).map(|(request, body)| request.canonical(body.as_ref(), &recipe)).collect();
-    let differences = match (requests, forms.as_slice()) {
+    let differences = match (requests, canonical_forms.as_slice()) {
         ([first, second], [Some(first_form), Some(second_form)]) => {
-            Some(first.differences(second).into_iter().chain(Difference::between(first_form, second_form)).collect())
+            let mut differences = first.identity_differences(second);
+            differences.extend(Difference::between(first_form, second_form));
+            Some(differences)
         }
         _ => None,
     };
     let result = check_outcome(requests, differences.as_deref());
-    let report = report::Report::new(requests, &forms, differences);
+    let report = report::Report::new(requests, &canonical_forms, differences);
     if console.json {
         console.print_json(&report)?
     } else {
@@ -69,6 +71,8 @@ fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<()
     result.map_err(CliError::failed)
 }
 
+/// Returns the reason why the command fails, if any. `differences` is `None` unless two requests were
+/// compared.
 fn check_outcome(requests: &[Explanation<'_>], differences: Option<&[Difference]>) -> Result<(), &'static str> {
     if requests.iter().any(|request| request.problem.is_some()) {
         return Err(if requests.len() == 1 {
@@ -118,8 +122,9 @@ impl<'a> Explanation<'a> {
         }
         // The gateway rejects invalid HTTP before it looks at routes or keys, so that rejection
         // replaces any problem found above.
-        explanation.problem =
-            rejection.map(|message| Problem::with_detail(Code::RequestInvalid, message)).or(explanation.problem);
+        if let Some(message) = rejection {
+            explanation.problem = Some(Problem::with_detail(Code::RequestInvalid, message));
+        }
         explanation
     }
 
@@ -183,9 +188,13 @@ impl<'a> Explanation<'a> {
 
     /// Compares key and scope. If either differs, the requests are separate operations even with
     /// equal fingerprints.
-    fn differences(&self, other: &Self) -> Vec<Difference> {
-        let compared = [("key", [self.key(), other.key()]), ("scope", [self.scope(), other.scope()])];
-        let differing = compared.into_iter().filter(|(_, values)| values[0] != values[1]);
-        differing.map(|(part, values)| Difference { part, name: String::new(), values }).collect()
+    fn identity_differences(&self, other: &Self) -> Vec<Difference> {
+        let mut differences = Vec::new();
+        for (part, first, second) in [("key", self.key(), other.key()), ("scope", self.scope(), other.scope())] {
+            if first != second {
+                differences.push(Difference { part, name: String::new(), values: [first, second] });
+            }
+        }
+        differences
     }
 }

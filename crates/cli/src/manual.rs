@@ -45,7 +45,8 @@ pub(crate) fn write_pages(dir: Option<&Path>, console: &mut Console<'_>) -> Resu
     let mut program = Arguments::command().disable_help_subcommand(true);
     program.build();
     let Some(dir) = dir else {
-        return print(render_page(&program).map_err(CliError::failed)?.1, console);
+        let (_, page) = render_page(&program).map_err(CliError::failed)?;
+        return print(page, console);
     };
     let write_error = |error: io::Error| CliError::failed(format_args!("cannot write to {}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(write_error)?;

@@ -27,5 +27,9 @@ pub(crate) use show::show;
 pub(crate) use tap::{local_url, tap};
 pub(crate) use user::current_user;
 
+/// A command does not run long enough to notice a jump of the store's clock, so it always trusts that
+/// clock to decide which records have expired.
+const TRUST_STORE_CLOCK: bool = true;
+
 #[cfg(test)]
 mod tests;

@@ -10,9 +10,9 @@ use http::Uri;
 use http::uri::Authority;
 use oncekey_store_postgres::{PostgresOptions, UrlError};
 use oncekey_store_redis::RedisOptions;
+use rustls::pki_types::ServerName;
 
 use crate::Environment;
-use rustls::pki_types::ServerName;
 
 /// One entry of the `upstream` setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,12 +147,14 @@ impl PostgresUrl {
 
     /// Takes the credentials that the URL omits from libpq's variables and password file. Variables
     /// such as `PGHOST` are ignored, so that a stray one cannot select another, empty store.
-    pub(crate) fn inherit(&mut self, environment: &Environment) -> Result<(), String> {
-        self.defaults
-            .extend(environment.get("HOME").ok().flatten().map(|home| ("passfile", format!("{home}/.pgpass"))));
+    pub(crate) fn inherit_credentials(&mut self, environment: &Environment) -> Result<(), String> {
+        if let Ok(Some(home)) = environment.get("HOME") {
+            self.defaults.push(("passfile", format!("{home}/.pgpass")));
+        }
         for name in ["user", "password", "passfile", "sslmode", "sslrootcert", "sslcert", "sslkey"] {
-            let value = environment.get(&format!("PG{}", name.to_uppercase()))?;
-            self.defaults.extend(value.map(|value| (name, value.to_owned())));
+            if let Some(value) = environment.get(&format!("PG{}", name.to_uppercase()))? {
+                self.defaults.push((name, value.to_owned()));
+            }
         }
         self.options().map(drop).map_err(|error| format!("{error}; check the PG* environment variables"))
     }

@@ -1,8 +1,8 @@
 //! Converts deserialized settings into a [`Config`].
 //!
-//! Each value has already been validated by its type, such as `DurationIn` or `OneOf`, which the
-//! frequent `.0` unwraps. Where it matters whether the user gave a setting, the code consults
-//! `MergedConfig`, which holds the values as written. `docs/configuration.md` describes each setting.
+//! Each value has already been validated by its type, such as `DurationIn` or `OneOf`. Where it matters
+//! whether the user gave a setting, the code consults `MergedConfig`, which holds the values as
+//! written. `docs/configuration.md` describes each setting.
 
 use std::collections::BTreeMap;
 
@@ -26,87 +26,86 @@ pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
     let top: Settings = merged.top.deserialize();
     let defaults: RouteSettings = merged.defaults.deserialize();
     let routes: Vec<_> =
-        merged.routes.iter().map(|section| route(&top, section, merged.route_settings(section))).collect();
+        merged.routes.iter().map(|section| route_config(&top, section, merged.route_settings(section))).collect();
     check_conflicts(&routes, merged)?;
+    let upstream_uses_tls = top.upstream.iter().filter_map(UpstreamUrl::as_http).any(|url| url.secure);
     Ok(Config {
         listen: top.listen,
-        store: store(&top),
+        store: store_config(&top),
         response_options: response_options(&top, &defaults),
         retry_after: defaults.retry_after,
         cors: (!top.cors.origins.is_empty())
             .then(|| Cors::new(top.cors.origins).allow_credentials(top.cors.credentials)),
         operations_path: top.operations_path,
         server: ServerConfig {
-            max_connections: top.max_connections.0 as usize,
-            max_streams: top.max_streams.0,
-            max_header_bytes: top.max_header_bytes.0.try_into().expect("the limit is 1MiB"),
-            max_headers: top.max_headers.0 as usize,
-            head_timeout: top.head_timeout.0,
-            body_timeout: top.body_timeout.0,
-            write_timeout: top.write_timeout.0,
-            idle_timeout: top.idle_timeout.0,
+            max_connections: top.max_connections.value as usize,
+            max_streams: top.max_streams.value,
+            max_header_bytes: top.max_header_bytes.value.try_into().expect("the limit is 1MiB"),
+            max_headers: top.max_headers.value as usize,
+            head_timeout: top.head_timeout.value,
+            body_timeout: top.body_timeout.value,
+            write_timeout: top.write_timeout.value,
+            idle_timeout: top.idle_timeout.value,
         },
         tls: top.tls.cert.zip(top.tls.key).map(|(cert, key)| TlsConfig { cert, key, client_ca: top.client_cert.ca }),
         upstream: UpstreamConfig {
-            tls: top.upstream.iter().filter_map(UpstreamUrl::as_http).any(|url| url.secure).then_some(
-                UpstreamTlsConfig {
-                    ca: top.upstream_tls.ca,
-                    cert: top.upstream_tls.cert,
-                    key: top.upstream_tls.key,
-                    server_name: top.upstream_tls.server_name,
-                },
-            ),
+            tls: upstream_uses_tls.then_some(UpstreamTlsConfig {
+                ca: top.upstream_tls.ca,
+                cert: top.upstream_tls.cert,
+                key: top.upstream_tls.key,
+                server_name: top.upstream_tls.server_name,
+            }),
             urls: top.upstream,
             host: top.upstream_host,
-            http: top.upstream_http.0,
-            max_idle: top.upstream_idle.0,
-            connect_timeout: defaults.connect_timeout.0,
+            http: top.upstream_http.value,
+            max_idle: top.upstream_idle.value,
+            connect_timeout: defaults.connect_timeout.value,
         },
         admin: AdminConfig { listen: top.admin.listen, token: top.admin.token, read_token: top.admin.read_token },
-        sweep: SweepConfig { interval: top.sweep.every.0, batch: top.sweep.batch.0 },
+        sweep: SweepConfig { interval: top.sweep.every.value, batch: top.sweep.batch.value },
         limits: Limits {
-            inflight: top.max_inflight.0 as usize,
-            buffered: top.max_buffered.0,
-            waiters: top.max_waiters_all.0 as usize,
-            records_per_scope: top.max_records_per_scope.0.into(),
-            workers: top.async_workers.0 as usize,
-            queued: top.max_queued.0,
+            inflight: top.max_inflight.value as usize,
+            buffered: top.max_buffered.value,
+            waiters: top.max_waiters_all.value as usize,
+            records_per_scope: top.max_records_per_scope.value.into(),
+            workers: top.async_workers.value as usize,
+            queued: top.max_queued.value,
         },
-        drain: DrainConfig { delay: top.drain_delay.0, timeout: top.drain.0 },
-        auth: top.auth.url.map(|url| AuthConfig { url, headers: top.auth.headers, timeout: top.auth.timeout.0 }),
+        drain: DrainConfig { delay: top.drain_delay.value, timeout: top.drain.value },
+        auth: top.auth.url.map(|url| AuthConfig { url, headers: top.auth.headers, timeout: top.auth.timeout.value }),
         jwt: top.jwt.jwks.map(|jwks| JwtConfig {
             jwks,
             issuer: top.jwt.issuer,
             audience: top.jwt.audience,
-            leeway: top.jwt.leeway.0,
+            leeway: top.jwt.leeway.value,
         }),
         routes,
     })
 }
 
-fn store(top: &Settings) -> StoreConfig {
+fn store_config(top: &Settings) -> StoreConfig {
     StoreConfig {
         url: top.store.clone(),
         namespace: top.namespace.clone(),
-        fast: top.fast.clone().map(|url| FastConfig { url, lock_mode: top.fast_mode.0 == FastMode::Lock }),
-        lease: top.lease.0,
-        timeout: top.store_timeout.0,
-        connections: top.store_connections.0,
-        wait_replicas: top.wait_replicas.0,
-        declared: declared(top),
+        fast: top.fast.clone().map(|url| FastConfig { url, lock_mode: top.fast_mode.value == FastMode::Lock }),
+        lease: top.lease.value,
+        timeout: top.store_timeout.value,
+        connections: top.store_connections.value,
+        wait_replicas: top.wait_replicas.value,
+        declared: declared_settings(top),
         encryption: (!top.encryption.keys.is_empty()).then(|| EncryptionConfig {
             key_refs: top.encryption.keys.clone(),
             keys: None,
-            plaintext: top.encryption.unencrypted.0,
+            plaintext: top.encryption.unencrypted.value,
         }),
-        start_timeout: top.start_timeout.0,
+        start_timeout: top.start_timeout.value,
         auto_migrate: top.auto_migrate,
-        record_retry: top.record_retry.0,
-        cache_for: top.cache_for.0,
+        record_retry: top.record_retry.value,
+        cache_for: top.cache_for.value,
     }
 }
 
-fn declared(top: &Settings) -> BTreeMap<&'static str, &'static str> {
+fn declared_settings(top: &Settings) -> BTreeMap<&'static str, &'static str> {
     let settings = [
         ("fsync", top.declare.fsync),
         ("full_page_writes", top.declare.full_page_writes),
@@ -139,7 +138,7 @@ fn check_conflicts(routes: &[RouteConfig], merged: &MergedConfig) -> Result<(), 
     Ok(())
 }
 
-fn route(top: &Settings, section: &RouteSection, settings: RouteSettings) -> RouteConfig {
+fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings) -> RouteConfig {
     let recipe = Recipe::new(&settings.fingerprint.headers).expect("the headers were validated");
     let mut route = settings
         .path
@@ -150,12 +149,12 @@ fn route(top: &Settings, section: &RouteSection, settings: RouteSettings) -> Rou
         .methods(settings.methods)
         .key_header(settings.key_header)
         .key_from(settings.key_from)
-        .key_format(settings.key_format.0)
+        .key_format(settings.key_format.value)
         .fingerprint(recipe.with_ignored(settings.fingerprint.ignore))
-        .max_request(settings.max_request.0)
+        .max_request(settings.max_request.value)
         .forward_key_as(settings.forward_key_as)
-        .async_mode(settings.async_mode.0);
-    if settings.key.0 == KeyPolicy::Required || settings.transactional {
+        .async_mode(settings.async_mode.value);
+    if settings.key.value == KeyPolicy::Required || settings.transactional {
         route = route.require_key();
     }
     if route.get_response_options().format().profile == Profile::Webhook {
@@ -167,49 +166,49 @@ fn route(top: &Settings, section: &RouteSection, settings: RouteSettings) -> Rou
             route = route.policy(|policy| policy.max_attempts = u32::MAX);
         }
     }
-    if settings.mode.0 == Mode::Shadow {
+    if settings.mode.value == Mode::Shadow {
         route = route.shadow();
     }
-    let probe_url = settings.probe_url.filter(|_| settings.on_unknown.0 == UnknownPolicy::Probe);
+    let probe_url = settings.probe_url.filter(|_| settings.on_unknown.value == UnknownPolicy::Probe);
     let probe =
         probe_url.map(|url| ProbeConfig { url, headers: settings.probe_headers, resolved_headers: HeaderMap::new() });
-    RouteConfig { route, scope: settings.scope, probe, require: settings.require.map(|level| level.0) }
+    RouteConfig { route, scope: settings.scope, probe, require: settings.require.map(|level| level.value) }
 }
 
 pub(crate) fn policy(route: &RouteSettings) -> Policy {
     Policy {
         route: route.path.as_deref().unwrap_or("*").into(),
         timing: Timing {
-            ttl: route.ttl.0,
-            unknown_ttl: route.unknown_ttl.0,
-            wait: route.wait.map(|wait| wait.0),
+            ttl: route.ttl.value,
+            unknown_ttl: route.unknown_ttl.value,
+            wait: route.wait.map(|wait| wait.value),
             retry_after: route.retry_after,
-            answer_timeout: route.answer_timeout.0,
-            upstream_timeout: route.upstream_timeout.0,
-            connect_timeout: route.connect_timeout.0,
-            record_timeout: route.record_timeout.0,
+            answer_timeout: route.answer_timeout.value,
+            upstream_timeout: route.upstream_timeout.value,
+            connect_timeout: route.connect_timeout.value,
+            record_timeout: route.record_timeout.value,
         },
         recording: RecordingPolicy {
             release_status: route.release_status.clone(),
             retry_status: route.retry_status.clone(),
             unknown_status: route.unknown_status.clone(),
-            max_response: route.max_response.0,
+            max_response: route.max_response.value,
             stream: route.stream,
             store_set_cookie: route.store_set_cookie,
             preserve_accept_encoding: route.preserve_accept_encoding,
             drop_headers: route.drop_headers.clone(),
             trust_outcome: route.trust_outcome,
         },
-        max_waiters: route.max_waiters.0 as usize,
-        on_store_error: route.on_store_error.0,
-        on_unknown: match route.on_unknown.0 {
+        max_waiters: route.max_waiters.value as usize,
+        on_store_error: route.on_store_error.value,
+        on_unknown: match route.on_unknown.value {
             UnknownPolicy::Hold => OnUnknown::Hold,
             UnknownPolicy::Retry => OnUnknown::Retry,
-            UnknownPolicy::Probe => {
-                OnUnknown::Probe { settle: route.probe_settle.map_or(route.upstream_timeout.0, |settle| settle.0) }
-            }
+            UnknownPolicy::Probe => OnUnknown::Probe {
+                settle: route.probe_settle.map_or(route.upstream_timeout.value, |settle| settle.value),
+            },
         },
-        max_attempts: route.max_attempts.0,
+        max_attempts: route.max_attempts.value,
         transactional: route.transactional,
     }
 }

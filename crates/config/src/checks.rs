@@ -14,7 +14,7 @@ use oncekey_tower::{AllowedOrigin, AsyncMode};
 
 use crate::build::policy;
 use crate::diagnostic::Diagnostics;
-use crate::layers::{Level, MergedConfig, RouteSection, STATUS_LISTS};
+use crate::layers::{Level, MergedConfig, RouteSection};
 use crate::settings::{FastMode, RouteSettings, Settings, UnknownPolicy};
 use crate::values::SCOPE_SOURCES;
 use crate::{Config, ConfigSource, Diagnostic, Environment, HttpUrl, RouteConfig, ScopeConfig, StoreUrl, UpstreamUrl};
@@ -38,7 +38,7 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
     validator.check_cache_tier();
     validator.check_declared();
     validator.check_cors();
-    let any_route_probes = routes.iter().any(|route| route.on_unknown.0 == UnknownPolicy::Probe);
+    let any_route_probes = routes.iter().any(|route| route.on_unknown.value == UnknownPolicy::Probe);
     for (section, route) in merged.routes.iter().zip(&routes) {
         let mut validator = RouteValidator { config, merged, section, route, report: &mut report };
         validator.check_async();
@@ -46,12 +46,13 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
         validator.check_limits();
         validator.check_guarantee();
         validator.check_scope();
+        validator.check_header_conflicts();
         validator.check_auth_scope();
         validator.check_on_unknown(any_route_probes);
         validator.check_statuses();
     }
     if !config.listen.ip().to_canonical().is_loopback() {
-        report.errors.extend(default_scope(merged));
+        report.errors.extend(find_default_scope(merged));
     }
     // A problem in `[defaults]` is found once per route that inherits it. Report it only once.
     for list in [&mut report.errors, &mut report.warnings] {
@@ -63,17 +64,17 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
 
 /// Reports the first route that does not set `scope`. The default scope is a header that any client
 /// can forge (protocol rule S7).
-pub(crate) fn default_scope(merged: &MergedConfig) -> Option<Diagnostic> {
+pub(crate) fn find_default_scope(merged: &MergedConfig) -> Option<Diagnostic> {
     let section = merged.routes.iter().find(|section| {
         let layer = if section.overrides.contains("scope") { &section.overrides } else { &merged.defaults };
         *layer.source("scope") == ConfigSource::Default
     })?;
-    let text = format!(
+    let message = format!(
         "not set, and any client can forge the built-in `header:X-Account-Id`, so it only applies to a loopback \
          `listen` address; set `scope` or pass `--scope`; allowed: {SCOPE_SOURCES}"
     );
     let source = if section.source == ConfigSource::Default { merged.top.source("listen") } else { &section.source };
-    Some(Diagnostic::new(source, "scope", text))
+    Some(Diagnostic::new(source, "scope", message))
 }
 
 /// Returns whether an `auth:` scope source reads this header from the authentication service. The
@@ -124,18 +125,18 @@ impl Validator<'_> {
         }
         if top.contains("client_cert.ca") {
             if self.config.tls.is_none() {
-                let text = "client certificates require TLS; set `tls.cert` and `tls.key`";
-                self.error("client_cert.ca", text);
+                let message = "client certificates require TLS; set `tls.cert` and `tls.key`";
+                self.error("client_cert.ca", message);
             } else if !self.config.routes.iter().any(RouteConfig::uses_client_cert) {
-                let text = "client certificates are requested, but no route has `client-cert` in its `scope`";
-                self.warn("client_cert.ca", text);
+                let message = "client certificates are requested, but no route has `client-cert` in its `scope`";
+                self.warn("client_cert.ca", message);
             }
         }
         if self.config.upstream.tls.is_none() {
-            let text = format!("`upstream` is {}, but this setting requires https", self.config.upstream.describe());
+            let message = format!("`upstream` is {}, but this setting requires https", self.config.upstream.describe());
             for name in ["upstream_tls.ca", "upstream_tls.cert", "upstream_tls.key", "upstream_tls.server_name"] {
                 if top.contains(name) {
-                    self.error(name, text.as_str());
+                    self.error(name, message.as_str());
                 }
             }
         }
@@ -147,17 +148,18 @@ impl Validator<'_> {
         let store = &self.config.store.url;
         let is_embedded = matches!(store, StoreUrl::Sqlite(_) | StoreUrl::Memory);
         if is_embedded && environment.contains("KUBERNETES_SERVICE_HOST") && !self.top.single_node {
-            let text = format!(
+            let message = format!(
                 "{store} only works on a single host, but KUBERNETES_SERVICE_HOST is set; use a shared store, \
                  or set this to true if all processes run on one host"
             );
-            self.error("single_node", text);
+            self.error("single_node", message);
         }
     }
 
     fn check_auth(&mut self) {
         let Some(auth) = &self.config.auth else {
             for name in ["auth.headers", "auth.timeout"] {
+                // Both settings have defaults, so only a different value shows that the user set one.
                 let default = Level::Top.find(name).map(|setting| &setting.example);
                 if self.merged.top.get(name).map(|entry| &entry.value) != default {
                     self.error(name, "requires `auth.url`");
@@ -192,7 +194,7 @@ impl Validator<'_> {
         if self.config.store.url == StoreUrl::Memory {
             self.warn("store", "memory: loses all records on exit; a retry after a restart executes again");
         }
-        if routes.iter().any(|route| self.config.drain.timeout < route.answer_timeout.0) {
+        if routes.iter().any(|route| self.config.drain.timeout < route.answer_timeout.value) {
             self.warn("drain", "shorter than `answer_timeout`: shutdown may disconnect waiting clients");
         }
     }
@@ -209,7 +211,7 @@ impl Validator<'_> {
     fn check_cache_tier(&mut self) {
         let store = &self.config.store;
         let Some(fast) = &store.fast else {
-            if self.top.fast_mode.0 == FastMode::Lock {
+            if self.top.fast_mode.value == FastMode::Lock {
                 self.error("fast_mode", "requires `fast`");
             }
             return;
@@ -218,9 +220,9 @@ impl Validator<'_> {
             self.error("fast", format!("requires a postgres:// store, but the store is {}", store.url));
         }
         if fast.lock_mode {
-            let text = "`lock` is unsafe for payments: claims exist only in Redis, so a failover, flush or eviction \
+            let message = "`lock` is unsafe for payments: claims exist only in Redis, so a failover, flush or eviction \
                  can let a running operation execute again";
-            self.warn("fast_mode", text);
+            self.warn("fast_mode", message);
         }
     }
 
@@ -242,17 +244,17 @@ impl Validator<'_> {
                 StoreUrl::Sqlite(_) | StoreUrl::Memory => ", which needs no declarations",
             };
             let backend = if is_redis { "Redis" } else { "postgres://" };
-            let text = format!("only applies to a {backend} store, but the store is {}{hint}", store.url);
-            self.error(&format!("declare.{name}"), text);
+            let message = format!("only applies to a {backend} store, but the store is {}{hint}", store.url);
+            self.error(&format!("declare.{name}"), message);
         }
         let declare = &self.top.declare;
         if let (Some("synchronous"), Some(commit @ ("local" | "off"))) = (declare.standbys, declare.synchronous_commit)
         {
-            let text = format!(
+            let message = format!(
                 "\"synchronous\" contradicts `synchronous_commit` = \"{commit}\", which does not wait for standbys; \
                  allowed with it: none, asynchronous"
             );
-            self.error("declare.standbys", text);
+            self.error("declare.standbys", message);
         }
     }
 }
@@ -265,10 +267,11 @@ fn overlaps(first: IpAddr, second: IpAddr) -> bool {
 /// Returns whether the upstream is the gateway's own listener, without resolving names.
 fn is_own_listener(listen: SocketAddr, upstream: &HttpUrl) -> bool {
     let ip = upstream.ip();
-    let local =
+    let upstream_is_local =
         upstream.host.eq_ignore_ascii_case("localhost") || ip.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified());
-    let same = ip == Some(listen.ip()) || (local && (listen.ip().is_loopback() || listen.ip().is_unspecified()));
-    listen.port() == upstream.port && same
+    let same_host =
+        ip == Some(listen.ip()) || (upstream_is_local && (listen.ip().is_loopback() || listen.ip().is_unspecified()));
+    listen.port() == upstream.port && same_host
 }
 
 struct RouteValidator<'a> {
@@ -290,7 +293,7 @@ impl RouteValidator<'_> {
 
     /// Queued requests need a store with a queue, and should be encrypted because they include credentials.
     fn check_async(&mut self) {
-        if self.route.async_mode.0 == AsyncMode::Never {
+        if self.route.async_mode.value == AsyncMode::Never {
             return;
         }
         if self.config.limits.workers == 0 {
@@ -298,14 +301,14 @@ impl RouteValidator<'_> {
         }
         let store = &self.config.store;
         if store.fast.as_ref().is_some_and(|fast| fast.lock_mode) {
-            let text =
+            let message =
                 "queued operations are not supported in lock mode (`fast_mode` = \"lock\"); allowed with it: never";
-            self.error("async", text);
+            self.error("async", message);
         } else if self.route.transactional {
             self.warn("async", "queued requests are stored unencrypted, including their credentials");
         } else if store.encryption.is_none() {
-            let text = "queued requests are stored unencrypted, including their credentials; set `encryption.keys`";
-            self.warn("async", text);
+            let message = "queued requests are stored unencrypted, including their credentials; set `encryption.keys`";
+            self.warn("async", message);
         }
     }
 
@@ -329,18 +332,18 @@ impl RouteValidator<'_> {
 
     fn check_limits(&mut self) {
         let route = self.route;
-        if route.ttl.0 < Duration::from_hours(24) {
+        if route.ttl.value < Duration::from_hours(24) {
             self.warn("ttl", "under 24h: retries after the record expires execute again");
-        } else if route.ttl.0 > Duration::from_hours(72) {
+        } else if route.ttl.value > Duration::from_hours(72) {
             self.warn("ttl", "over 72h: longer retention increases the store's size");
         }
-        if route.wait.is_some_and(|wait| wait.0 > route.answer_timeout.0) {
+        if route.wait.is_some_and(|wait| wait.value > route.answer_timeout.value) {
             self.warn("wait", "longer than `answer_timeout`: duplicates wait longer than the first request");
         }
-        for (name, size) in [("max_request", route.max_request.0), ("max_response", route.max_response.0)] {
+        for (name, size) in [("max_request", route.max_request.value), ("max_response", route.max_response.value)] {
             if size > self.config.limits.buffered {
-                let text = "larger than `max_buffered`: a single body can exceed that memory limit";
-                self.warn(name, text);
+                let message = "larger than `max_buffered`: a single body can exceed that memory limit";
+                self.warn(name, message);
             }
         }
     }
@@ -348,12 +351,12 @@ impl RouteValidator<'_> {
     /// Rejects a `require` level that the route's own settings rule out, however durable the store is.
     /// Also warns if the route runs unprotected during a store outage.
     fn check_guarantee(&mut self) {
-        if self.route.on_store_error.0 == OnStoreError::Open {
-            let text = "with `open`, requests are executed without a record while the store is unavailable, so every \
+        if self.route.on_store_error.value == OnStoreError::Open {
+            let message = "with `open`, requests are executed without a record while the store is unavailable, so every \
                  retry executes again";
-            self.warn("on_store_error", text);
+            self.warn("on_store_error", message);
         }
-        let Some(required) = self.route.require.map(|level| level.0) else { return };
+        let Some(required) = self.route.require.map(|level| level.value) else { return };
         let limits = policy(self.route).guarantee_limits();
         if let Some(GuaranteeLimit { level, setting }) = limits.iter().find(|limit| limit.level < required) {
             self.error("require", format!("cannot require {required}: {setting} limits the guarantee to {level}"));
@@ -361,12 +364,12 @@ impl RouteValidator<'_> {
     }
 
     fn check_scope(&mut self) {
-        let RouteSettings { scope, key_header, key_from, forward_key_as, answer_headers, .. } = self.route;
+        let scope = &self.route.scope;
         let from_header = scope.iter().any(|source| matches!(source, ScopeConfig::Request(ScopeSource::Header(_))));
         if from_header && !self.config.listen.ip().is_loopback() {
-            let text = "`header:` scopes are not authenticated and `listen` is not a loopback address; a trusted \
+            let message = "`header:` scopes are not authenticated and `listen` is not a loopback address; a trusted \
                  proxy must set or strip the header";
-            self.warn("scope", text);
+            self.warn("scope", message);
         }
         for source in scope {
             if matches!(source, ScopeConfig::Jwt(_)) && self.config.jwt.is_none() {
@@ -377,14 +380,19 @@ impl RouteValidator<'_> {
                 ScopeConfig::Request(ScopeSource::Cookie(_)) => "session cookie",
                 ScopeConfig::Request(_) | ScopeConfig::Jwt(_) | ScopeConfig::ClientCertificate => continue,
             };
-            let text =
+            let message =
                 format!("`{source}` changes with the {credential}: a retry with a new {credential} is a new operation");
-            self.warn("scope", text);
+            self.warn("scope", message);
         }
         let has_client_ca = self.config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
         if scope.contains(&ScopeConfig::ClientCertificate) && !has_client_ca {
             self.error("scope", "`client-cert` requires `client_cert.ca`, `tls.cert` and `tls.key`");
         }
+    }
+
+    /// Checks that the headers that carry the key and the scope are not also used for something else.
+    fn check_header_conflicts(&mut self) {
+        let RouteSettings { scope, key_header, key_from, forward_key_as, answer_headers, .. } = self.route;
         let key_headers = if key_from.is_empty() {
             vec![key_header]
         } else {
@@ -416,19 +424,19 @@ impl RouteValidator<'_> {
                 return;
             }
             if source.header().is_some_and(|name| is_auth_header(self.config, &name)) {
-                let text = format!(
+                let message = format!(
                     "`{source}` never has a value, because an `auth:` scope removes that header from every request"
                 );
-                self.error("scope", text);
+                self.error("scope", message);
             }
         }
     }
 
     fn check_on_unknown(&mut self, any_route_probes: bool) {
-        if self.route.on_unknown.0 != UnknownPolicy::Hold && self.route.max_attempts.0 == 1 {
+        if self.route.on_unknown.value != UnknownPolicy::Hold && self.route.max_attempts.value == 1 {
             self.warn("max_attempts", "1 allows no further execution after an unknown outcome");
         }
-        if self.route.on_unknown.0 == UnknownPolicy::Probe {
+        if self.route.on_unknown.value == UnknownPolicy::Probe {
             return self.check_probe();
         }
         // This route does not probe, so probe settings on it would be silently ignored. Those that it
@@ -442,30 +450,32 @@ impl RouteValidator<'_> {
 
     fn check_probe(&mut self) {
         match &self.route.probe_url {
-            Some(url) if !url.includes_scope() && self.route.scope.iter().any(is_dynamic) => {
-                let text =
+            Some(url) if !url.includes_scope() && self.route.scope.iter().any(varies_by_request) => {
+                let message =
                     "has no {scope} placeholder: scopes that use the same key could receive each other's responses";
-                self.warn("probe_url", text);
+                self.warn("probe_url", message);
             }
             Some(_) => {}
             None => self.error("on_unknown", "\"probe\" needs `probe_url`; allowed without it: hold, retry"),
         }
-        if self.route.probe_settle.is_some_and(|settle| settle.0 < self.route.upstream_timeout.0) {
-            let text = "shorter than `upstream_timeout`: a 404 may be trusted while the execution is still running";
-            self.warn("probe_settle", text);
+        if self.route.probe_settle.is_some_and(|settle| settle.value < self.route.upstream_timeout.value) {
+            let message = "shorter than `upstream_timeout`: a 404 may be trusted while the execution is still running";
+            self.warn("probe_settle", message);
         }
     }
 
     /// Warns about a status that is in two lists, and about a 2xx status that would let a retry
-    /// execute. The lists are in order of precedence. The loop skips `unknown_status`, since no list
-    /// takes precedence over it and a status in it does not by itself allow a retry.
+    /// execute.
     fn check_statuses(&mut self) {
-        let lists = [&self.route.unknown_status, &self.route.retry_status, &self.route.release_status];
-        for (index, (name, list)) in STATUS_LISTS.into_iter().zip(lists).enumerate().skip(1) {
+        let unknown = ("unknown_status", &self.route.unknown_status);
+        let retry = ("retry_status", &self.route.retry_status);
+        let release = ("release_status", &self.route.release_status);
+        // Each list that allows a retry, with the lists that take precedence over it.
+        for ((name, list), higher_precedence) in [(retry, vec![unknown]), (release, vec![unknown, retry])] {
             if list.codes().any(|code| code < 300) {
                 self.warn(name, "includes a 2xx status: retries of successful requests execute again");
             }
-            for (other_name, other) in STATUS_LISTS.into_iter().zip(lists).take(index) {
+            for (other_name, other) in higher_precedence {
                 let both: Vec<_> =
                     list.codes().filter(|code| other.contains(*code)).map(|code| code.to_string()).collect();
                 if !both.is_empty() {
@@ -477,6 +487,6 @@ impl RouteValidator<'_> {
 }
 
 /// Returns whether the source can yield more than one scope.
-fn is_dynamic(source: &ScopeConfig) -> bool {
+fn varies_by_request(source: &ScopeConfig) -> bool {
     !matches!(source, ScopeConfig::Request(ScopeSource::Static(_)))
 }

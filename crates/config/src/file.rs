@@ -105,12 +105,12 @@ impl Reader<'_> {
                     Ok(parsed) => layer.set(setting.name, parsed, self.locate(&value.span())),
                     Err(error) => self.error(&error.span(), &level.qualify(&name), error.into_inner()),
                 }
-            } else if keys(level, &section).is_empty() {
-                self.error(&key.span(), &level.qualify(&name), unknown_key(level, prefix, key.get_ref()));
+            } else if allowed_keys(level, &section).is_empty() {
+                self.error(&key.span(), &level.qualify(&name), unknown_key_message(level, prefix, key.get_ref()));
             } else if let DeValue::Table(table) = value.get_ref() {
                 self.read_table(level, &section, table, layer);
             } else {
-                let message = format!("expected a table; allowed in it: {}", keys(level, &section).join(", "));
+                let message = format!("expected a table; allowed in it: {}", allowed_keys(level, &section).join(", "));
                 self.error(&value.span(), &level.qualify(&name), message);
             }
         }
@@ -121,17 +121,23 @@ fn parse_value(setting: &Setting, spanned: &Spanned<DeValue<'_>>) -> Result<Valu
     let value = Value::deserialize(ValueDeserializer::from(spanned.clone()))
         .map_err(|_| Spanned::new(spanned.span(), "the number is too large".to_owned()))?;
     let Err(message) = setting.validate(&value) else { return Ok(value) };
-    // The error does not say which item of a list is invalid. To find its position, validate each item
-    // alone until one gives the same error. If the list is too long, or an empty list gives that error
-    // too, no single item is at fault and the error points at the whole value.
-    let reproduces = |items: &[Value]| setting.validate(&items.to_vec().into()).as_ref() == Err(&message);
-    let items = value.as_array().filter(|items| items.len() <= MAX_LIST_ITEMS && !reproduces(&[]));
-    let item = items.and_then(|items| spanned.get_ref().get(items.chunks(1).position(reproduces)?));
-    Err(Spanned::new(item.unwrap_or(spanned).span(), message))
+    let invalid_item = find_invalid_item(setting, &value, &message).and_then(|index| spanned.get_ref().get(index));
+    Err(Spanned::new(invalid_item.unwrap_or(spanned).span(), message))
+}
+
+/// Returns the index of the list item that caused the error `message`, by validating each item alone.
+/// Returns `None` if no single item is at fault.
+fn find_invalid_item(setting: &Setting, value: &Value, message: &str) -> Option<usize> {
+    let items = value.as_array()?;
+    let gives_same_error = |items: Vec<Value>| setting.validate(&items.into()).is_err_and(|error| error == message);
+    if items.len() > MAX_LIST_ITEMS || gives_same_error(Vec::new()) {
+        return None;
+    }
+    items.iter().position(|item| gives_same_error(vec![item.clone()]))
 }
 
 /// Returns the keys allowed in the table whose setting names start with `prefix`.
-fn keys(level: Level, prefix: &str) -> Vec<&'static str> {
+fn allowed_keys(level: Level, prefix: &str) -> Vec<&'static str> {
     let names = level.settings().filter_map(|setting| setting.name.strip_prefix(prefix));
     let mut keys: Vec<_> = names.filter_map(|name| name.split('.').next()).collect();
     keys.dedup();
@@ -141,8 +147,8 @@ fn keys(level: Level, prefix: &str) -> Vec<&'static str> {
     keys
 }
 
-fn unknown_key(level: Level, prefix: &str, key: &str) -> String {
-    let allowed = keys(level, prefix);
+fn unknown_key_message(level: Level, prefix: &str, key: &str) -> String {
+    let allowed = allowed_keys(level, prefix);
     let suggestion = suggest(key, allowed.iter().copied());
     if !suggestion.is_empty() {
         return format!("no such setting{suggestion}");

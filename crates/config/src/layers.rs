@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::LazyLock;
 
+use oncekey_core::policy::StatusSet;
 use serde::de::DeserializeOwned;
 use toml::Value;
 
@@ -79,7 +80,10 @@ pub(crate) struct Setting {
 impl Setting {
     /// Returns the variable or file that holds a store URL. It must be read before deserializing.
     fn url_reference(&self, value: &Value) -> Option<SecretRef> {
-        value.as_str().filter(|_| matches!(self.name, "store" | "fast"))?.parse().ok()
+        if !matches!(self.name, "store" | "fast") {
+            return None;
+        }
+        value.as_str()?.parse().ok()
     }
 
     /// Deserializes `value` with all other settings at their defaults.
@@ -114,7 +118,9 @@ impl fmt::Debug for Entry {
 
 /// Validated values by setting name.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Layer(pub(crate) BTreeMap<&'static str, Entry>);
+pub(crate) struct Layer {
+    pub(crate) entries: BTreeMap<&'static str, Entry>,
+}
 
 impl Layer {
     fn built_in(level: Level) -> Self {
@@ -126,15 +132,15 @@ impl Layer {
     }
 
     pub(crate) fn set(&mut self, name: &'static str, value: Value, source: ConfigSource) {
-        self.0.insert(name, Entry { value, source });
+        self.entries.insert(name, Entry { value, source });
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Entry> {
-        self.0.get(name)
+        self.entries.get(name)
     }
 
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+        self.entries.contains_key(name)
     }
 
     pub(crate) fn source(&self, name: &str) -> &ConfigSource {
@@ -148,7 +154,7 @@ impl Layer {
     /// Deserializes the values by way of TOML text, so that the parser turns dotted names into
     /// nested tables.
     fn try_deserialize<T: DeserializeOwned>(&self) -> Result<T, String> {
-        let lines: Vec<_> = self.0.iter().map(|(name, entry)| format!("{name} = {}", entry.value)).collect();
+        let lines: Vec<_> = self.entries.iter().map(|(name, entry)| format!("{name} = {}", entry.value)).collect();
         toml::from_str(&lines.join("\n")).map_err(|error| error.message().to_owned())
     }
 }
@@ -169,6 +175,14 @@ pub(crate) struct RouteSection {
     pub(crate) overrides: Layer,
 }
 
+/// Where a route's setting comes from, ordered from least to most specific.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Specificity {
+    BuiltIn,
+    Defaults,
+    Route,
+}
+
 impl MergedConfig {
     pub(crate) fn built_in() -> Self {
         let route = RouteSection { source: ConfigSource::Default, overrides: Layer::default() };
@@ -178,7 +192,7 @@ impl MergedConfig {
     /// Replaces `env:` and `file:` references to store URLs with the validated URLs.
     pub(crate) fn read_store_urls(&mut self, environment: &Environment) -> Result<(), Diagnostic> {
         for setting in Level::Top.settings() {
-            let Some(Entry { value, source }) = self.top.0.get_mut(setting.name) else { continue };
+            let Some(Entry { value, source }) = self.top.entries.get_mut(setting.name) else { continue };
             let Some(reference) = setting.url_reference(value) else { continue };
             let to_error = |message: String| Diagnostic::new(source, setting.name, message);
             *value = reference.read_text(environment).map_err(to_error)?.trim().into();
@@ -195,39 +209,48 @@ impl MergedConfig {
         // `key_from` takes precedence over `key_header`. Drop an inherited `key_from`, or the route's
         // own `key_header` would be ignored.
         if route.overrides.contains("key_header") {
-            layer.0.remove("key_from");
+            layer.entries.remove("key_from");
         }
-        layer.0.extend(route.overrides.0.clone());
+        layer.entries.extend(route.overrides.entries.clone());
         let mut settings = layer.deserialize();
         self.separate_status_lists(route, &mut settings);
         settings
     }
 
     /// Resolves overlaps between the status lists. A status stays in the list that was set most
-    /// specifically: a route (2) wins over `[defaults]` (1), which wins over the built-in value
-    /// (0).
+    /// specifically.
     fn separate_status_lists(&self, route: &RouteSection, settings: &mut RouteSettings) {
-        let levels = STATUS_LISTS.map(|name| {
-            if route.overrides.contains(name) {
-                2
-            } else {
-                u8::from(*self.defaults.source(name) != ConfigSource::Default)
-            }
-        });
+        let [unknown, retry, release] = STATUS_LISTS.map(|name| self.specificity(route, name));
         // A status in no list is recorded and replayed. By default, 401 and 403 are in
         // `release_status`, so replacing that list could make a client get the same 401 after fixing
-        // its credentials. Add both to `retry_status`, unless the user has set that list too. `levels`
-        // is in the order unknown, retry, release.
-        if let [_, 0, 1 | 2] = levels {
+        // its credentials. Add both to `retry_status`, unless the user has set that list too.
+        if release != Specificity::BuiltIn && retry == Specificity::BuiltIn {
             settings.retry_status.insert(401);
             settings.retry_status.insert(403);
         }
-        let lists = [&mut settings.unknown_status, &mut settings.retry_status, &mut settings.release_status];
-        let written = lists.each_ref().map(|list| (**list).clone());
-        for (list, level) in lists.into_iter().zip(levels) {
-            for (other, _) in written.iter().zip(levels).filter(|(_, other_level)| *other_level > level) {
-                list.subtract(other);
+        let lists = [
+            (&mut settings.unknown_status, unknown),
+            (&mut settings.retry_status, retry),
+            (&mut settings.release_status, release),
+        ];
+        let originals: Vec<_> =
+            lists.iter().map(|(list, specificity)| (StatusSet::clone(list), *specificity)).collect();
+        for (list, specificity) in lists {
+            for (other_list, other_specificity) in &originals {
+                if *other_specificity > specificity {
+                    list.subtract(other_list);
+                }
             }
+        }
+    }
+
+    fn specificity(&self, route: &RouteSection, name: &str) -> Specificity {
+        if route.overrides.contains(name) {
+            Specificity::Route
+        } else if *self.defaults.source(name) == ConfigSource::Default {
+            Specificity::BuiltIn
+        } else {
+            Specificity::Defaults
         }
     }
 
@@ -238,10 +261,10 @@ impl MergedConfig {
 
     /// Returns a diagnostic that points at the route, or at `[defaults]` if the value was set there.
     pub(crate) fn route_diagnostic(&self, route: &RouteSection, name: &str, message: impl Into<String>) -> Diagnostic {
-        if route.overrides.contains(name) || *self.defaults.source(name) == ConfigSource::Default {
-            Diagnostic::new(route.overrides.source(name), Level::Route.qualify(name), message)
-        } else {
+        if self.specificity(route, name) == Specificity::Defaults {
             Diagnostic::new(self.defaults.source(name), Level::Defaults.qualify(name), message)
+        } else {
+            Diagnostic::new(route.overrides.source(name), Level::Route.qualify(name), message)
         }
     }
 }

@@ -108,7 +108,7 @@ impl LoadedConfig {
 
     /// Returns the warning to log if a gateway serves a route whose scope was never chosen.
     pub fn default_scope_warning(&self) -> Option<Diagnostic> {
-        checks::default_scope(&self.merged)
+        checks::find_default_scope(&self.merged)
     }
 
     /// Reads the configured admin tokens.
@@ -188,7 +188,7 @@ fn build_checked(
 ) -> Result<Config, ConfigError> {
     let mut config = build::build(merged)?;
     if let StoreUrl::Postgres(url) = &mut config.store.url {
-        url.inherit(&sources.environment).map_err(|message| merged.diagnostic("store", message))?;
+        url.inherit_credentials(&sources.environment).map_err(|message| merged.diagnostic("store", message))?;
     }
     if sources.purpose == Purpose::Serve {
         warnings.extend(checks::check(&config, merged, &sources.environment).into_warnings()?);

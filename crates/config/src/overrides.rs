@@ -38,7 +38,7 @@ pub(crate) fn variables() -> BTreeMap<String, &'static Setting> {
 pub(crate) fn apply(environment: &Environment, flags: &[Flag], merged: &mut MergedConfig, report: &mut Diagnostics) {
     let mut assign = |setting: &Setting, value: Result<Value, String>, source| {
         if setting.level == Level::Top {
-            merged.defaults.0.remove(setting.name);
+            merged.defaults.entries.remove(setting.name);
         }
         let layer = if setting.level == Level::Top { &mut merged.top } else { &mut merged.defaults };
         match value.and_then(|value| setting.validate(&value).map(|()| value)) {
@@ -66,13 +66,18 @@ pub(crate) fn apply(environment: &Environment, flags: &[Flag], merged: &mut Merg
 /// reference to the variable, so that the secret is never printed.
 fn parse_variable(setting: &Setting, variable: &str, text: &str) -> Result<Value, String> {
     let is_secret = setting.example.as_str().is_some_and(|example| example.starts_with("env:"));
+    if !is_secret {
+        return Ok(parse_text(setting, text));
+    }
     let reference = format!("env:{variable}");
-    match text {
-        _ if !is_secret => Ok(parse_text(setting, text)),
-        "" => Err("the value is empty".to_owned()),
-        _ if text == reference => Err("the variable refers to itself; set it to the secret".to_owned()),
-        _ if text.starts_with("env:") || text.starts_with("file:") => Ok(text.into()),
-        _ => Ok(reference.into()),
+    if text.is_empty() {
+        Err("the value is empty".to_owned())
+    } else if text == reference {
+        Err("the variable refers to itself; set it to the secret".to_owned())
+    } else if text.starts_with("env:") || text.starts_with("file:") {
+        Ok(text.into())
+    } else {
+        Ok(reference.into())
     }
 }
 
@@ -93,7 +98,13 @@ fn parse_text(setting: &Setting, text: &str) -> Value {
 }
 
 fn parse_scalar(text: &str) -> Value {
-    text.parse().map(Value::Integer).or_else(|_| text.parse().map(Value::Boolean)).unwrap_or_else(|_| text.into())
+    if let Ok(number) = text.parse::<i64>() {
+        Value::Integer(number)
+    } else if let Ok(flag) = text.parse::<bool>() {
+        Value::Boolean(flag)
+    } else {
+        text.into()
+    }
 }
 
 /// Reports `ONCEKEY_…` variables that match no setting and no `env:` reference.
@@ -103,7 +114,7 @@ fn parse_scalar(text: &str) -> Value {
 fn check_unknown_variables(environment: &Environment, merged: &MergedConfig, report: &mut Diagnostics) {
     let known = variables();
     let layers = merged.routes.iter().map(|route| &route.overrides).chain([&merged.top, &merged.defaults]);
-    let entries: Vec<_> = layers.flat_map(|layer| layer.0.values()).collect();
+    let entries: Vec<_> = layers.flat_map(|layer| layer.entries.values()).collect();
     for variable in environment.names() {
         let Some(name) = variable.strip_prefix(PREFIX) else { continue };
         if known.contains_key(variable) || entries.iter().any(|entry| refers_to(&entry.value, variable)) {

@@ -78,8 +78,8 @@ impl FromStr for ProbeUrl {
         if !["http", "https"].iter().any(|known| scheme.eq_ignore_ascii_case(known)) {
             return Err("the scheme must be http or https".to_owned());
         }
-        let target = rest.find('/').ok_or("missing path")?;
-        if rest[..target].contains(['@', '{', '}', '?', '#']) {
+        let path_start = rest.find('/').ok_or("missing path")?;
+        if rest[..path_start].contains(['@', '{', '}', '?', '#']) {
             return Err("credentials and placeholders are not allowed in the host".to_owned());
         }
         if text.len() > MAX_TEMPLATE_BYTES || rest.contains('#') {
@@ -89,6 +89,7 @@ impl FromStr for ProbeUrl {
         if !parts.iter().any(|part| matches!(part, Part::Key | Part::OperationId)) {
             return Err("the URL must contain {key} or {operation_id}".to_owned());
         }
+        // Check the rest of the URL with a harmless value in place of each placeholder.
         let sample: String =
             parts.iter().map(|part| if let Part::Literal(literal) = part { literal } else { "x" }).collect();
         if parse_verbatim(&sample).is_none_or(|url| !url.has_host()) {
@@ -113,8 +114,8 @@ fn parse_template(text: &str) -> Result<Vec<Part>, String> {
         rest = after;
     }
     parts.push(Part::Literal(rest.to_owned()));
-    let stray = |part: &Part| matches!(part, Part::Literal(literal) if literal.contains('}'));
-    if parts.iter().any(stray) { Err("unmatched `}`".to_owned()) } else { Ok(parts) }
+    let has_stray_brace = |part: &Part| matches!(part, Part::Literal(literal) if literal.contains('}'));
+    if parts.iter().any(has_stray_brace) { Err("unmatched `}`".to_owned()) } else { Ok(parts) }
 }
 
 impl fmt::Display for ProbeUrl {

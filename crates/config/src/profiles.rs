@@ -17,8 +17,8 @@ use crate::layers::{Entry, MergedConfig, RouteSection};
 use crate::settings::{RouteSettings, Settings};
 
 /// Returns a profile's settings. `Route::profile` is the equivalent for the library.
-fn settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
-    let none = || Value::Array(Vec::new());
+fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
+    let empty_list = || Value::Array(Vec::new());
     let values: Vec<(_, Value)> = match profile {
         Profile::Default | Profile::Ietf => Vec::new(),
         Profile::Stripe => vec![("scope", vec!["stripe-account", "authorization"].into())],
@@ -28,8 +28,8 @@ fn settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
             ("key_format", "any".into()),
             ("scope", vec!["path"].into()),
             ("release_status", vec!["3xx", "4xx", "5xx"].into()),
-            ("retry_status", none()),
-            ("unknown_status", none()),
+            ("retry_status", empty_list()),
+            ("unknown_status", empty_list()),
             ("in_progress_status", 503.into()),
             ("on_unknown", "retry".into()),
             ("async", "never".into()),
@@ -40,21 +40,22 @@ fn settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
 
 /// Returns the profile that applies to a route.
 pub(crate) fn effective(top: &Settings, route: &RouteSettings) -> Profile {
-    route.profile.unwrap_or(top.profile).0
+    route.profile.unwrap_or(top.profile).value
 }
 
 /// Fills in the settings of each route's profile. Fails if a webhook route could lose events.
 pub(crate) fn apply(merged: &mut MergedConfig) -> Result<(), Diagnostic> {
     let top: Settings = merged.top.deserialize();
-    let written = merged.defaults.clone();
-    let is_unset = |name: &str| *written.source(name) == ConfigSource::Default;
-    let inherited = effective(&top, &written.deserialize());
+    let written_defaults = merged.defaults.clone();
+    let is_unset = |name: &str| *written_defaults.source(name) == ConfigSource::Default;
+    let inherited = effective(&top, &written_defaults.deserialize());
     // Copy the inherited profile's settings into `[defaults]`, unless the user has set them. A route
     // with a different profile must not inherit these, so the loop overrides them on that route with
     // the built-in values. That is impossible for a setting without a built-in value, so such settings
     // are not copied.
-    let inherited_settings = || settings(inherited).filter(|(name, _)| is_unset(name) && written.contains(name));
-    merged.defaults.0.extend(inherited_settings());
+    let inherited_settings =
+        || profile_settings(inherited).filter(|(name, _)| is_unset(name) && written_defaults.contains(name));
+    merged.defaults.entries.extend(inherited_settings());
 
     for index in 0..merged.routes.len() {
         let profile = effective(&top, &merged.route_settings(&merged.routes[index]));
@@ -62,12 +63,13 @@ pub(crate) fn apply(merged: &mut MergedConfig) -> Result<(), Diagnostic> {
             // Values in `[defaults]` normally win over a route's profile. The webhook profile is the
             // exception: `[defaults]` describes the API's own clients, and could require, for example,
             // a scope header that a webhook sender never sends.
-            let own = settings(profile).filter(|(name, _)| profile == Profile::Webhook || is_unset(name));
-            let built_in = inherited_settings().map(|(name, _)| (name, written.0[name].clone()));
+            let from_profile =
+                profile_settings(profile).filter(|(name, _)| profile == Profile::Webhook || is_unset(name));
+            let built_in = inherited_settings().map(|(name, _)| (name, written_defaults.entries[name].clone()));
             // `or_insert` keeps the first value: the route's, then its profile's, then the built-in
             // one.
-            for (name, entry) in own.chain(built_in) {
-                merged.routes[index].overrides.0.entry(name).or_insert(entry);
+            for (name, entry) in from_profile.chain(built_in) {
+                merged.routes[index].overrides.entries.entry(name).or_insert(entry);
             }
         }
         if profile == Profile::Webhook {
@@ -79,7 +81,7 @@ pub(crate) fn apply(merged: &mut MergedConfig) -> Result<(), Diagnostic> {
 
 fn check_webhook(merged: &MergedConfig, section: &RouteSection) -> Result<(), Diagnostic> {
     let route = merged.route_settings(section);
-    let (name, allowed) = if route.async_mode.0 != AsyncMode::Never {
+    let (name, allowed) = if route.async_mode.value != AsyncMode::Never {
         ("async", "never")
     } else if route.in_progress_status == Some(StatusCode::ACCEPTED) {
         ("in_progress_status", "409, 423, 425, 503")

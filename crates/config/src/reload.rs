@@ -84,8 +84,8 @@ fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str>
         }
         let mut restored = new.clone();
         match running.get(name) {
-            Some(old) => restored.0.insert(name, old.clone()),
-            None => restored.0.remove(name),
+            Some(old) => restored.entries.insert(name, old.clone()),
+            None => restored.entries.remove(name),
         };
         // Compare the parsed values, so that rewriting "60s" as "1m" does not ask for a restart.
         if restored.deserialize::<Settings>() != new.deserialize() {
@@ -115,13 +115,26 @@ mod tests {
 
     #[test]
     fn reload_applies_only_reloadable_settings() {
-        let after = "listen = \"127.0.0.1:2\"\nupstream = \"http://other\"\nprofile = \"ietf\"\ndrain = \"5m\"\n\
-                     max_inflight = 7\nmax_buffered = \"1MiB\"\nadmin.token = \"env:T\"\n[defaults]\nwait = \"3s\"\n[[route]]\npath = \"/a\"\n";
+        let after = r#"
+            listen = "127.0.0.1:2"
+            upstream = "http://other"
+            profile = "ietf"
+            drain = "5m"
+            max_inflight = 7
+            max_buffered = "1MiB"
+            admin.token = "env:T"
+
+            [defaults]
+            wait = "3s"
+
+            [[route]]
+            path = "/a"
+        "#;
         let ReloadedConfig { loaded, needs_restart } =
             reload_with("listen = \"127.0.0.1:1\"\n", after).expect("valid config");
         assert_eq!(needs_restart, ["listen", "max_buffered"]);
         let config = loaded.config;
-        assert_eq!((config.listen.port(), config.limits.buffered), (1, 256 << 20));
+        assert_eq!((config.listen.port(), config.limits.buffered), (1, 256 * bytesize::MIB));
         assert!(config.admin.token.is_some());
         assert_eq!(config.upstream.describe(), "http://other");
         assert_eq!((config.drain.timeout.as_secs(), config.limits.inflight), (300, 7));
@@ -132,9 +145,10 @@ mod tests {
 
     #[test]
     fn equivalent_values_are_unchanged() {
-        let needs_restart = reload_with("lease = \"60s\"\n", "\nlease = \"1m\"\nnamespace = \"beaten-by-the-flag\"\n")
-            .expect("valid config")
-            .needs_restart;
+        let needs_restart =
+            reload_with("lease = \"60s\"\n", "\nlease = \"1m\"\nnamespace = \"overridden-by-the-flag\"\n")
+                .expect("valid config")
+                .needs_restart;
         assert!(needs_restart.is_empty(), "{needs_restart:?}");
     }
 

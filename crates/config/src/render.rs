@@ -4,22 +4,47 @@ use toml::Value;
 
 use crate::StoreUrl;
 use crate::diagnostic::ConfigSource;
-use crate::layers::{Entry, Layer, Level, MergedConfig, STATUS_LISTS};
+use crate::layers::{Entry, Layer, Level, MergedConfig, RouteSection, STATUS_LISTS};
+
+/// Assignments are padded to at most this width, so that one long value does not push all comments out.
+const MAX_ALIGNED_WIDTH: usize = 60;
 
 /// Renders the configuration. Secrets appear only as references, and store URLs are redacted.
 pub(crate) fn to_toml(merged: &MergedConfig) -> String {
-    let names = |level: Level| level.settings().map(|setting| setting.name);
-    let section = |name: &'static str| name.split_once('.').map(|(section, _)| section);
+    let mut lines = top_level_lines(merged);
+    lines.extend(defaults_lines(merged));
+    lines.extend(merged.routes.iter().flat_map(route_lines));
+    lines.join("\n") + "\n"
+}
+
+fn setting_names(level: Level) -> impl Iterator<Item = &'static str> {
+    level.settings().map(|setting| setting.name)
+}
+
+/// Returns the section of a dotted name, such as `admin` for `admin.listen`.
+fn section_of(name: &str) -> Option<&str> {
+    name.split_once('.').map(|(section, _)| section)
+}
+
+/// Renders the top-level settings, with a heading before each section.
+fn top_level_lines(merged: &MergedConfig) -> Vec<String> {
+    let names: Vec<_> = setting_names(Level::Top).collect();
     let mut lines = Vec::new();
-    for group in names(Level::Top).collect::<Vec<_>>().chunk_by(|a, b| section(a) == section(b)) {
-        let section = section(group[0]);
-        lines.extend(section.map(|section| format!("\n[{section}]")));
-        let prefix = section.map(|section| format!("{section}.")).unwrap_or_default();
+    for group in names.chunk_by(|a, b| section_of(a) == section_of(b)) {
+        let mut prefix = String::new();
+        if let Some(section) = section_of(group[0]) {
+            lines.push(format!("\n[{section}]"));
+            prefix = format!("{section}.");
+        }
         lines.extend(format_table(&merged.top, &prefix, group.iter().copied()));
     }
-    lines.push("\n[defaults]".to_owned());
+    lines
+}
+
+fn defaults_lines(merged: &MergedConfig) -> Vec<String> {
+    let mut lines = vec!["\n[defaults]".to_owned()];
     let is_inherited = |name: &str| merged.top.contains(name) && !merged.defaults.contains(name);
-    let defaults: Vec<_> = names(Level::Defaults).filter(|name| !is_inherited(name)).collect();
+    let defaults: Vec<_> = setting_names(Level::Defaults).filter(|name| !is_inherited(name)).collect();
     // If a status is in two lists, such as `retry_status` and `unknown_status`, a list that the user
     // wrote wins over a built-in one. Printing a built-in list as a setting would make it count as
     // written when the output is loaded again. If the user wrote any list, the built-in ones are
@@ -29,24 +54,27 @@ pub(crate) fn to_toml(merged: &MergedConfig) -> String {
         .iter()
         .any(|name| !is_built_in(name) || merged.routes.iter().any(|route| route.overrides.contains(name)));
     for (name, line) in defaults.iter().zip(format_table(&merged.defaults, "", defaults.iter().copied())) {
-        let yields = has_explicit_list && STATUS_LISTS.contains(name) && is_built_in(name);
-        lines.push(if yields { format!("# {line}") } else { line });
+        let as_comment = has_explicit_list && STATUS_LISTS.contains(name) && is_built_in(name);
+        lines.push(if as_comment { format!("# {line}") } else { line });
     }
-    for route in &merged.routes {
-        lines.push(match &route.source {
-            ConfigSource::Default => "\n# no [[route]]: POST, PUT, PATCH and DELETE are protected on every path".into(),
-            source => format!("\n[[route]]  # {}", source.origin()),
-        });
-        let overridden = names(Level::Route).filter(|name| route.overrides.contains(name));
-        lines.extend(format_table(&route.overrides, "", overridden));
-    }
-    lines.join("\n") + "\n"
+    lines
+}
+
+fn route_lines(route: &RouteSection) -> Vec<String> {
+    let heading = match &route.source {
+        ConfigSource::Default => "\n# no [[route]]: POST, PUT, PATCH and DELETE are protected on every path".into(),
+        source => format!("\n[[route]]  # {}", source.origin()),
+    };
+    let overridden = setting_names(Level::Route).filter(|name| route.overrides.contains(name));
+    let mut lines = vec![heading];
+    lines.extend(format_table(&route.overrides, "", overridden));
+    lines
 }
 
 /// Returns one line per setting, with `prefix` removed from the names and the sources aligned.
 fn format_table<'a>(layer: &Layer, prefix: &str, names: impl Iterator<Item = &'a str>) -> Vec<String> {
     let rows: Vec<_> = names.map(|name| format_setting(&name[prefix.len()..], layer.get(name))).collect();
-    let width = rows.iter().map(|(text, _)| text.chars().count()).max().unwrap_or(0).min(60);
+    let width = rows.iter().map(|(text, _)| text.chars().count()).max().unwrap_or(0).min(MAX_ALIGNED_WIDTH);
     rows.iter().map(|(text, origin)| format!("{text:width$}  # {origin}")).collect()
 }
 

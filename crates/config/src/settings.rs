@@ -298,6 +298,12 @@ pub(crate) enum UnknownPolicy {
     Probe,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Enforce,
+    Shadow,
+}
+
 impl Keyword for FastMode {
     const VALUES: &[(&str, Self)] = &[("cache", Self::Cache), ("lock", Self::Lock)];
 }
@@ -318,12 +324,6 @@ impl Keyword for UpstreamHttp {
 
 impl Keyword for PlaintextPolicy {
     const VALUES: &[(&str, Self)] = &[("read", Self::Allow), ("refuse", Self::Reject)];
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mode {
-    Enforce,
-    Shadow,
 }
 
 impl Keyword for Mode {

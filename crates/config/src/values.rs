@@ -26,13 +26,15 @@ use crate::{HttpUrl, Jwks, ProbeUrl, RedisUrl, ScopeConfig, SecretRef, StoreUrl,
 
 pub(crate) const MAX_LIST_ITEMS: usize = 256;
 
+const MAX_TYPE_BASE_BYTES: usize = 1024;
+
 pub(crate) const SCOPE_SOURCES: &str =
     "auth:HEADER, jwt:CLAIM, client-cert, header:NAME, secret-header:NAME, cookie:NAME, authorization, static:VALUE";
 
 const REDIS_URLS: &str = "redis://HOST, rediss://HOST, redis-cluster://HOST,HOST, redis-sentinel://HOST,HOST/MASTER";
 
 /// Deserializes any value with `parse`, and appends `allowed` to its error.
-fn any<'de, D: Deserializer<'de>, T>(
+fn deserialize_value<'de, D: Deserializer<'de>, T>(
     de: D,
     allowed: &str,
     parse: impl FnOnce(&Value) -> Result<T, String>,
@@ -40,13 +42,13 @@ fn any<'de, D: Deserializer<'de>, T>(
     parse(&Value::deserialize(de)?).map_err(|reason| D::Error::custom(format!("{reason}; allowed: {allowed}")))
 }
 
-/// Like [`any`], for a value that must be a string.
-fn string<'de, D: Deserializer<'de>, T>(
+/// Like [`deserialize_value`], for a value that must be a string.
+fn deserialize_string<'de, D: Deserializer<'de>, T>(
     de: D,
     allowed: &str,
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> Result<T, D::Error> {
-    any(de, allowed, |value| parse(as_str(value)?))
+    deserialize_value(de, allowed, |value| parse(as_str(value)?))
 }
 
 fn wrong_type(value: &Value, expected: &str) -> String {
@@ -79,12 +81,12 @@ fn as_list(value: &Value) -> Result<&[Value], String> {
 }
 
 /// Parses each item of a list of strings.
-fn list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+fn parse_list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
     as_list(value)?.iter().map(|item| parse(as_str(item)?)).collect()
 }
 
-fn non_empty_list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
-    let items = list(value, parse)?;
+fn parse_non_empty_list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    let items = parse_list(value, parse)?;
     if items.is_empty() { Err("the list is empty".to_owned()) } else { Ok(items) }
 }
 
@@ -100,17 +102,20 @@ pub(crate) trait Keyword: Copy + 'static {
 
 /// Deserializes a [`Keyword`] enum.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) struct OneOf<T>(pub(crate) T);
+pub(crate) struct OneOf<T> {
+    pub(crate) value: T,
+}
 
 impl<'de, T: Keyword> Deserialize<'de> for OneOf<T> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let words: Vec<_> = T::VALUES.iter().map(|(word, _)| *word).collect();
-        Ok(Self(T::VALUES[keyword_index(de, &words)?].1))
+        let (_, value) = T::VALUES[keyword_index(de, &words)?];
+        Ok(Self { value })
     }
 }
 
 fn keyword_index<'de, D: Deserializer<'de>>(de: D, words: &[&str]) -> Result<usize, D::Error> {
-    string(de, &words.join(", "), |text| {
+    deserialize_string(de, &words.join(", "), |text| {
         let index = words.iter().position(|word| *word == text);
         index.ok_or_else(|| format!("`{text}` is not a valid value{}", suggest(text, words.iter().copied())))
     })
@@ -149,11 +154,11 @@ pub(crate) fn appendfsync<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, 
 }
 
 pub(crate) fn boolean<'de, D: Deserializer<'de>>(de: D) -> Result<bool, D::Error> {
-    any(de, "true, false", |value| value.as_bool().ok_or_else(|| wrong_type(value, "true or false")))
+    deserialize_value(de, "true, false", |value| value.as_bool().ok_or_else(|| wrong_type(value, "true or false")))
 }
 
 pub(crate) fn socket_address<'de, D: Deserializer<'de>>(de: D) -> Result<SocketAddr, D::Error> {
-    string(de, "IP:PORT, like 127.0.0.1:8080 or [::1]:8080", |text| {
+    deserialize_string(de, "IP:PORT, like 127.0.0.1:8080 or [::1]:8080", |text| {
         text.parse().map_err(|_| match text.rsplit_once(':') {
             Some(("", port)) if port.parse::<u16>().is_ok() => {
                 format!("`{text}` has no IP address; to listen on all interfaces, use 0.0.0.0:{port}")
@@ -169,14 +174,15 @@ pub(crate) fn socket_address<'de, D: Deserializer<'de>>(de: D) -> Result<SocketA
 /// Accepts a list of URLs or a string. A string is split at commas, which is how a flag or a
 /// variable lists several URLs.
 pub(crate) fn upstream_urls<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<UpstreamUrl>, D::Error> {
-    any(de, "http://HOST[:PORT], https://HOST[:PORT], unix:PATH, or a list of these", |value| match value {
-        Value::Array(_) => non_empty_list(value, str::parse),
+    deserialize_value(de, "http://HOST[:PORT], https://HOST[:PORT], unix:PATH, or a list of these", |value| match value
+    {
+        Value::Array(_) => parse_non_empty_list(value, str::parse),
         _ => as_str(value)?.split(',').map(|url| url.trim().parse()).collect(),
     })
 }
 
 pub(crate) fn upstream_host<'de, D: Deserializer<'de>>(de: D) -> Result<UpstreamHost, D::Error> {
-    string(de, "preserve, upstream, or a host name with an optional port", |text| match text {
+    deserialize_string(de, "preserve, upstream, or a host name with an optional port", |text| match text {
         "preserve" => Ok(UpstreamHost::Preserve),
         "upstream" => Ok(UpstreamHost::Upstream),
         _ => match format!("http://{text}").parse() {
@@ -187,7 +193,7 @@ pub(crate) fn upstream_host<'de, D: Deserializer<'de>>(de: D) -> Result<Upstream
 }
 
 pub(crate) fn auth_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<Url>, D::Error> {
-    string(de, "http://HOST[:PORT]/PATH or https://HOST[:PORT]/PATH", |text| {
+    deserialize_string(de, "http://HOST[:PORT]/PATH or https://HOST[:PORT]/PATH", |text| {
         let url: Url = text.parse().map_err(|_| "invalid URL")?;
         if !matches!(url.scheme(), "http" | "https") {
             Err("unsupported URL scheme".to_owned())
@@ -200,48 +206,48 @@ pub(crate) fn auth_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<Url>, 
 }
 
 pub(crate) fn store_url<'de, D: Deserializer<'de>>(de: D) -> Result<StoreUrl, D::Error> {
-    string(de, &format!("sqlite:PATH, postgres://HOST/DATABASE, {REDIS_URLS}, memory:"), str::parse)
+    deserialize_string(de, &format!("sqlite:PATH, postgres://HOST/DATABASE, {REDIS_URLS}, memory:"), str::parse)
 }
 
 pub(crate) fn redis_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<RedisUrl>, D::Error> {
-    string(de, REDIS_URLS, str::parse).map(Some)
+    deserialize_string(de, REDIS_URLS, str::parse).map(Some)
 }
 
 pub(crate) fn probe_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<ProbeUrl>, D::Error> {
     let allowed = "http://HOST[:PORT]/PATH or https://…, with the placeholders {key}, {scope} and {operation_id}";
-    string(de, allowed, str::parse).map(Some)
+    deserialize_string(de, allowed, str::parse).map(Some)
 }
 
 pub(crate) fn namespace<'de, D: Deserializer<'de>>(de: D) -> Result<Namespace, D::Error> {
     let allowed = "1 to 64 characters out of A-Z a-z 0-9 . _ -";
-    string(de, allowed, |text| text.parse().map_err(|_| "invalid namespace".to_owned()))
+    deserialize_string(de, allowed, |text| text.parse().map_err(|_| "invalid namespace".to_owned()))
 }
 
 pub(crate) fn secret<'de, D: Deserializer<'de>>(de: D) -> Result<Option<SecretRef>, D::Error> {
-    string(de, "env:NAME, file:PATH", str::parse).map(Some)
+    deserialize_string(de, "env:NAME, file:PATH", str::parse).map(Some)
 }
 
 pub(crate) fn secrets<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<SecretRef>, D::Error> {
-    any(de, "a list of env:NAME, file:PATH", |value| non_empty_list(value, str::parse))
+    deserialize_value(de, "a list of env:NAME, file:PATH", |value| parse_non_empty_list(value, str::parse))
 }
 
 pub(crate) fn jwks<'de, D: Deserializer<'de>>(de: D) -> Result<Option<Jwks>, D::Error> {
-    string(de, "file:PATH, https://HOST/PATH, or http:// on loopback", str::parse).map(Some)
+    deserialize_string(de, "file:PATH, https://HOST/PATH, or http:// on loopback", str::parse).map(Some)
 }
 
 pub(crate) fn issuer<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
-    string(de, "a string", non_empty_string).map(Some)
+    deserialize_string(de, "a string", non_empty_string).map(Some)
 }
 
 pub(crate) fn audience<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<String>, D::Error> {
-    any(de, "a string or a list of strings", |value| match value {
+    deserialize_value(de, "a string or a list of strings", |value| match value {
         Value::String(text) => Ok(vec![non_empty_string(text)?]),
-        _ => non_empty_list(value, non_empty_string),
+        _ => parse_non_empty_list(value, non_empty_string),
     })
 }
 
 pub(crate) fn file<'de, D: Deserializer<'de>>(de: D) -> Result<Option<PathBuf>, D::Error> {
-    string(de, "the path of a file", |text| match text {
+    deserialize_string(de, "the path of a file", |text| match text {
         "" => Err("the value is empty".to_owned()),
         _ if text.contains('\0') => Err("invalid file name".to_owned()),
         _ => Ok(Some(text.into())),
@@ -249,14 +255,14 @@ pub(crate) fn file<'de, D: Deserializer<'de>>(de: D) -> Result<Option<PathBuf>, 
 }
 
 pub(crate) fn server_name<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
-    string(de, "a DNS name or an IP address", |text| match ServerName::try_from(text) {
+    deserialize_string(de, "a DNS name or an IP address", |text| match ServerName::try_from(text) {
         Ok(_) => Ok(Some(text.to_owned())),
         Err(_) => Err(format!("`{text}` is not a valid server name")),
     })
 }
 
 pub(crate) fn path_prefix<'de, D: Deserializer<'de>>(de: D) -> Result<String, D::Error> {
-    string(de, "a path with a leading `/` and no trailing `/`", |text| {
+    deserialize_string(de, "a path with a leading `/` and no trailing `/`", |text| {
         let is_plain = text.bytes().all(|byte| byte.is_ascii_graphic() && !b"?#{}%\\".contains(&byte));
         let is_valid = is_plain && text.starts_with('/') && !text.ends_with('/') && !text.contains("//");
         if is_valid { Ok(text.to_owned()) } else { Err(format!("`{text}` is not a valid path prefix")) }
@@ -265,24 +271,27 @@ pub(crate) fn path_prefix<'de, D: Deserializer<'de>>(de: D) -> Result<String, D:
 
 /// Accepts an absolute URI or an absolute path. `T` is `String` or `Option<String>`.
 pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Result<T, D::Error> {
-    string(de, "a URI or path to which the problem code is appended", |text| {
+    deserialize_string(de, "a URI or path to which the problem code is appended", |text| {
         let is_uri_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/?#[]@!$&'()*+,;=%".contains(&byte);
         let scheme = text.split_once(':').map_or("", |(scheme, _)| scheme);
         let has_scheme = scheme.starts_with(|first: char| first.is_ascii_alphabetic())
             && scheme.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte));
-        let is_valid = text.len() <= 1024 && text.bytes().all(is_uri_byte) && (has_scheme || text.starts_with('/'));
+        let is_valid =
+            text.len() <= MAX_TYPE_BASE_BYTES && text.bytes().all(is_uri_byte) && (has_scheme || text.starts_with('/'));
         if is_valid { Ok(text.to_owned().into()) } else { Err("invalid URI".to_owned()) }
     })
 }
 
 /// Rejects patterns that the router would accept but that would not match as intended.
 pub(crate) fn route_path<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
-    string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
+    deserialize_string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
+        // Splitting at the braces yields literal text and parameter names in turn.
+        let mut literals = text.split(['{', '}']).step_by(2);
         if !text.starts_with('/') {
             Err(format!("`{text}` must start with `/`"))
         } else if text.contains(['?', '#']) {
             Err(format!("`{text}` contains a query or fragment; routes match on the path only"))
-        } else if text.split(['{', '}']).step_by(2).any(|literal| literal.contains('*')) {
+        } else if literals.any(|literal| literal.contains('*')) {
             Err(format!("`{text}` contains a literal `*`; use {{*rest}} to match the rest of the path"))
         } else if text.contains("/:") {
             Err(format!("`{text}` contains a literal `:name`; use {{name}} to match a segment"))
@@ -306,7 +315,9 @@ pub(crate) fn methods<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Method>, D
         Ok(method) if !is_typo(text) => Ok(method),
         _ => Err(format!("`{text}` is not a valid method{}", suggest(text, COMMON))),
     };
-    any(de, "a list of methods in upper case, without GET, HEAD and OPTIONS", |value| non_empty_list(value, parse))
+    deserialize_value(de, "a list of methods in upper case, without GET, HEAD and OPTIONS", |value| {
+        parse_non_empty_list(value, parse)
+    })
 }
 
 pub(crate) fn scope<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<ScopeConfig>, D::Error> {
@@ -320,7 +331,9 @@ pub(crate) fn scope<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<ScopeConfig>
             ) if headers::is_reserved(name.as_str()) => Err(format!("`{text}` uses a reserved header")),
             source => Ok(source),
         };
-    any(de, &format!("a list of {SCOPE_SOURCES}, path, stripe-account"), |value| non_empty_list(value, parse))
+    deserialize_value(de, &format!("a list of {SCOPE_SOURCES}, path, stripe-account"), |value| {
+        parse_non_empty_list(value, parse)
+    })
 }
 
 pub(crate) fn key_sources<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<KeySource>, D::Error> {
@@ -331,39 +344,45 @@ pub(crate) fn key_sources<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<KeySou
         Ok(source) => Ok(source),
         Err(error) => Err(format!("`{text}` is not a valid key source: {error}")),
     };
-    any(de, "a list of header:NAME, query:NAME, form:NAME, json:POINTER", |value| {
+    deserialize_value(de, "a list of header:NAME, query:NAME, form:NAME, json:POINTER", |value| {
         let sources = match value {
             Value::String(text) => vec![parse(text)?],
-            _ => non_empty_list(value, parse)?,
+            _ => parse_non_empty_list(value, parse)?,
         };
-        match (1..sources.len()).find(|&index| sources[..index].contains(&sources[index])) {
-            Some(index) => Err(format!("`{}` is listed twice", sources[index])),
-            None => Ok(sources),
+        for (index, source) in sources.iter().enumerate() {
+            if sources[..index].contains(source) {
+                return Err(format!("`{source}` is listed twice"));
+            }
         }
+        Ok(sources)
     })
 }
 
 pub(crate) fn ignored_fields<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Field>, D::Error> {
     let parse = |text: &str| text.parse().map_err(|error| format!("`{text}` can't be ignored: {error}"));
-    any(de, "a list of form:NAME, query:NAME and JSON pointers (RFC 6901), like \"/meta/trace\"", |value| {
-        list(value, parse)
-    })
+    deserialize_value(
+        de,
+        "a list of form:NAME, query:NAME and JSON pointers (RFC 6901), like \"/meta/trace\"",
+        |value| parse_list(value, parse),
+    )
 }
 
 pub(crate) fn retry_after<'de, D: Deserializer<'de>>(de: D) -> Result<Duration, D::Error> {
-    any(de, "whole seconds from 0s to 1d", |value| match quantities::duration_in(value, 0, quantities::DAY)? {
-        duration if duration.subsec_nanos() == 0 => Ok(duration),
-        _ => Err("Retry-After does not support fractional seconds".to_owned()),
+    deserialize_value(de, "whole seconds from 0s to 1d", |value| {
+        match quantities::duration_in(value, 0, quantities::DAY)? {
+            duration if duration.subsec_nanos() == 0 => Ok(duration),
+            _ => Err("Retry-After does not support fractional seconds".to_owned()),
+        }
     })
 }
 
 pub(crate) fn origins<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<AllowedOrigin>, D::Error> {
     let parse = |text: &str| text.parse::<AllowedOrigin>().map_err(|error| error.to_string());
-    any(de, "a list of SCHEME://HOST[:PORT] or \"*\"", |value| list(value, parse))
+    deserialize_value(de, "a list of SCHEME://HOST[:PORT] or \"*\"", |value| parse_list(value, parse))
 }
 
 pub(crate) fn in_progress_status<'de, D: Deserializer<'de>>(de: D) -> Result<Option<StatusCode>, D::Error> {
-    any(de, "202, 409, 423, 425, 503", |value| match as_integer(value)? {
+    deserialize_value(de, "202, 409, 423, 425, 503", |value| match as_integer(value)? {
         202 => Ok(Some(StatusCode::ACCEPTED)),
         409 => Ok(Some(StatusCode::CONFLICT)),
         423 => Ok(Some(StatusCode::LOCKED)),
@@ -374,7 +393,7 @@ pub(crate) fn in_progress_status<'de, D: Deserializer<'de>>(de: D) -> Result<Opt
 }
 
 pub(crate) fn statuses<'de, D: Deserializer<'de>>(de: D) -> Result<StatusSet, D::Error> {
-    any(de, "a list of status codes from 200 to 599 and classes \"2xx\" to \"5xx\"", |value| {
+    deserialize_value(de, "a list of status codes from 200 to 599 and classes \"2xx\" to \"5xx\"", |value| {
         let mut set = StatusSet::default();
         for item in as_list(value)? {
             match item {

@@ -95,18 +95,28 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Gat
 }
 
 fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
-    let for_mismatches = observers.clone();
-    let (for_cache, for_clock, for_store_time) = (engine.clone(), engine.clone(), engine.clone());
     let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
         scope: entry.scope.value().to_owned(),
         count: entry.mismatches,
         max_overcount: entry.max_overcount,
     };
     NodeHooks {
-        invalidate: Box::new(move |id| for_cache.invalidate(id)),
-        trusts_clock: Box::new(move || for_clock.trusts_clock()),
-        is_store_time_trusted: Box::new(move |now| for_store_time.is_store_time_trusted(now)),
-        mismatches: Box::new(move |limit| for_mismatches.top_mismatches(limit).into_iter().map(to_view).collect()),
+        invalidate: {
+            let engine = engine.clone();
+            Box::new(move |id| engine.invalidate(id))
+        },
+        trusts_clock: {
+            let engine = engine.clone();
+            Box::new(move || engine.trusts_clock())
+        },
+        is_store_time_trusted: {
+            let engine = engine.clone();
+            Box::new(move |now| engine.is_store_time_trusted(now))
+        },
+        mismatches: {
+            let observers = observers.clone();
+            Box::new(move |limit| observers.top_mismatches(limit).into_iter().map(to_view).collect())
+        },
         tap: tap_source(observers.taps().clone(), engine.owner()),
     }
 }

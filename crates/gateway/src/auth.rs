@@ -42,7 +42,8 @@ pub(crate) fn forward_auth(config: &AuthConfig) -> Result<ForwardAuth, GatewayEr
 /// Returns the status that the service gives to a request without credentials.
 pub(crate) async fn check(config: &AuthConfig) -> Result<StatusCode, BodyError> {
     let client = AuthClient::new(config)?;
-    Ok(tokio::time::timeout(config.timeout, client.send(HeaderMap::new())).await??.status())
+    let response = tokio::time::timeout(config.timeout, client.send(HeaderMap::new())).await??;
+    Ok(response.status())
 }
 
 struct AuthClient {

@@ -55,8 +55,13 @@ pub fn files(
     for error in secrets.into_iter().filter_map(Result::err) {
         warn(format!("{error}; `serve` needs it"));
     }
-    let tls = load_tls(loaded).map(|(_, warnings)| warnings.iter().map(ToString::to_string).for_each(&mut warn));
-    for FileError { errors, missing } in [tls, check_jwks_file(loaded)].into_iter().filter_map(Result::err) {
+    let mut file_errors = Vec::new();
+    match load_tls(loaded) {
+        Ok((_, warnings)) => warnings.iter().for_each(|warning| warn(warning.to_string())),
+        Err(error) => file_errors.push(error),
+    }
+    file_errors.extend(check_jwks_file(loaded).err());
+    for FileError { errors, missing } in file_errors {
         if !missing {
             return Err(errors.into());
         }
@@ -141,10 +146,12 @@ fn check_admin_access(tokens: Tokens, loopback: bool, report: &mut Report) {
 /// Binds the address without listening, so that no client can connect. A port in use is only a
 /// warning, because the gateway itself may be running.
 fn check_listener(setting: &'static str, address: SocketAddr, report: &mut Report) {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
-    let Err(error) = socket.and_then(|socket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address))) else {
-        return;
+    let bind = || {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)
     };
+    let Err(error) = bind() else { return };
     let message = format!("cannot listen on {address}: {error}");
     if error.kind() == io::ErrorKind::AddrInUse {
         report.warn(setting, message, Some("this is expected if the gateway is already running"));

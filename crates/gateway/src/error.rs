@@ -67,9 +67,7 @@ impl From<StoreError> for GatewayError {
 /// Returns whether `error` reports a missing or outdated schema.
 pub(crate) fn needs_migration(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
-    let is_old_file = matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }));
-    let is_old_layout = matches!(cause.downcast_ref(), Some(oncekey_store_redis::Error::OlderLayout));
-    is_old_file
-        || is_old_layout
+    matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }))
         || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
+        || matches!(cause.downcast_ref(), Some(oncekey_store_redis::Error::OlderLayout))
 }

@@ -45,12 +45,12 @@ pub(crate) fn load_tls(loaded: &LoadedConfig) -> Result<(Tls, Vec<Diagnostic>), 
     let upstream = loaded.config.upstream.tls.clone().and_then(|UpstreamTlsConfig { ca, cert, key, server_name }| {
         issues.collect(UpstreamTls::load(&UpstreamTlsOptions { ca, cert, key, server_name }))
     });
-    let locate = |issue: TlsDiagnostic| loaded.diagnostic(issue.setting, issue.message);
+    let to_diagnostic = |issue: TlsDiagnostic| loaded.diagnostic(issue.setting, issue.message);
     if issues.errors.is_empty() {
-        return Ok((Tls { listener, upstream }, issues.warnings.into_iter().map(locate).collect()));
+        return Ok((Tls { listener, upstream }, issues.warnings.into_iter().map(to_diagnostic).collect()));
     }
     let missing = issues.errors.iter().all(|issue| issue.unreadable);
-    Err(FileError { errors: ConfigError(issues.errors.into_iter().map(locate).collect()), missing })
+    Err(FileError { errors: ConfigError(issues.errors.into_iter().map(to_diagnostic).collect()), missing })
 }
 
 #[derive(Default)]
@@ -62,16 +62,23 @@ struct TlsIssues {
 impl TlsIssues {
     /// Keeps the warnings or the error of `result` and returns its value.
     fn collect<T>(&mut self, result: Result<(T, Vec<TlsDiagnostic>), TlsDiagnostic>) -> Option<Arc<T>> {
-        let (value, warnings) = result.map_err(|error| self.errors.push(error)).ok()?;
-        self.warnings.extend(warnings);
-        Some(Arc::new(value))
+        match result {
+            Ok((value, warnings)) => {
+                self.warnings.extend(warnings);
+                Some(Arc::new(value))
+            }
+            Err(error) => {
+                self.errors.push(error);
+                None
+            }
+        }
     }
 }
 
 /// Validates the JWT key set, if it is a file. Blocks on file I/O.
 pub(crate) fn check_jwks_file(loaded: &LoadedConfig) -> Result<(), FileError> {
     let Some(jwks @ Jwks::File(path)) = loaded.config.jwt.as_ref().map(|jwt| &jwt.jwks) else { return Ok(()) };
-    let locate = |message| ConfigError(vec![loaded.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
-    let text = jwt::read_file(path).map_err(|message| FileError { errors: locate(message), missing: true })?;
-    jwt::KeySet::parse(&text).map(drop).map_err(|message| FileError { errors: locate(message), missing: false })
+    let to_diagnostic = |message| ConfigError(vec![loaded.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
+    let text = jwt::read_file(path).map_err(|message| FileError { errors: to_diagnostic(message), missing: true })?;
+    jwt::KeySet::parse(&text).map(drop).map_err(|message| FileError { errors: to_diagnostic(message), missing: false })
 }

@@ -28,9 +28,15 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Tracks and publishes the current guarantee levels.
 pub(crate) struct GuaranteeMonitor {
     store: StoreHandle,
-    /// The store's last reported guarantee and the current routes.
-    state: Mutex<(Guarantee, Routes)>,
+    inputs: Mutex<Inputs>,
     current: watch::Sender<Guarantees>,
+}
+
+/// The values from which the levels are computed.
+struct Inputs {
+    /// The store's last reported guarantee.
+    guarantee: Guarantee,
+    routes: Routes,
 }
 
 /// Routes grouped by mode. Shadow routes guarantee nothing.
@@ -75,7 +81,7 @@ impl GuaranteeMonitor {
     pub(crate) async fn new(store: StoreHandle, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
         let guarantee = store.guarantee().await?;
         let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
-        let guarantees = Self { store, state: Mutex::new((guarantee, Routes::default())), current };
+        let guarantees = Self { store, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current };
         guarantees.set_routes(routes)?;
         Ok(guarantees)
     }
@@ -83,8 +89,8 @@ impl GuaranteeMonitor {
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
     /// last reported guarantee does not meet a route's `require`.
     pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), GatewayError> {
-        let mut state = self.state.lock();
-        let (guarantee, current) = &mut *state;
+        let mut inputs = self.inputs.lock();
+        let Inputs { guarantee, routes: current } = &mut *inputs;
         check_requirements(routes, guarantee)?;
         *current = Routes::new(routes);
         for route in &current.shadow {
@@ -138,16 +144,16 @@ impl GuaranteeMonitor {
     }
 
     fn update(&self, guarantee: Guarantee) {
-        let mut state = self.state.lock();
-        let (before, now) = (state.0.level, guarantee.level);
+        let mut inputs = self.inputs.lock();
+        let (before, now) = (inputs.guarantee.level, guarantee.level);
         if now < before {
             let shortfalls = guarantee.limits.join(" ");
             tracing::error!(%before, %now, shortfalls, "the store's guarantee level decreased");
         } else if now > before {
             tracing::info!(%before, %now, "the store's guarantee level increased");
         }
-        self.publish(compute_levels(&state.1, &guarantee));
-        state.0 = guarantee;
+        self.publish(compute_levels(&inputs.routes, &guarantee));
+        inputs.guarantee = guarantee;
     }
 }
 

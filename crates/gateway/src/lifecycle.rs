@@ -258,5 +258,11 @@ fn log_startup(config: &Config, proxy: &TcpListener, store: &dyn Store) {
     if let Some(keys) = config.store.encryption.as_ref().and_then(|encryption| encryption.keys.as_ref()) {
         tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
     }
-    tracing::info!(%listen, tls = config.tls.is_some(), upstream = config.upstream.describe(), store = store.describe(), "oncekey {VERSION} is listening");
+    tracing::info!(
+        %listen,
+        tls = config.tls.is_some(),
+        upstream = config.upstream.describe(),
+        store = store.describe(),
+        "oncekey {VERSION} is listening"
+    );
 }

@@ -4,13 +4,16 @@ use oncekey_config::Config;
 use oncekey_engine::Settings;
 use oncekey_proxy::server::ServerOptions;
 
-/// The `max_buffered` memory limit is split into this many equal shares. The engine gets two: one for
-/// the replay cache, and one for outcomes that it has not yet been able to write to the store.
+/// The `max_buffered` memory limit is split into this many equal shares.
 const MEMORY_SHARES: u64 = 8;
+
+/// The engine uses one share for the replay cache, and one for outcomes that it has not yet been able
+/// to write to the store.
+const ENGINE_SHARES: u64 = 2;
 
 /// Returns the bytes available for buffered bodies: the shares that the engine does not use.
 pub(crate) fn body_budget(config: &Config) -> u64 {
-    config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - 2)
+    config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - ENGINE_SHARES)
 }
 
 pub(crate) fn engine_settings(config: &Config) -> Settings {

@@ -17,8 +17,8 @@ const PAGE_SIZE: u32 = 100;
 /// queuing requests at once, but encryption starts only after a restart, so their credentials would be
 /// stored in plaintext. `needs_restart` lists the changed settings that the reload cannot apply.
 pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str]) -> Result<(), GatewayError> {
-    let is_pending = old.store.encryption.is_none() && needs_restart.contains(&"encryption.keys");
-    if let Some((_, route)) = async_only_in(new, old).next().filter(|_| is_pending) {
+    let encryption_is_pending = old.store.encryption.is_none() && needs_restart.contains(&"encryption.keys");
+    if encryption_is_pending && let Some((_, route)) = async_only_in(new, old).next() {
         return Err(GatewayError::config(format_args!(
             "route {} would queue requests unencrypted, because `encryption.keys` needs a restart; restart the gateway",
             route.route.name()
@@ -29,16 +29,17 @@ pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str
 
 /// Fails if a removed route has queued operations, or if the store cannot confirm that it has none.
 pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdmin) -> Result<(), GatewayError> {
-    let removed: Vec<_> = endpoints(old).filter(|(method, route)| counterpart(new, method, route).is_none()).collect();
+    let removed: Vec<_> =
+        endpoints(old).filter(|(method, route)| find_same_route(new, method, route).is_none()).collect();
+    let time_limit = old.store.start_timeout.max(old.store.timeout);
     for (method, route) in removed {
         let name = route.route.name();
-        let problem =
-            match timeout(old.store.start_timeout.max(old.store.timeout), has_queued(store, method, name)).await {
-                Ok(Ok(false)) => continue,
-                Ok(Ok(true)) => "it has queued operations; let them finish or purge them first".to_owned(),
-                Ok(Err(error)) => format!("the search for its queued operations failed: {error}"),
-                Err(_) => "the search for its queued operations timed out".to_owned(),
-            };
+        let problem = match timeout(time_limit, has_queued(store, method, name)).await {
+            Ok(Ok(false)) => continue,
+            Ok(Ok(true)) => "it has queued operations; let them finish or purge them first".to_owned(),
+            Ok(Err(error)) => format!("the search for its queued operations failed: {error}"),
+            Err(_) => "the search for its queued operations timed out".to_owned(),
+        };
         return Err(GatewayError::config(format_args!("cannot remove route {method} {name}: {problem}")));
     }
     Ok(())
@@ -70,8 +71,9 @@ pub(crate) fn warnings(old: &Config, new: &Config) -> Vec<String> {
             route.route.name()
         ));
     }
-    let kept = endpoints(old).filter_map(|(method, route)| Some((route, covering(new, method, route)?)));
-    let added = endpoints(new).filter_map(|(method, route)| Some((covering(old, method, route)?, route)));
+    // Pair each route with the one that handles the same requests in the other configuration.
+    let kept = endpoints(old).filter_map(|(method, route)| Some((route, find_handling_route(new, method, route)?)));
+    let added = endpoints(new).filter_map(|(method, route)| Some((find_handling_route(old, method, route)?, route)));
     for (before, after) in kept.chain(added) {
         let (old, new) = (&before.route, &after.route);
         // Appending a scope source is harmless. It applies only to requests that had no scope and
@@ -104,23 +106,34 @@ fn endpoints(config: &Config) -> impl Iterator<Item = (&Method, &RouteConfig)> {
 /// Returns the endpoints that allow `async` in `config` but not in `other`.
 fn async_only_in<'a>(config: &'a Config, other: &'a Config) -> impl Iterator<Item = (&'a Method, &'a RouteConfig)> {
     endpoints(config).filter(|(method, route)| {
-        route.allows_async() && !counterpart(other, method, route).is_some_and(RouteConfig::allows_async)
+        route.allows_async() && !find_same_route(other, method, route).is_some_and(RouteConfig::allows_async)
     })
 }
 
 /// Returns the route in `config` that has this method and the same path pattern.
-fn counterpart<'a>(config: &'a Config, method: &Method, route: &RouteConfig) -> Option<&'a RouteConfig> {
+fn find_same_route<'a>(config: &'a Config, method: &Method, route: &RouteConfig) -> Option<&'a RouteConfig> {
     config
         .routes
         .iter()
         .find(|other| other.route.name() == route.route.name() && other.route.get_methods().contains(method))
 }
 
-/// Returns the route in `config` that handles the requests of `route`: its counterpart, or the closest wildcard.
-fn covering<'a>(config: &'a Config, method: &Method, route: &RouteConfig) -> Option<&'a RouteConfig> {
-    let wildcards = endpoints(config).filter(|(other, _)| *other == method).filter_map(|(_, other)| {
-        let prefix = other.route.name().split_once('*')?.0.trim_end_matches('{');
-        route.route.name().starts_with(prefix).then_some((prefix.len(), other))
-    });
-    counterpart(config, method, route).or_else(|| wildcards.max_by_key(|(length, _)| *length).map(|(_, other)| other))
+/// Returns the route in `config` that handles the requests of `route`: the same route, or else the
+/// wildcard route with the longest matching prefix.
+fn find_handling_route<'a>(config: &'a Config, method: &Method, route: &RouteConfig) -> Option<&'a RouteConfig> {
+    if let Some(same) = find_same_route(config, method, route) {
+        return Some(same);
+    }
+    config
+        .routes
+        .iter()
+        .filter(|other| other.route.get_methods().contains(method))
+        .filter(|other| wildcard_prefix(other).is_some_and(|prefix| route.route.name().starts_with(prefix)))
+        .max_by_key(|other| wildcard_prefix(other).map(str::len))
+}
+
+/// Returns the path before a route's wildcard, such as `/files/` for `/files/{*rest}`.
+fn wildcard_prefix(route: &RouteConfig) -> Option<&str> {
+    let (prefix, _) = route.route.name().split_once('*')?;
+    Some(prefix.trim_end_matches('{'))
 }

@@ -59,8 +59,12 @@ impl ServiceFactory {
     ) {
         let current = current.clone();
         self.workers_started.call_once(|| {
-            // `resume` returns the function with which the layer rebuilds a call from a queued request.
-            engine.spawn_workers(workers, Arc::new(move |operation| current.get().service.0.resume()(operation)));
+            let rebuild_call = move |operation: &_| {
+                // `resume` returns the function with which the layer rebuilds a call from a queued request.
+                let resume = current.get().service.inner.resume();
+                resume(operation)
+            };
+            engine.spawn_workers(workers, Arc::new(rebuild_call));
         });
     }
 
@@ -96,7 +100,7 @@ impl ServiceFactory {
             .with_routes(routes)
             .map_err(GatewayError::config)?
             .layer(upstream);
-        Ok(Handler { service: Traced(service), errors })
+        Ok(Handler { service: Traced { inner: service }, errors })
     }
 }
 

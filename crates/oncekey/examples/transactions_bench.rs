@@ -16,6 +16,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use axum::serve::ListenerExt as _;
 use deadpool_postgres::{Manager, Pool};
 use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
 use oncekey::sqlite::SqliteTransaction;
@@ -41,9 +42,11 @@ async fn main() -> Result<(), BoxError> {
     };
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     writeln!(std::io::stdout(), "listening on {}", listener.local_addr()?)?;
-    Ok(axum::serve(axum::serve::ListenerExt::tap_io(listener, |tcp| drop(tcp.set_nodelay(true))), app).await?)
+    let listener = listener.tap_io(|tcp| drop(tcp.set_nodelay(true)));
+    Ok(axum::serve(listener, app).await?)
 }
 
+/// A 201 response with the given JSON body.
 #[derive(Clone, Copy)]
 struct Created(&'static str);
 
@@ -79,23 +82,23 @@ async fn with_oncekey(
 }
 
 async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Router, Option<Oncekey>), BoxError> {
-    const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, \
+    const CREATE_TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, \
                          content TEXT NOT NULL)";
     const INSERT: &str = "INSERT INTO orders (content) VALUES ($1)";
     type Shared = State<(Pool, Created)>;
-    async fn statement(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
+    async fn insert(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let client = pool.get().await?;
         client.execute(&client.prepare_cached(INSERT).await?, &[&order]).await?;
         Ok(response)
     }
-    async fn transaction(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
+    async fn insert_in_transaction(State((pool, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let mut client = pool.get().await?;
         let transaction = client.transaction().await?;
         transaction.execute(&transaction.prepare_cached(INSERT).await?, &[&order]).await?;
         transaction.commit().await?;
         Ok(response)
     }
-    async fn function(
+    async fn insert_and_complete(
         State((pool, response)): Shared,
         headers: HeaderMap,
         order: String,
@@ -109,7 +112,7 @@ async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Route
         transaction.commit().await?;
         Ok(response)
     }
-    async fn protected(
+    async fn insert_in_oncekey_transaction(
         State((_, response)): Shared,
         tx: PgTransaction,
         order: String,
@@ -118,44 +121,50 @@ async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Route
         Ok(response)
     }
     let pool = Pool::builder(Manager::new(url.parse()?, NoTls)).max_size(POOL_SIZE).build()?;
-    pool.get().await?.batch_execute(TABLE).await?;
+    pool.get().await?.batch_execute(CREATE_TABLE).await?;
     let shared = (pool.clone(), response);
     let app = |route| Router::new().route("/orders", route).with_state(shared);
     match mode {
-        "statement" => Ok((app(post(statement)), None)),
-        "transaction" => Ok((app(post(transaction)), None)),
+        "statement" => Ok((app(post(insert)), None)),
+        "transaction" => Ok((app(post(insert_in_transaction)), None)),
         "function" => {
             let store = oncekey::postgres::open(url).await?;
-            with_oncekey(app(post(function)), store, Route::all().complete_in_sql()).await
+            with_oncekey(app(post(insert_and_complete)), store, Route::all().complete_in_sql()).await
         }
         _ => {
             let store = oncekey::postgres::open(url).await?;
             let transactions = PgTransactions::with_pool(&store, pool, TransactionOptions::default()).await?;
-            with_oncekey(app(post(protected)), store, Route::all().transactional(transactions)).await
+            with_oncekey(app(post(insert_in_oncekey_transaction)), store, Route::all().transactional(transactions))
+                .await
         }
     }
 }
 
 async fn sqlite_app(mode: &str, path: &str, response: Created) -> Result<(Router, Option<Oncekey>), BoxError> {
-    const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT";
+    const CREATE_TABLE: &str =
+        "CREATE TABLE IF NOT EXISTS orders (id INTEGER PRIMARY KEY, content TEXT NOT NULL) STRICT";
     const INSERT: &str = "INSERT INTO orders (content) VALUES (?1)";
     type Shared = State<(Arc<Mutex<Connection>>, Created)>;
-    async fn statement(State((connection, response)): Shared, order: String) -> Result<Created, DatabaseError> {
+    async fn insert(State((connection, response)): Shared, order: String) -> Result<Created, DatabaseError> {
         let connection = connection.lock_owned().await;
         tokio::task::spawn_blocking(move || connection.prepare_cached(INSERT)?.execute([order])).await??;
         Ok(response)
     }
     if mode == "statement" {
         let connection = Connection::open(path)?;
-        connection.execute_batch(&format!("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; {TABLE}"))?;
+        connection.execute_batch(&format!("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; {CREATE_TABLE}"))?;
         let shared = (Arc::new(Mutex::new(connection)), response);
-        return Ok((Router::new().route("/orders", post(statement)).with_state(shared), None));
+        return Ok((Router::new().route("/orders", post(insert)).with_state(shared), None));
     }
     let store = oncekey::sqlite::open(path)?;
-    store.create_tables(TABLE).await?;
-    let protected = async move |transaction: SqliteTransaction, order: String| {
+    store.create_tables(CREATE_TABLE).await?;
+    let insert_in_oncekey_transaction = async move |transaction: SqliteTransaction, order: String| {
         transaction.run(move |connection| connection.prepare_cached(INSERT)?.execute([order]).map(|_| response))
     };
-    with_oncekey(Router::new().route("/orders", post(protected)), store.clone(), Route::all().transactional(store))
-        .await
+    with_oncekey(
+        Router::new().route("/orders", post(insert_in_oncekey_transaction)),
+        store.clone(),
+        Route::all().transactional(store),
+    )
+    .await
 }

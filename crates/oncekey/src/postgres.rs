@@ -12,9 +12,9 @@
 //! use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
 //! use oncekey::{Oncekey, Route, ScopeExtractor};
 //!
-//! async fn place(tx: PgTransaction, order: String) -> Result<(StatusCode, String), StatusCode> {
-//!     let placed = tx.query_one("INSERT INTO orders (content) VALUES ($1) RETURNING id", &[&order]).await;
-//!     let id: i64 = placed.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?.get(0);
+//! async fn create_order(tx: PgTransaction, order: String) -> Result<(StatusCode, String), StatusCode> {
+//!     let inserted = tx.query_one("INSERT INTO orders (content) VALUES ($1) RETURNING id", &[&order]).await;
+//!     let id: i64 = inserted.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?.get(0);
 //!     Ok((StatusCode::CREATED, format!("order {id}\n")))
 //! }
 //!
@@ -25,7 +25,7 @@
 //!     .route(Route::post("/orders").transactional(transactions))
 //!     .build()
 //!     .await?;
-//! let app: Router = Router::new().route("/orders", post(place)).layer(oncekey.layer());
+//! let app: Router = Router::new().route("/orders", post(create_order)).layer(oncekey.layer());
 //! # Ok(())
 //! # }
 //! ```

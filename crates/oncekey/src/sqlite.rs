@@ -12,7 +12,7 @@
 //! use oncekey::sqlite::{SqliteTransaction, rusqlite};
 //! use oncekey::{Oncekey, Route, ScopeExtractor};
 //!
-//! async fn place(transaction: SqliteTransaction, order: String) -> axum::response::Response {
+//! async fn create_order(transaction: SqliteTransaction, order: String) -> axum::response::Response {
 //!     // Do slow work here. The closure blocks all other writes, so it should take milliseconds.
 //!     transaction.run(move |connection| {
 //!         connection.execute("INSERT INTO orders (content) VALUES (?1)", [order])?;
@@ -28,7 +28,7 @@
 //!     .route(Route::post("/orders").transactional(store))
 //!     .build()
 //!     .await?;
-//! let app: Router = Router::new().route("/orders", post(place)).layer(oncekey.layer());
+//! let app: Router = Router::new().route("/orders", post(create_order)).layer(oncekey.layer());
 //! # Ok(())
 //! # }
 //! ```

@@ -50,7 +50,8 @@ impl Listener {
 
     pub(crate) async fn accept(&self) -> Peer {
         let listener = TcpListener::from_std(self.0.try_clone().unwrap()).unwrap();
-        Peer::new(with_timeout(listener.accept()).await.unwrap().0)
+        let (stream, _) = with_timeout(listener.accept()).await.unwrap();
+        Peer::new(stream)
     }
 
     pub(crate) async fn accept_http2(&self) -> frames::Http2Peer {
@@ -151,13 +152,13 @@ impl Peer {
         }
     }
 
-    pub(crate) async fn bytes(&mut self, count: usize) -> Vec<u8> {
-        let bytes = self.try_bytes(count).await;
+    pub(crate) async fn read_bytes(&mut self, count: usize) -> Vec<u8> {
+        let bytes = self.try_read_bytes(count).await;
         bytes.unwrap_or_else(|| panic!("the connection ended after {:?}", String::from_utf8_lossy(&self.buffer)))
     }
 
     /// Reads `count` bytes, or returns `None` if the connection closes first.
-    pub(crate) async fn try_bytes(&mut self, count: usize) -> Option<Vec<u8>> {
+    pub(crate) async fn try_read_bytes(&mut self, count: usize) -> Option<Vec<u8>> {
         while self.buffer.len() < count {
             if !self.fill_buffer().await.unwrap_or(false) {
                 return None;
@@ -173,14 +174,14 @@ impl Peer {
     }
 
     /// Reads a message without its body, or returns `None` if the connection closes first.
-    pub(crate) async fn head(&mut self) -> Option<Message> {
+    pub(crate) async fn read_head(&mut self) -> Option<Message> {
         let head = String::from_utf8(self.read_until(b"\r\n\r\n").await?).unwrap().to_ascii_lowercase();
         Some(Message { head, body: Vec::new(), trailers: String::new() })
     }
 
     /// Reads a complete message. The body is empty if there is no framing header.
-    pub(crate) async fn try_message(&mut self) -> Option<Message> {
-        let mut message = self.head().await?;
+    pub(crate) async fn try_read_message(&mut self) -> Option<Message> {
+        let mut message = self.read_head().await?;
         if message.header("transfer-encoding") == Some("chunked") {
             loop {
                 let size = String::from_utf8(self.read_until(b"\r\n").await?).unwrap();
@@ -188,8 +189,8 @@ impl Peer {
                 if size == 0 {
                     break;
                 }
-                message.body.extend(self.bytes(size).await);
-                assert_eq!(self.bytes(2).await, b"\r\n");
+                message.body.extend(self.read_bytes(size).await);
+                assert_eq!(self.read_bytes(2).await, b"\r\n");
             }
             loop {
                 let line = String::from_utf8(self.read_until(b"\r\n").await?).unwrap();
@@ -200,19 +201,19 @@ impl Peer {
             }
         } else if let Some(length) = message.header("content-length") {
             let length = length.parse().unwrap();
-            message.body = self.bytes(length).await;
+            message.body = self.read_bytes(length).await;
         }
         Some(message)
     }
 
     /// Sends `response` for every request until the client closes.
     pub(crate) async fn respond_to_all(mut self, response: &str) {
-        while self.try_message().await.is_some() {
+        while self.try_read_message().await.is_some() {
             self.send(response).await;
         }
     }
 
-    pub(crate) async fn message(&mut self) -> Message {
-        self.try_message().await.expect("peer should send a message")
+    pub(crate) async fn read_message(&mut self) -> Message {
+        self.try_read_message().await.expect("peer should send a message")
     }
 }

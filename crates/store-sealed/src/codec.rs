@@ -1,9 +1,8 @@
 //! Serializes and encrypts responses, fingerprints and queued requests.
 //!
-//! Each value becomes an envelope (see `envelope.rs`), which is "bound" to associated data (AAD): it
-//! decrypts only with the same data. A response's head is its encoded status and headers. A
-//! fingerprint's recipe lists the settings used to compute it. The enqueue token is the token of the
-//! claim that queued the request.
+//! Each value is encrypted into an envelope (see `envelope.rs`) and *bound* to associated data (AAD),
+//! such as its record's ID. Decryption fails unless it is given the same associated data, so a value
+//! cannot be moved to another record.
 
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
@@ -12,6 +11,9 @@ use oncekey_store::QueuedRequest;
 
 use crate::envelope::{AssociatedData, DecryptError, EncryptError};
 use crate::keys::Keys;
+
+/// The size of the length that precedes the head in the plaintext of a response.
+const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
 
 /// The record fields that an encrypted response is bound to.
 #[derive(Clone, Copy, Debug)]
@@ -24,10 +26,12 @@ pub(crate) struct EncryptionContext {
 
 impl EncryptionContext {
     /// Encrypts a response. Its status remains readable but is authenticated.
+    ///
+    /// The plaintext is the length of the head (the encoded status and headers), the head and the body.
     pub(crate) fn encrypt(&self, keys: &Keys, response: &RecordedResponse) -> Result<RecordedResponse, EncryptError> {
         let head = response.encode_head();
         let body = response.body.stored_bytes().map_or(&[][..], |body| &body[..]);
-        let mut plaintext = Vec::with_capacity(8 + head.len() + body.len());
+        let mut plaintext = Vec::with_capacity(LENGTH_PREFIX_LEN + head.len() + body.len());
         plaintext.extend((head.len() as u64).to_be_bytes());
         plaintext.extend(head);
         plaintext.extend(body);
@@ -38,18 +42,19 @@ impl EncryptionContext {
     pub(crate) fn decrypt(&self, keys: &Keys, encrypted: &RecordedResponse) -> Result<RecordedResponse, DecryptError> {
         let RecordedBody::Encrypted(bytes) = &encrypted.body else { return Err(DecryptError::Plaintext) };
         let plaintext = Bytes::from(self.with_aad(encrypted.status.as_u16(), |aad| keys.decrypt(aad, bytes))?);
-        let (length, rest) = plaintext.split_first_chunk::<8>().ok_or(DecryptError::Malformed)?;
+        let (length, rest) = plaintext.split_first_chunk::<LENGTH_PREFIX_LEN>().ok_or(DecryptError::Malformed)?;
         let length = usize::try_from(u64::from_be_bytes(*length)).map_err(|_| DecryptError::Malformed)?;
         let head = rest.get(..length).ok_or(DecryptError::Malformed)?;
-        let body = plaintext.slice(8 + length..);
-        // Only the head distinguishes an empty body from one that was not stored.
-        let response = RecordedResponse::decode(head, Some(body.clone()));
-        let response =
-            if body.is_empty() { response.or_else(|_| RecordedResponse::decode(head, None)) } else { response };
-        response
-            .ok()
-            .filter(|response| response.status == encrypted.status && !response.is_encrypted())
-            .ok_or(DecryptError::Malformed)
+        let body = plaintext.slice(LENGTH_PREFIX_LEN + length..);
+        let response = match RecordedResponse::decode(head, Some(body.clone())) {
+            // An empty body may also mean that the body was not stored, which only the head can tell.
+            Err(_) if body.is_empty() => RecordedResponse::decode(head, None),
+            result => result,
+        };
+        match response {
+            Ok(response) if response.status == encrypted.status && !response.is_encrypted() => Ok(response),
+            _ => Err(DecryptError::Malformed),
+        }
     }
 
     fn with_aad<T>(&self, status: u16, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
@@ -58,7 +63,8 @@ impl EncryptionContext {
     }
 }
 
-/// Binds the fingerprint only to the record ID, because it carries over between attempts.
+/// Encrypts a fingerprint's digest and its recipe, which lists the settings used to compute it. The
+/// result is bound only to the record ID, because a fingerprint carries over between attempts.
 pub(crate) fn encrypt_fingerprint(
     keys: &Keys,
     id: RecordId,
@@ -76,7 +82,8 @@ pub(crate) fn decrypt_fingerprint(keys: &Keys, id: RecordId, encrypted: &[u8]) -
     if fingerprint.ciphertext().is_none() { Ok(fingerprint) } else { Err(DecryptError::Malformed) }
 }
 
-/// Binds the request to the enqueue token, so that an earlier request cannot be substituted.
+/// Encrypts a queued request. It is bound to the token of the claim that queued it, so that an earlier
+/// request cannot be substituted.
 pub(crate) fn encrypt_request(
     keys: &Keys,
     id: RecordId,
@@ -97,13 +104,17 @@ pub(crate) fn decrypt_request(
     match keys.decrypt(&aad, &encrypted.0) {
         Ok(request) => Ok(QueuedRequest(request.into())),
         Err(DecryptError::Malformed) => Err(DecryptError::Plaintext),
-        // An unencrypted HTTP request can start with the same byte as an envelope. It then has the
-        // 32-bit length of its method where an envelope has a pseudorandom key ID.
-        Err(DecryptError::UnknownKey(_)) if matches!(encrypted.0[..], [_, 1 | 2, 0, 0, 0, ..]) => {
-            Err(DecryptError::Plaintext)
-        }
+        Err(DecryptError::UnknownKey(_)) if is_plaintext_http_request(&encrypted.0) => Err(DecryptError::Plaintext),
         Err(error) => Err(error),
     }
+}
+
+/// Recognizes an unencrypted HTTP request, which can start with the same byte as an envelope.
+///
+/// Such a request continues with the major HTTP version (1 or 2) and the 32-bit length of its method,
+/// whose high bytes are zero. An envelope has a pseudorandom key ID in that position.
+fn is_plaintext_http_request(stored: &[u8]) -> bool {
+    matches!(stored, [_, 1 | 2, 0, 0, 0, ..])
 }
 
 const fn fingerprint_aad(id: RecordId) -> AssociatedData<'static> {

@@ -192,27 +192,30 @@ mod tests {
 
     #[test]
     fn decrypts_with_any_configured_key() {
-        let [one, two] = KEYS;
-        let encrypted = keys(&[one]).encrypt(&AAD, b"hello").expect("encrypted");
-        assert_eq!(keys(&[two, one]).decrypt(&AAD, &encrypted).expect("decrypted"), b"hello");
-        assert_eq!(keys(&[two]).decrypt(&AAD, &encrypted), Err(DecryptError::UnknownKey(keys(&[one]).primary_id())));
+        let [first, second] = KEYS;
+        let encrypted = keys(&[first]).encrypt(&AAD, b"hello").expect("encrypted");
+        assert_eq!(keys(&[second, first]).decrypt(&AAD, &encrypted).expect("decrypted"), b"hello");
+        assert_eq!(
+            keys(&[second]).decrypt(&AAD, &encrypted),
+            Err(DecryptError::UnknownKey(keys(&[first]).primary_id()))
+        );
     }
 
     #[test]
     fn key_errors_give_index_and_omit_secrets() {
         use crate::KeysError::{Duplicate, Empty, Invalid};
-        let [one, two] = KEYS;
+        let [first, second] = KEYS;
         let cases: [(&[&str], _); 5] = [
             (&[], Empty),
             (&["c2hvcnQ="], Invalid(0)),
-            (&[one, "%"], Invalid(1)),
-            (&[one, two, one], Duplicate(2)),
+            (&[first, "%"], Invalid(1)),
+            (&[first, second, first], Duplicate(2)),
             (&[""], Invalid(0)),
         ];
         for (texts, error) in cases {
             assert_eq!(Keys::parse(texts.iter().copied()).map(|_| ()), Err(error), "{texts:?}");
         }
-        let output = format!("{:?} {}", keys(&[one]), keys(&[one]).primary_id());
-        assert!(!output.contains("0123456789abcdef") && !output.contains(one), "{output}");
+        let output = format!("{:?} {}", keys(&[first]), keys(&[first]).primary_id());
+        assert!(!output.contains("0123456789abcdef") && !output.contains(first), "{output}");
     }
 }

@@ -84,8 +84,9 @@ impl EncryptedStore {
         let mut stats = RekeyStats::default();
         for listed in page.records {
             stats.scanned += 1;
-            let request = self.rekey_request(&listed.record, dry_run).await?;
-            match self.rekey_record(&listed.record, dry_run).await?.max(request) {
+            let request_result = self.rekey_request(&listed.record, dry_run).await?;
+            let record_result = self.rekey_record(&listed.record, dry_run).await?;
+            match record_result.max(request_result) {
                 RekeyResult::Current => {}
                 RekeyResult::Reencrypted => stats.reencrypted += 1,
                 RekeyResult::Changed => stats.changed += 1,
@@ -98,9 +99,10 @@ impl EncryptedStore {
     async fn rekey_request(&self, record: &Record, dry_run: bool) -> Result<RekeyResult, StoreError> {
         let id = record.identity.id();
         // Only operations that may still run keep their request.
-        let (Ok(queue), State::Processing | State::Unknown) = (self.inner.queue(), record.state) else {
+        if !matches!(record.state, State::Processing | State::Unknown) {
             return Ok(RekeyResult::Current);
-        };
+        }
+        let Ok(queue) = self.inner.queue() else { return Ok(RekeyResult::Current) };
         let Some((queue_token, stored)) = queue.load_request(id).await? else { return Ok(RekeyResult::Current) };
         let request = match self.cipher.decrypt_request(id, queue_token, &stored) {
             Ok(request) => request,
@@ -125,8 +127,8 @@ impl EncryptedStore {
             return Ok(RekeyResult::Current);
         }
         let id = record.identity.id();
-        let mut found = match self.inner.get(id).await {
-            Ok(Some(found)) => found,
+        let mut snapshot = match self.inner.get(id).await {
+            Ok(Some(snapshot)) => snapshot,
             Ok(None) => return Ok(RekeyResult::Current),
             Err(StoreError::Corrupt(error)) => {
                 tracing::error!(operation = %id, %error, "cannot read record");
@@ -136,8 +138,8 @@ impl EncryptedStore {
         };
         // Check the key IDs first, since decryption removes them. Current records are decrypted too, so
         // that damaged ones are reported.
-        let is_current = self.is_record_current(&found);
-        if let Err(error) = self.cipher.decrypt(&mut found) {
+        let is_current = self.is_record_current(&snapshot);
+        if let Err(error) = self.cipher.decrypt(&mut snapshot) {
             tracing::error!(operation = %id, %error, "cannot read record: decryption failed");
             return Ok(RekeyResult::Unreadable);
         }
@@ -147,19 +149,19 @@ impl EncryptedStore {
         if dry_run {
             return Ok(RekeyResult::Reencrypted);
         }
-        let RecordSnapshot { record, response, .. } = found;
+        let RecordSnapshot { record, response, .. } = snapshot;
         let update =
             Reencryption { token: record.token, state: record.state, fingerprint: record.fingerprint, response };
         Ok(if self.reencrypt(id, update).await? { RekeyResult::Reencrypted } else { RekeyResult::Changed })
     }
 
-    fn is_record_current(&self, found: &RecordSnapshot) -> bool {
+    fn is_record_current(&self, snapshot: &RecordSnapshot) -> bool {
         let response_is_current = |response: &RecordedResponse| match &response.body {
             RecordedBody::Encrypted(bytes) => self.is_current(Some(bytes)),
             RecordedBody::Stored(_) | RecordedBody::NotStored => false,
         };
-        self.is_current(found.record.fingerprint.ciphertext())
-            && found.response.as_deref().is_none_or(response_is_current)
+        self.is_current(snapshot.record.fingerprint.ciphertext())
+            && snapshot.response.as_deref().is_none_or(response_is_current)
     }
 
     fn is_current(&self, encrypted: Option<&[u8]>) -> bool {

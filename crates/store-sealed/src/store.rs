@@ -105,27 +105,27 @@ impl RecordCipher {
     }
 
     /// Decrypts a record in place. On error it stays marked as encrypted, which callers treat as unreadable.
-    pub(crate) fn decrypt(&self, found: &mut RecordSnapshot) -> Result<(), DecryptError> {
-        let decrypted = self.decrypt_fields(found);
+    pub(crate) fn decrypt(&self, snapshot: &mut RecordSnapshot) -> Result<(), DecryptError> {
+        let decrypted = self.decrypt_fields(snapshot);
         // The response may be forged plaintext. Replace it with an empty one that is marked as
         // encrypted, so that it is never replayed.
         if decrypted.is_err()
-            && let Some(response) = &mut found.response
+            && let Some(response) = &mut snapshot.response
         {
             *response = Arc::new(RecordedResponse::encrypted(response.status, Bytes::new()));
         }
         decrypted
     }
 
-    fn decrypt_fields(&self, found: &mut RecordSnapshot) -> Result<(), DecryptError> {
-        let record = &mut found.record;
+    fn decrypt_fields(&self, snapshot: &mut RecordSnapshot) -> Result<(), DecryptError> {
+        let record = &mut snapshot.record;
         let id = record.identity.id();
         let decrypted = record.fingerprint.ciphertext().map(|encrypted| decrypt_fingerprint(&self.keys, id, encrypted));
         let was_encrypted = decrypted.is_some();
         if let Some(decrypted) = decrypted {
             record.fingerprint = decrypted?;
         }
-        let Some(response) = &mut found.response else { return Ok(()) };
+        let Some(response) = &mut snapshot.response else { return Ok(()) };
         let context = EncryptionContext { id, token: record.token, state: record.state };
         match context.decrypt(&self.keys, response) {
             // Accept a plaintext response only if the fingerprint is plaintext too, as in a record that
@@ -163,16 +163,16 @@ impl RecordCipher {
     fn decrypt_claim_result(&self, result: ClaimResult) -> ClaimResult {
         match result {
             ClaimResult::Granted { .. } => result,
-            ClaimResult::Exists(found) => ClaimResult::Exists(self.decrypt_or_log(found)),
+            ClaimResult::Exists(snapshot) => ClaimResult::Exists(self.decrypt_or_log(snapshot)),
         }
     }
 
-    pub(crate) fn decrypt_or_log(&self, mut found: Box<RecordSnapshot>) -> Box<RecordSnapshot> {
-        if let Err(error) = self.decrypt(&mut found) {
-            let id = found.record.identity.id();
+    pub(crate) fn decrypt_or_log(&self, mut snapshot: Box<RecordSnapshot>) -> Box<RecordSnapshot> {
+        if let Err(error) = self.decrypt(&mut snapshot) {
+            let id = snapshot.record.identity.id();
             tracing::error!(operation = %id, %error, "cannot read record: decryption failed");
         }
-        found
+        snapshot
     }
 }
 
@@ -187,21 +187,23 @@ impl Store for EncryptedStore {
         let outcome = self.cipher.encrypt_outcome(id, token, &outcome)?;
         Ok(match self.inner.record_outcome(id, token, outcome).await? {
             written @ WriteResult::Written { .. } => written,
-            WriteResult::Fenced(found) => WriteResult::Fenced(found.map(|found| self.cipher.decrypt_or_log(found))),
+            WriteResult::Fenced(snapshot) => {
+                WriteResult::Fenced(snapshot.map(|snapshot| self.cipher.decrypt_or_log(snapshot)))
+            }
         })
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let found = self.inner.get(id).await?;
-        Ok(found.map(|found| *self.cipher.decrypt_or_log(Box::new(found))))
+        let snapshot = self.inner.get(id).await?;
+        Ok(snapshot.map(|snapshot| *self.cipher.decrypt_or_log(Box::new(snapshot))))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let mut snapshots = self.inner.get_metadata(ids).await?;
         // Waiting duplicates poll this method, so logging here would repeat the error on every poll. It
         // is logged when the full record is read.
-        for found in &mut snapshots {
-            let _ = self.cipher.decrypt(found);
+        for snapshot in &mut snapshots {
+            let _ = self.cipher.decrypt(snapshot);
         }
         Ok(snapshots)
     }

@@ -47,7 +47,7 @@ impl TransactionalStore for EncryptedTransactions {
                 let transaction = Box::new(EncryptedTransaction { inner: transaction, cipher, id, token });
                 BeginResult::Open { attempt, transaction }
             }
-            BeginResult::Exists(found) => BeginResult::Exists(self.cipher.decrypt_or_log(found)),
+            BeginResult::Exists(snapshot) => BeginResult::Exists(self.cipher.decrypt_or_log(snapshot)),
             BeginResult::Busy => BeginResult::Busy,
         })
     }
@@ -92,7 +92,9 @@ impl Transaction for EncryptedTransaction {
             }
         };
         Ok(match inner.finish(action).await? {
-            TransactionResult::RecordExists(found) => TransactionResult::RecordExists(decryptor.decrypt_or_log(found)),
+            TransactionResult::RecordExists(snapshot) => {
+                TransactionResult::RecordExists(decryptor.decrypt_or_log(snapshot))
+            }
             result @ (TransactionResult::Recorded { .. }
             | TransactionResult::RolledBack
             | TransactionResult::RetryableConflict) => result,

@@ -110,15 +110,15 @@ fn read_identity(cert: &Path, key: &Path, provider: &CryptoProvider) -> Result<C
     let private_key = PrivateKeyDer::from_pem_file(key)
         .map_err(|error| file_error(key, format_args!("cannot read an unencrypted private key: {error}")))?;
     let signer = provider.key_provider.load_private_key(private_key).map_err(|error| file_error(key, error))?;
-    let certified =
-        parse(&chain[0]).map_err(|_| file_error(cert, "the certificate is malformed"))?.public_key().raw.to_vec();
-    if signer.public_key().is_some_and(|public_key| *public_key != *certified) {
+    let leaf = parse_certificate(&chain[0]).map_err(|_| file_error(cert, "the certificate is malformed"))?;
+    let certified_key = leaf.public_key().raw.to_vec();
+    if signer.public_key().is_some_and(|public_key| *public_key != *certified_key) {
         return Err(file_error(key, format_args!("the key does not match {}", cert.display())));
     }
     Ok(CertifiedKey::new(chain, signer))
 }
 
-fn parse(der: &[u8]) -> Result<X509Certificate<'_>, CertificateError> {
+fn parse_certificate(der: &[u8]) -> Result<X509Certificate<'_>, CertificateError> {
     match x509_parser::parse_x509_certificate(der) {
         Ok(([], certificate)) => Ok(certificate),
         _ => Err(CertificateError::BadEncoding),
@@ -152,7 +152,7 @@ impl RootFile {
     /// count, because only rustls can enforce those.
     fn has_issued(&self, certificate: &X509Certificate<'_>, algorithms: &WebPkiSupportedAlgorithms) -> bool {
         let (message, signature) = (certificate.tbs_certificate.as_ref(), &certificate.signature_value.data);
-        self.certificates.iter().filter_map(|root| parse(root).ok()).any(|root| {
+        self.certificates.iter().filter_map(|root| parse_certificate(root).ok()).any(|root| {
             root.subject().as_raw() == certificate.issuer().as_raw()
                 && matches!(root.name_constraints(), Ok(None))
                 && is_signed_by(&root, message, signature, algorithms.all)
@@ -189,7 +189,10 @@ impl ServerCertVerifier for Verifier {
             }
             Trust::File(roots) => roots,
         };
-        let certificate = parse(end_entity)?;
+        let certificate = parse_certificate(end_entity)?;
+
+        // Check that the certificate is trusted. rustls may reject a pinned certificate (one that is
+        // itself in the root file) or a version 1 certificate, so those are checked here.
         let is_pinned = roots.certificates.contains(end_entity);
         let is_version_1 = certificate.version() == X509Version::V1;
         if is_pinned || (is_version_1 && roots.has_issued(&certificate, &self.algorithms)) {
@@ -206,6 +209,8 @@ impl ServerCertVerifier for Verifier {
                 self.algorithms.all,
             )?;
         }
+
+        // Check that the certificate names the host.
         match self.verification {
             Verification::Disabled | Verification::Authority => {}
             Verification::HostUnlessPinned if is_pinned => {}
@@ -214,7 +219,8 @@ impl ServerCertVerifier for Verifier {
                 let is_match = common_name.is_some_and(|name| name.eq_ignore_ascii_case(&server_name.to_str()));
                 // rustls does not apply an intermediate authority's name constraints to the common
                 // name, so trust that name only if no intermediate is involved.
-                if !(is_match && (is_pinned || roots.has_issued(&certificate, &self.algorithms))) {
+                let has_no_intermediate = is_pinned || roots.has_issued(&certificate, &self.algorithms);
+                if !is_match || !has_no_intermediate {
                     return Err(CertificateError::NotValidForName.into());
                 }
             }
@@ -229,7 +235,7 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let certificate = parse(cert)?;
+        let certificate = parse_certificate(cert)?;
         match self.algorithms.mapping.iter().find(|(scheme, _)| *scheme == dss.scheme) {
             Some((_, algorithms)) if is_signed_by(&certificate, message, dss.signature(), algorithms) => {
                 Ok(HandshakeSignatureValid::assertion())
@@ -244,7 +250,12 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature_with_raw_key(message, &parse(cert)?.public_key().raw.into(), dss, &self.algorithms)
+        verify_tls13_signature_with_raw_key(
+            message,
+            &parse_certificate(cert)?.public_key().raw.into(),
+            dss,
+            &self.algorithms,
+        )
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

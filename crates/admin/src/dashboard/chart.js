@@ -5,6 +5,9 @@ import { element, formatNumber } from "/dashboard/dom.js";
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 const WIDTH = 600;
 const HEIGHT = 150;
+// The margins keep strokes from being clipped.
+const MARGIN_TOP = 4;
+const MARGIN_BOTTOM = 2;
 
 /** Draws `series`, a list of `[name, values]`, in `container`. A null value is a gap in the line. */
 export function drawChart(container, unit, series) {
@@ -26,9 +29,14 @@ export function drawChart(container, unit, series) {
   container.replaceChildren(maxLabel, svg, element("ul", legend, { class: "legend" }));
 }
 
-const scaleX = (index, count) => (count > 1 ? (index * WIDTH) / (count - 1) : 0);
-// Leaves a margin of 2 units below the lines and 4 above, so that strokes are not clipped.
-const scaleY = (value, max) => HEIGHT - 2 - (max > 0 ? (value / max) * (HEIGHT - 6) : 0);
+function scaleX(index, count) {
+  return count > 1 ? (index * WIDTH) / (count - 1) : 0;
+}
+
+function scaleY(value, max) {
+  const fraction = max > 0 ? value / max : 0;
+  return HEIGHT - MARGIN_BOTTOM - fraction * (HEIGHT - MARGIN_TOP - MARGIN_BOTTOM);
+}
 
 /** Splits values at the gaps into lists of `[index, value]`. */
 function segments(values) {

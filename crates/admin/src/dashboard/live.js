@@ -15,19 +15,14 @@ const countRequests = (sample, outcomes) => outcomes.reduce((sum, outcome) => su
 /** Renders the cumulative samples from `/api/status`, which are ordered oldest first. */
 export function renderTraffic(samples) {
   const intervals = samples.slice(1).map((end, index) => ({ start: samples[index], end }));
-  const rate = (outcomes) => intervals.map(({ start, end }) =>
-    (countRequests(end, outcomes) - countRequests(start, outcomes)) / (end.at - start.at || 1));
+  const rate = (outcomes) => intervals.map((interval) => requestsPerSecond(interval, outcomes));
   drawChart(byId("chart-rates"), "/s", [
     ["Executed", rate(["executed", "accepted"])],
     ["Replayed", rate(["replayed", "waited"])],
     ["In progress", rate(["in_progress"])],
     ["Errors", rate(["mismatch", "unknown", "failed", "store_error"])],
   ]);
-  const meanMs = (histogram) => intervals.map(({ start, end }) => {
-    const increase = (name) => (end[name] ?? 0) - (start[name] ?? 0);
-    const count = increase(`${histogram}_count`);
-    return count > 0 ? (1000 * increase(`${histogram}_sum`)) / count : null;
-  });
+  const meanMs = (histogram) => intervals.map((interval) => meanLatencyMs(interval, histogram));
   drawChart(byId("chart-latency"), " ms", [
     ["Overhead", meanMs("overhead")],
     ["Execution", meanMs("execution")],
@@ -38,6 +33,19 @@ export function renderTraffic(samples) {
   const period = formatDuration(latest.at - samples[0].at);
   byId("live-note").textContent = `This node only. Charts cover the last ${period}. Totals are since startup.`;
   renderTotals(latest);
+}
+
+function requestsPerSecond({ start, end }, outcomes) {
+  // Times are whole seconds, so two samples can have the same time.
+  const seconds = end.at - start.at || 1;
+  return (countRequests(end, outcomes) - countRequests(start, outcomes)) / seconds;
+}
+
+/** Returns null if the histogram recorded nothing during the interval. */
+function meanLatencyMs({ start, end }, histogram) {
+  const increase = (name) => (end[name] ?? 0) - (start[name] ?? 0);
+  const count = increase(`${histogram}_count`);
+  return count > 0 ? (1000 * increase(`${histogram}_sum`)) / count : null;
 }
 
 function renderTotals(sample) {

@@ -8,7 +8,7 @@ import { initSearch, refreshAttention, refreshMismatches, search } from "/dashbo
 
 const POLL_INTERVAL_MS = 5000;
 
-/** Other states are shown by name, as warnings. */
+/** How the status bar shows each state. A state that is not listed is shown as a warning. */
 const STATE_STYLES = {
   ready: { className: "ok" },
   ok: { className: "ok", label: "healthy" },
@@ -40,10 +40,10 @@ async function refreshStatus() {
 async function refresh() {
   if (document.hidden) return;
   const errors = [];
-  const report = (subject) => (error) => errors.push(`Cannot load ${subject}: ${error.message}`);
-  await refreshStatus().catch(report("the node status"));
-  await refreshAttention().catch(report("records"));
-  await refreshMismatches().catch(report("mismatches"));
+  const collectError = (subject) => (error) => errors.push(`Cannot load ${subject}: ${error.message}`);
+  await refreshStatus().catch(collectError("the node status"));
+  await refreshAttention().catch(collectError("records"));
+  await refreshMismatches().catch(collectError("mismatches"));
   byId("errors").hidden = errors.length === 0;
   byId("errors").replaceChildren(...errors.map((message) => element("div", message)));
 }

@@ -38,32 +38,25 @@ async fn resolve_purge_and_sweep_are_audited() {
         let call = entry.as_object_mut().unwrap().remove("call").unwrap();
         assert_eq!(call.as_str().unwrap().len(), 16);
     }
-    let entry = |action: &str, id: Option<String>, rest: Value| {
-        let key = match (&id, action) {
-            (None, _) => Value::Null,
-            (Some(_), "purge") => json!("k-2"),
-            (Some(_), _) => json!("k-1"),
-        };
-        let record_field = |text: &str| if id.is_some() { json!(text) } else { Value::Null };
-        let mut entry = json!({
-            "at": "2025-11-30T10:53:20.000000Z", "action": action, "id": id, "namespace": record_field("default"),
-            "scope": record_field("acc-1"), "scope_source": record_field("header:X-Account-Id"), "key": key,
-            "route": record_field("/orders"), "before": record_field("unknown"), "after": null, "response_status": null,
-            "deleted": null, "lapsed": null, "who": "local", "via": "api", "from": null,
-        });
-        entry.as_object_mut().unwrap().extend(rest.as_object().unwrap().clone());
-        entry
-    };
-    let expected = [
-        entry("sweep", None, json!({"deleted": 0, "lapsed": 0, "reason": "disk"})),
-        entry("purge", Some(second.to_string()), json!({"reason": "a test"})),
-        entry(
-            "resolve",
-            Some(first.to_string()),
-            json!({"after": "completed", "response_status": 201, "reason": "in the ledger"}),
-        ),
-    ];
-    assert_eq!(entries, expected);
+    let at = "2025-11-30T10:53:20.000000Z";
+    let sweep = json!({
+        "at": at, "action": "sweep", "who": "local", "via": "api", "from": null, "reason": "disk",
+        "id": null, "namespace": null, "scope": null, "scope_source": null, "key": null, "route": null,
+        "before": null, "after": null, "response_status": null, "deleted": 0, "lapsed": 0,
+    });
+    let purge = json!({
+        "at": at, "action": "purge", "who": "local", "via": "api", "from": null, "reason": "a test",
+        "id": second.to_string(), "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id",
+        "key": "k-2", "route": "/orders",
+        "before": "unknown", "after": null, "response_status": null, "deleted": null, "lapsed": null,
+    });
+    let resolve = json!({
+        "at": at, "action": "resolve", "who": "local", "via": "api", "from": null, "reason": "in the ledger",
+        "id": first.to_string(), "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id",
+        "key": "k-1", "route": "/orders",
+        "before": "unknown", "after": "completed", "response_status": 201, "deleted": null, "lapsed": null,
+    });
+    assert_eq!(entries, [sweep, purge, resolve]);
 }
 
 #[tokio::test]
@@ -85,13 +78,13 @@ async fn entries_share_call_id_and_exclude_rejected_actions() {
 async fn entry_records_caller_role() {
     let token = |secret: &str| Some(AdminToken::new(secret).unwrap());
     let fixture =
-        fixture_with(Access::new(Tokens { read_write: token("s3cret"), read_only: token("l00k") }, true).unwrap())
+        fixture_with(Access::new(Tokens { read_write: token("s3cret"), read_only: token("read0nly") }, true).unwrap())
             .await;
     let id = fixture.unknown("k-1").await;
     let purge = http::Request::builder().method(Method::DELETE).uri(format!("/api/records/{id}"));
     let purge = purge.header("authorization", "Bearer s3cret").body(axum::body::Body::empty()).unwrap();
     assert_eq!(send_request(&fixture.router, purge).await.status, 200);
-    let list = http::Request::builder().uri("/api/audit").header("authorization", "Bearer l00k");
+    let list = http::Request::builder().uri("/api/audit").header("authorization", "Bearer read0nly");
     let entries = send_request(&fixture.router, list.body(axum::body::Body::empty()).unwrap()).await;
     assert_eq!(entries.json()["audit"][0]["who"], "token");
     assert!(!entries.text().contains("s3cret"));
@@ -106,6 +99,8 @@ async fn supports_filters_and_pagination() {
     }
     fixture.send(Method::POST, "/api/records/purge", r#"{"all":true}"#).await;
     fixture.send(Method::POST, "/api/sweep", "").await;
+
+    // The log now has five purges and one sweep. Add another entry after reading each page.
     let mut seen = 0;
     let mut query = "limit=2".to_owned();
     loop {

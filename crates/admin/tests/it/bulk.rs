@@ -16,7 +16,7 @@ use crate::fixture::{Fixture, TestResponse, fixture};
 const FAILED_MESSAGE: &str = "The next retry of the same request executes again.";
 const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
 
-async fn bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
+async fn post_bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
     fixture.send(Method::POST, &format!("/api/records/{action}"), &body.to_string()).await
 }
 
@@ -28,14 +28,14 @@ async fn dry_run_reports_matches_without_changes() {
     let resolve = json!({"filter": {"scope": "acc-1"}, "as": "failed", "dry_run": true});
     let expected =
         json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "more": false, "retry": FAILED_MESSAGE});
-    assert_eq!(bulk(&fixture, "resolve", &resolve).await.json(), expected);
+    assert_eq!(post_bulk(&fixture, "resolve", &resolve).await.json(), expected);
     let completed = json!({
         "filter": {"scope": "acc-1"}, "as": "completed", "response": {"status": 201, "body": "x"}, "dry_run": true,
     });
     let retry = "The next retry gets the given response (status 201).";
-    assert_eq!(bulk(&fixture, "resolve", &completed).await.json()["retry"], retry);
+    assert_eq!(post_bulk(&fixture, "resolve", &completed).await.json()["retry"], retry);
     let purge = json!({"filter": {"scope": "acc-1"}, "dry_run": true});
-    let purged = bulk(&fixture, "purge", &purge).await.json();
+    let purged = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(
         (&purged["matched"], &purged["changed"], &purged["retry"]),
         (&json!(2), &json!(0), &json!(PURGED_MESSAGE))
@@ -55,7 +55,7 @@ async fn resolve_affects_only_unknown_records() {
         "filter": {"scope": "acc-1", "state": "unknown"}, "as": "completed",
         "response": {"status": 200, "body": "settled"}, "reason": "seen in the ledger",
     });
-    let response = bulk(&fixture, "resolve", &resolution).await.json();
+    let response = post_bulk(&fixture, "resolve", &resolution).await.json();
     assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(2)));
     assert_eq!(response["ids"], json!([second.to_string(), first.to_string()]));
     for id in [first, second] {
@@ -65,7 +65,7 @@ async fn resolve_affects_only_unknown_records() {
     }
     assert_eq!(fixture.state(completed).await, Some(State::Completed));
     assert_eq!(fixture.state(running).await, Some(State::Processing));
-    let repeated = bulk(&fixture, "resolve", &resolution).await.json();
+    let repeated = post_bulk(&fixture, "resolve", &resolution).await.json();
     assert_eq!(
         (&repeated["matched"], &repeated["changed"]),
         (&json!(0), &json!(0)),
@@ -78,7 +78,7 @@ async fn purge_skips_running_operations() {
     let fixture = fixture().await;
     let running = fixture.processing("acc-1", "k-1").await;
     let failed = fixture.finished("k-2", Event::Fail, None).await;
-    let response = bulk(&fixture, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
+    let response = post_bulk(&fixture, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
     let expected = json!({"matched": 1, "changed": 1, "skipped": 1, "ids": [failed.to_string()],
             "more": false, "retry": PURGED_MESSAGE});
     assert_eq!(response, expected);
@@ -111,13 +111,13 @@ async fn validates_filter_and_requires_explicit_all() {
             members.insert("as".to_owned(), json!("failed"));
         }
         for (action, body) in [("purge", &filter), ("resolve", &resolve)] {
-            let response = bulk(&fixture, action, body).await;
+            let response = post_bulk(&fixture, action, body).await;
             assert_eq!(response.status, 400, "{action} {body}");
             assert!(response.detail().contains(hint), "{action} {body}: {}", response.detail());
         }
     }
     assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]));
-    let purged = bulk(&fixture, "purge", &json!({"all": true})).await.json();
+    let purged = post_bulk(&fixture, "purge", &json!({"all": true})).await.json();
     assert_eq!(purged["changed"], 1);
 }
 
@@ -135,7 +135,7 @@ async fn validates_resolution_and_limits_body_size() {
     ] {
         let mut body = json!({"filter": {"scope": "acc-1"}});
         body.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
-        let response = bulk(&fixture, "resolve", &body).await;
+        let response = post_bulk(&fixture, "resolve", &body).await;
         assert_eq!(response.status, 400, "{members}");
         assert!(response.detail().contains(hint), "{members}: {}", response.detail());
     }
@@ -150,10 +150,10 @@ async fn stops_at_record_limit_and_resumes() {
         fixture.unknown(&format!("k-{number}")).await;
     }
     let purge = json!({"filter": {"state": "unknown"}});
-    let first = bulk(&fixture, "purge", &purge).await.json();
+    let first = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!((&first["matched"], &first["changed"], &first["more"]), (&json!(10_000), &json!(10_000), &json!(true)));
     assert_eq!(first["ids"].as_array().unwrap().len(), 100);
-    let second = bulk(&fixture, "purge", &purge).await.json();
+    let second = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
 }
 
@@ -170,7 +170,7 @@ async fn skips_concurrently_modified_records() {
         assert_eq!(fixture.resolve(resolved, resolution).await.status, 200);
         gate.open();
     };
-    let (response, ()) = tokio::join!(bulk(&fixture, "purge", &purge), resolve);
+    let (response, ()) = tokio::join!(post_bulk(&fixture, "purge", &purge), resolve);
     let response = response.json();
     assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(1)));
     assert_eq!(response["ids"], json!([purged.to_string()]));
@@ -183,15 +183,15 @@ async fn store_failure_reports_progress_and_can_be_retried() {
     for number in 0..150 {
         fixture.unknown(&format!("k-{number}")).await;
     }
-    // A batch has 100 records, and each batch uses the next scripted fault. The first fault is a pause
-    // that is already released. The second applies the batch but reports an error.
-    fixture.store.hold_after(Op::Purge).open(); // The first batch succeeds.
+    // A batch has 100 records, and each batch consumes one queued fault. An open gate lets the first
+    // batch succeed. The second batch is applied, but its acknowledgement is lost.
+    fixture.store.hold_after(Op::Purge).open();
     fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
     let purge = json!({"filter": {"state": "unknown"}});
-    let failed = bulk(&fixture, "purge", &purge).await;
+    let failed = post_bulk(&fixture, "purge", &purge).await;
     assert_eq!(failed.status, 503);
     assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
-    let rest = bulk(&fixture, "purge", &purge).await.json();
+    let rest = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(rest["changed"], 0, "the unacknowledged batch was applied");
     let entries = fixture.get("/api/audit?limit=1000").await.json();
     assert_eq!(entries["audit"].as_array().unwrap().len(), 150, "one audit entry per record");
@@ -203,7 +203,8 @@ async fn older_than_uses_claim_time() {
     let old = fixture.completed("old").await;
     fixture.clock.advance(Duration::from_mins(10));
     let young = fixture.completed("young").await;
-    let response = bulk(&fixture, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
+    let response =
+        post_bulk(&fixture, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
     assert_eq!(response["ids"], json!([old.to_string()]));
     assert_eq!(fixture.state(young).await, Some(State::Completed));
 }

@@ -66,13 +66,13 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
         guarantees,
         access: watch::channel(access).1,
         recent: RecentMetrics::new(Arc::new(SystemClock)),
-        node: node(Arc::clone(&invalidated), Arc::clone(&trusts_clock)),
+        node: node_hooks(Arc::clone(&invalidated), Arc::clone(&trusts_clock)),
         version: "1.2.3".to_owned(),
     };
     Fixture { clock, store, invalidated, readiness, trusts_clock, router: router(options) }
 }
 
-fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -> NodeHooks {
+fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -> NodeHooks {
     NodeHooks {
         invalidate: Box::new(move |id| invalidated.lock().push(id)),
         is_store_time_trusted: {
@@ -91,7 +91,8 @@ fn node(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -
 /// Builds a claim whose token is derived from `key`, so calling this again gives the same token.
 pub(crate) fn claim(scope: &str, key: &str) -> Claim {
     let mut token = [0; 16];
-    token[..key.len().min(16)].copy_from_slice(&key.as_bytes()[..key.len().min(16)]);
+    let length = key.len().min(token.len());
+    token[..length].copy_from_slice(&key.as_bytes()[..length]);
     Claim {
         identity: identity(scope, key),
         token: Token::from_bytes(token),

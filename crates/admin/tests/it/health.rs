@@ -96,15 +96,14 @@ async fn dashboard_allows_only_same_origin_scripts() {
     let policy = page.headers["content-security-policy"].to_str().unwrap();
     assert!(policy.starts_with("default-src 'none'; script-src 'self';") && !policy.contains("unsafe"), "{policy}");
     let text = String::from_utf8(page.body.to_vec()).unwrap();
-    let assets = text.split('"').filter(|part| part.starts_with("/dashboard/"));
-    let mut files = 0;
+    let assets: Vec<_> = text.split('"').filter(|part| part.starts_with("/dashboard/")).collect();
+    assert_eq!(assets.len(), 2, "one style sheet and one entry script");
     for path in assets {
         assert_eq!(fixture.get(path).await.status, 200, "{path}");
-        files += 1;
     }
-    assert_eq!(files, 2, "one style sheet and one entry script");
-    let inline = |word: &&str| word.starts_with("style=") || word.starts_with("on") && word.contains('=');
-    assert_eq!(text.split_whitespace().find(inline), None);
+    // The policy blocks inline styles and event handlers such as `onclick=`, so the page must have none.
+    let is_inline_code = |word: &&str| word.starts_with("style=") || (word.starts_with("on") && word.contains('='));
+    assert_eq!(text.split_whitespace().find(is_inline_code), None);
 }
 
 #[tokio::test]
@@ -117,6 +116,11 @@ async fn status_reports_component_states() {
     assert_eq!(status["class"]["state"], "best_effort", "lowest effective level");
     assert_eq!(status["upstream"]["state"], "unseen");
     assert_eq!(status["role"], "local");
+}
+
+#[tokio::test]
+async fn mismatches_list_scopes_that_reused_keys() {
+    let fixture = fixture().await;
     // The fixture reports one scope that reused a key. `over` is the most by which `count` may be too
     // high.
     let scopes = fixture.get("/api/mismatches").await.json();

@@ -38,7 +38,8 @@ async fn shows_execution_and_replays() {
     assert_eq!(events(&history), ["claimed", "completed", "replayed"]);
     assert!(history[0].detail.contains(&"ab".repeat(16)), "missing node ID: {history:?}");
     assert!(history[1].detail.contains("201"), "{history:?}");
-    assert_eq!((history[2].at.as_deref(), history[2].detail.contains("3 times")), (None, true), "{history:?}");
+    assert_eq!(history[2].at, None, "the times of replays are not recorded");
+    assert!(history[2].detail.contains("3 times"), "{history:?}");
 }
 
 #[tokio::test]

@@ -22,17 +22,17 @@ async fn applies_filters_and_ignores_empty_values() {
     fixture.completed("old").await;
     fixture.clock.advance(Duration::from_secs(10));
     fixture.processing("acc-2", "running").await;
-    fixture.unknown("gone").await;
+    fixture.unknown("timed-out").await;
     let cases = [
-        ("", vec!["gone", "running", "old"]),
-        ("scope=&key=&state=&limit=&cursor=&route=&older_than=", vec!["gone", "running", "old"]),
+        ("", vec!["timed-out", "running", "old"]),
+        ("scope=&key=&state=&limit=&cursor=&route=&older_than=", vec!["timed-out", "running", "old"]),
         ("scope=acc-2", vec!["running"]),
         ("key=old", vec!["old"]),
         ("scope=acc-2&key=old", vec![]),
-        ("state=unknown", vec!["gone"]),
+        ("state=unknown", vec!["timed-out"]),
         ("state=completed", vec!["old"]),
         ("state=failed", vec![]),
-        ("route=%2Forders", vec!["gone", "running", "old"]),
+        ("route=%2Forders", vec!["timed-out", "running", "old"]),
         ("route=*", vec![]),
         ("older_than=10s", vec!["old"]),
         ("namespace=default&key=old", vec!["old"]),
@@ -46,13 +46,13 @@ async fn applies_filters_and_ignores_empty_values() {
 #[tokio::test]
 async fn page_fills_past_expired_records() {
     let fixture = fixture().await;
-    fixture.unknown("lives-1").await;
-    fixture.completed("dies-1").await;
-    fixture.completed("dies-2").await;
-    fixture.unknown("lives-2").await;
+    fixture.unknown("retained-1").await;
+    fixture.completed("expired-1").await;
+    fixture.completed("expired-2").await;
+    fixture.unknown("retained-2").await;
     // The completed records expire now. Unknown records are retained for longer.
     fixture.clock.advance(Duration::from_hours(48));
-    assert_eq!(keys(&fixture, "limit=2").await, ["lives-2", "lives-1"]);
+    assert_eq!(keys(&fixture, "limit=2").await, ["retained-2", "retained-1"]);
 }
 
 #[tokio::test]

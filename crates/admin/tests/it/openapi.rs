@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use http::Method;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::fixture::{Fixture, fixture};
 
@@ -26,14 +26,16 @@ async fn documented_routes_match_router() {
     let paths = document["paths"].as_object().unwrap();
     assert_eq!(paths.keys().map(String::as_str).collect::<BTreeSet<_>>(), routed_paths());
     for (path, methods) in paths {
-        let mut described: BTreeSet<_> = methods.as_object().unwrap().keys().map(|m| m.to_uppercase()).collect();
+        let mut described: BTreeSet<_> = methods.as_object().unwrap().keys().map(|name| name.to_uppercase()).collect();
         if described.contains("GET") {
             described.insert("HEAD".to_owned());
         }
         let path = path.replace("{id}", "00000000-0000-8000-8000-000000000000");
+        // No route supports PATCH, so the `Allow` header of the response lists the routed methods.
         let response = fixture.send(Method::PATCH, &path, "").await;
         assert_eq!(response.status, 405, "{path}");
-        let allowed = response.headers["allow"].to_str().unwrap().split(',').map(|m| m.trim().to_owned()).collect();
+        let allowed =
+            response.headers["allow"].to_str().unwrap().split(',').map(|name| name.trim().to_owned()).collect();
         assert_eq!(described, allowed, "{path}");
     }
 }
@@ -146,19 +148,45 @@ fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<
         return described_members(document, target, value);
     }
     for keyword in ["allOf", "anyOf", "oneOf"] {
-        let Some(parts) = schema[keyword].as_array() else { continue };
-        let results: Vec<_> = parts.iter().map(|part| described_members(document, part, value)).collect();
-        let matching = results.iter().flatten().count();
-        let is_valid = match keyword {
-            "allOf" => matching == parts.len(),
-            "anyOf" => matching > 0,
-            _ => matching == 1,
-        };
-        if !is_valid {
-            return Err(format!("{keyword} is not satisfied: {results:?}"));
+        if let Some(subschemas) = schema[keyword].as_array() {
+            return validate_subschemas(document, keyword, subschemas, value);
         }
-        return Ok(results.into_iter().flatten().flatten().collect());
     }
+    validate_type_and_enum(schema, value)?;
+    match value {
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                let item_schema = schema["prefixItems"].get(index).unwrap_or(&schema["items"]);
+                validate(document, item_schema, item)?;
+            }
+            Ok(Vec::new())
+        }
+        Value::Object(members) => validate_members(document, schema, members),
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// Applies `allOf`, `anyOf` or `oneOf`. Returns the members that the matching subschemas describe.
+fn validate_subschemas(
+    document: &Value,
+    keyword: &str,
+    subschemas: &[Value],
+    value: &Value,
+) -> Result<Vec<String>, String> {
+    let results: Vec<_> = subschemas.iter().map(|schema| described_members(document, schema, value)).collect();
+    let matching = results.iter().filter(|result| result.is_ok()).count();
+    let is_valid = match keyword {
+        "allOf" => matching == subschemas.len(),
+        "anyOf" => matching > 0,
+        _ => matching == 1,
+    };
+    if !is_valid {
+        return Err(format!("{keyword} is not satisfied: {results:?}"));
+    }
+    Ok(results.into_iter().filter_map(Result::ok).flatten().collect())
+}
+
+fn validate_type_and_enum(schema: &Value, value: &Value) -> Result<(), String> {
     let kind = match value {
         Value::Null => "null",
         Value::Bool(_) => "boolean",
@@ -175,10 +203,11 @@ fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<
     if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
         return Err(format!("{value} is not one of {}", schema["enum"]));
     }
-    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
-        validate(document, schema["prefixItems"].get(index).unwrap_or(&schema["items"]), item)?;
-    }
-    let Some(members) = value.as_object() else { return Ok(Vec::new()) };
+    Ok(())
+}
+
+/// Validates the members of an object and returns the names of those that `schema` describes.
+fn validate_members(document: &Value, schema: &Value, members: &Map<String, Value>) -> Result<Vec<String>, String> {
     for required in schema["required"].as_array().into_iter().flatten() {
         if !members.contains_key(required.as_str().unwrap()) {
             return Err(format!("{required} is missing"));
@@ -195,7 +224,7 @@ fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<
 }
 
 #[tokio::test]
-async fn control_schema_violations_are_detected() {
+async fn validator_detects_schema_violations() {
     let document = document(&fixture().await).await;
     let schema = json!({"$ref": "#/components/schemas/BulkResult"});
     let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});

@@ -17,15 +17,15 @@ use serde_json::{Value, json};
 
 use crate::fixture::fixture;
 
-/// Yields one event and one skipped count. The key filters `many` and `ended` return errors, and
-/// `silent` yields nothing.
+/// Yields one event and one skipped count. The key filters `too-many` and `shutting-down` return those
+/// errors, and `idle` yields nothing.
 pub(crate) fn fake_source() -> TapSource {
     TapSource {
         outcomes: vec!["executed", "no_key", "shadow_replayed"],
         open: Box::new(|filter| match filter.key.as_deref() {
-            Some("many") => Err(TapError::TooMany(8)),
-            Some("ended") => Err(TapError::ShuttingDown),
-            Some("silent") => Ok(pending().boxed()),
+            Some("too-many") => Err(TapError::TooMany(8)),
+            Some("shutting-down") => Err(TapError::ShuttingDown),
+            Some("idle") => Ok(pending().boxed()),
             _ => Ok(iter([event(&filter), TapLine::Skipped { skipped: 3 }]).boxed()),
         }),
     }
@@ -98,15 +98,20 @@ async fn invalid_query_reports_allowed_values() {
         let response = fixture.get(&format!("/api/tap?{query}")).await;
         assert_eq!((response.status, response.detail().as_str()), (400, detail), "{query}");
     }
-    assert_eq!(fixture.get("/api/tap?key=many").await.status, 429);
-    assert_eq!(fixture.get("/api/tap?key=ended").await.status, 503);
+}
+
+#[tokio::test]
+async fn tap_that_cannot_be_opened_returns_error_status() {
+    let fixture = fixture().await;
+    assert_eq!(fixture.get("/api/tap?key=too-many").await.status, 429);
+    assert_eq!(fixture.get("/api/tap?key=shutting-down").await.status, 503);
     assert_eq!(fixture.send(Method::POST, "/api/tap", "{}").await.status, 405);
 }
 
 #[tokio::test(start_paused = true)]
 async fn idle_stream_sends_keepalives() {
     use tower::ServiceExt as _;
-    let request = http::Request::get("/api/tap?key=silent").header("host", "localhost").body(axum::body::Body::empty());
+    let request = http::Request::get("/api/tap?key=idle").header("host", "localhost").body(axum::body::Body::empty());
     let mut body = fixture().await.router.oneshot(request.unwrap()).await.unwrap().into_body();
     let start = tokio::time::Instant::now();
     for count in 1..4 {

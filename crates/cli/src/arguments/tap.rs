@@ -89,15 +89,15 @@ mod tests {
     }
 
     #[test]
-    fn filters_are_validated_and_become_query() {
+    fn filters_become_query_parameters() {
         let query =
             parse_query("localhost:1 --outcome mismatch,unknown --outcome shadow_mismatch --route - --method POST");
-        let pairs =
-            query.map(|query| query.into_iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>());
-        assert_eq!(
-            pairs,
-            Ok(["route=-", "outcome=mismatch,unknown,shadow_mismatch", "method=POST"].map(str::to_owned).into())
-        );
+        let pairs: Vec<_> = query.unwrap().iter().map(|(name, value)| format!("{name}={value}")).collect();
+        assert_eq!(pairs, ["route=-", "outcome=mismatch,unknown,shadow_mismatch", "method=POST"]);
+    }
+
+    #[test]
+    fn invalid_arguments_are_rejected() {
         let error = parse_query("--outcome replyed").expect_err("invalid outcome");
         assert!(oncekey_tower::outcomes().all(|outcome| error.contains(outcome)), "{error}");
         assert!(parse_query("--id 7").is_err());

@@ -85,7 +85,7 @@ pub(super) async fn parse(text: &[u8]) -> Result<ParsedRequest, String> {
 fn normalize(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
     let mut message = Vec::with_capacity(text.len() + 64);
     let mut has_host = false;
-    let mut framed = false;
+    let mut has_framing_header = false;
     let mut length = None;
     let mut rest = text;
     while !rest.is_empty() {
@@ -97,9 +97,9 @@ fn normalize(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
         }
         if let Some(value) = header_value(line, "content-length") {
             length = std::str::from_utf8(value).ok().and_then(|value| value.parse::<usize>().ok());
-            framed = true;
+            has_framing_header = true;
         }
-        framed |= header_value(line, "transfer-encoding").is_some();
+        has_framing_header |= header_value(line, "transfer-encoding").is_some();
         has_host |= header_value(line, "host").is_some();
         message.extend_from_slice(line);
         message.extend_from_slice(b"\r\n");
@@ -111,16 +111,18 @@ fn normalize(text: &[u8], notes: &mut Vec<String>) -> Vec<u8> {
         notes.push("no Host header; assuming `localhost`".to_owned());
         message.extend_from_slice(b"Host: localhost\r\n");
     }
-    if !framed {
+    if !has_framing_header {
         // Editors end a file with a newline. Treating it as part of the body could change the
         // fingerprint.
-        rest = rest.strip_suffix(b"\n").map_or(rest, |rest| rest.strip_suffix(b"\r").unwrap_or(rest));
+        rest = rest.strip_suffix(b"\r\n").or_else(|| rest.strip_suffix(b"\n")).unwrap_or(rest);
         if !rest.is_empty() {
             message.extend_from_slice(format!("Content-Length: {}\r\n", rest.len()).as_bytes());
         }
     }
-    if let Some(extra) = length.and_then(|length| rest.len().checked_sub(length)).filter(|extra| *extra > 0) {
-        notes.push(format!("ignoring {extra} bytes beyond Content-Length"));
+    if let Some(length) = length
+        && rest.len() > length
+    {
+        notes.push(format!("ignoring {} bytes beyond Content-Length", rest.len() - length));
     }
     message.extend_from_slice(b"\r\n");
     message.extend_from_slice(rest);

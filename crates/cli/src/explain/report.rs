@@ -82,19 +82,18 @@ impl Report {
         let mut text = String::new();
         for (index, request) in self.requests.iter().enumerate() {
             if self.requests.len() > 1 {
-                let _ = writeln!(text, "{}# request {}", if index > 0 { "\n" } else { "" }, index + 1);
+                let separator = if index > 0 { "\n" } else { "" };
+                let _ = writeln!(text, "{separator}# request {}", index + 1);
             }
             request.write(&mut text);
         }
         match &self.differences {
             None => {}
-            Some(differences) if differences.is_empty() => text.push_str(match self.same {
-                Some(true) => "\nthe second is a retry of the first\n",
-                _ => {
-                    "\nthe requests are identical, but retries are only detected with a protected route, a \
-                     key and a scope\n"
-                }
-            }),
+            Some(_) if self.same == Some(true) => text.push_str("\nthe second is a retry of the first\n"),
+            Some(differences) if differences.is_empty() => text.push_str(
+                "\nthe requests are identical, but retries are only detected with a protected route, a key and a \
+                 scope\n",
+            ),
             Some(differences) => {
                 text.push_str("\nthe second is not a retry of the first:\n");
                 for difference in differences {
@@ -165,7 +164,7 @@ impl RequestView {
 
 impl DifferenceView {
     fn write(&self, text: &mut String) {
-        let part = if self.part == "json" { "JSON" } else { self.part }.replace('_', " ");
+        let part = if self.part == "json" { "JSON".to_owned() } else { self.part.replace('_', " ") };
         let name = if self.name.is_empty() { String::new() } else { format!(" {}", escape(&self.name)) };
         let _ = writeln!(text, "  {part}{name}");
         for (sign, value) in ["-", "+"].into_iter().zip(&self.values) {

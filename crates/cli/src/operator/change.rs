@@ -6,7 +6,8 @@ use oncekey_store::{ActionResult, Filter, MAX_ADMIN_BATCH, Operator, StoreAdmin}
 
 use crate::console::Console;
 use crate::exit::CliError;
-use crate::operator::show::read;
+use crate::operator::TRUST_STORE_CLOCK;
+use crate::operator::show::read_record;
 
 /// The records to change.
 #[derive(Clone, Debug)]
@@ -39,27 +40,14 @@ pub(crate) async fn change(
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
     match selection {
-        Selection::Id(id) if options.dry_run => {
-            let (record, _) = read(store, *id).await?;
-            if action.applies_to(&record) {
-                return report_dry_run(action, &[*id], 0, console);
-            }
-            // Derive the result that the store would return, so that a dry run fails with the same
-            // message as the real command.
-            let result = record.state.parse().map_or(ActionResult::NotFound, |state| match action {
-                RecordAction::Resolve(_) => ActionResult::NotUnknown(state),
-                RecordAction::Purge => ActionResult::Live,
-            });
-            Err(CliError::failed(action.skip_reason(*id, result).unwrap_or_default()))
-        }
+        Selection::Id(id) if options.dry_run => dry_run_one(store, *id, action, console).await,
         Selection::Id(id) => change_one(store, *id, action, options, console).await,
         Selection::Matching(filter) => {
             if let Some(reason) = action.validation_error(filter) {
                 return Err(CliError::usage(reason));
             }
-            // Collect the IDs first, so that only the records the user confirmed are changed. `true`
-            // trusts the store's clock to decide which records have expired.
-            let matches = find_matches(store, filter, action, true, usize::MAX).await?;
+            // Collect the IDs first, so that only the records the user confirmed are changed.
+            let matches = find_matches(store, filter, action, TRUST_STORE_CLOCK, usize::MAX).await?;
             let Matches { ids, skipped, .. } = &matches;
             if options.dry_run {
                 return report_dry_run(action, ids, *skipped, console);
@@ -73,7 +61,31 @@ pub(crate) async fn change(
 }
 
 fn prompt(action: &RecordAction, ids: &[RecordId]) -> String {
-    format!("{} {}?", if matches!(action, RecordAction::Purge) { "Purge" } else { "Resolve" }, format_count(ids.len()))
+    let verb = match action {
+        RecordAction::Resolve(_) => "Resolve",
+        RecordAction::Purge => "Purge",
+    };
+    format!("{verb} {}?", format_count(ids.len()))
+}
+
+async fn dry_run_one(
+    store: &dyn StoreAdmin,
+    id: RecordId,
+    action: &RecordAction,
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    let (record, _) = read_record(store, id).await?;
+    if action.applies_to(&record) {
+        return report_dry_run(action, &[id], 0, console);
+    }
+    // Derive the result that the store would return, so that a dry run fails with the same message as
+    // the real command.
+    let result = match (record.state.parse(), action) {
+        (Ok(state), RecordAction::Resolve(_)) => ActionResult::NotUnknown(state),
+        (Ok(_), RecordAction::Purge) => ActionResult::Live,
+        (Err(()), _) => ActionResult::NotFound,
+    };
+    Err(CliError::failed(action.skip_reason(id, result).unwrap_or_default()))
 }
 
 async fn change_one(
@@ -88,7 +100,7 @@ async fn change_one(
     if let Some(reason) = action.skip_reason(id, result.first().copied().unwrap_or(ActionResult::NotFound)) {
         return Err(CliError::failed(reason));
     }
-    log(action, 1, options);
+    log_change(action, 1, options);
     report(action, 1, &[id], 0, console)
 }
 
@@ -103,7 +115,7 @@ async fn change_all(
     let command = action.filtered_command(filter, options.operator.clone()).map_err(CliError::failed)?;
     let mut changed = Vec::new();
     let mut skipped = matches.skipped;
-    let mut failed = None;
+    let mut store_error = None;
     for batch in matches.ids.chunks(MAX_ADMIN_BATCH) {
         match store.apply(batch, &command).await {
             Ok(result) => {
@@ -117,22 +129,29 @@ async fn change_all(
             }
             // Earlier batches are already applied, so report them before failing.
             Err(error) => {
-                failed = Some(CliError::from(error));
+                store_error = Some(CliError::from(error));
                 break;
             }
         }
     }
-    log(action, changed.len(), options);
+    log_change(action, changed.len(), options);
     report(action, matches.ids.len(), &changed, skipped, console)?;
-    failed.map_or(Ok(()), Err)
+    store_error.map_or(Ok(()), Err)
 }
 
 /// Logs the change. The reason is free text and is escaped to prevent log injection.
-fn log(action: &RecordAction, changed: usize, options: &ChangeOptions) {
+fn log_change(action: &RecordAction, changed: usize, options: &ChangeOptions) {
     let operator = &options.operator;
-    tracing::info!(change = action.verb(), changed, call = operator.call_id, reason = ?operator.reason.as_deref().unwrap_or_default(), "an operator changed records");
+    tracing::info!(
+        change = action.verb(),
+        changed,
+        call = operator.call_id,
+        reason = ?operator.reason.as_deref().unwrap_or_default(),
+        "an operator changed records"
+    );
 }
 
+/// Prints the changed records to stdout and describes the effect on stderr.
 fn report(
     action: &RecordAction,
     matched: usize,
@@ -140,7 +159,7 @@ fn report(
     skipped: usize,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    print(action, matched, changed.len(), skipped, changed, console)?;
+    print_ids(action, matched, changed.len(), skipped, changed, console)?;
     if matched != 1 || changed.len() != 1 {
         console.note(&format!("{} of {} changed.", changed.len(), format_count(matched)));
     }
@@ -157,7 +176,7 @@ fn report_dry_run(
     skipped: usize,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    print(action, ids.len(), 0, skipped, ids, console)?;
+    print_ids(action, ids.len(), 0, skipped, ids, console)?;
     let as_state = action.target_state().map_or_else(String::new, |state| format!(" as {state}"));
     let verb = action.verb();
     let count = format_count(ids.len());
@@ -166,7 +185,8 @@ fn report_dry_run(
     Ok(())
 }
 
-fn print(
+/// Prints `ids` one per line, or the JSON summary.
+fn print_ids(
     action: &RecordAction,
     matched: usize,
     changed: usize,

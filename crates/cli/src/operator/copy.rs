@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use oncekey_admin::{SweepView, store_now};
 use oncekey_config::{StoreConfig, StoreUrl};
-use oncekey_core::State;
+use oncekey_core::{Record, State, Timestamp};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage, ExportPage, ExportedRecord, StoreTransfer};
 use oncekey_store::{AuditFilter, StoreError, change};
@@ -47,9 +47,9 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
     let destination = store_factory::open_for_copy(to).await?;
     let stores = Stores { source: &*source, destination: &*destination };
 
-    let (copy_id, is_copied) = stores.begin().await?;
+    let CopyStart { copy_id, already_copied } = stores.begin().await?;
     let mut totals = CopyView::default();
-    if is_copied {
+    if already_copied {
         console.note("An earlier run has already copied all data.");
     } else {
         for namespace in source.namespaces().await? {
@@ -76,7 +76,7 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
     console.note(&format!("The copy is complete, and {} is retired. Start the gateways on {}.", from.url, to.url));
     // On Redis, a mistyped database or prefix looks like an empty store, so the copy would appear to
     // succeed while the real records stay behind.
-    if !is_copied && totals.records == 0 {
+    if !already_copied && totals.records == 0 {
         console.note(
             "Warning: the source had no records. Before you start the gateways, check that --from matches their \
              previous `store`, including its database and prefix.",
@@ -98,19 +98,28 @@ struct Stores<'a> {
     destination: &'a dyn StoreTransfer,
 }
 
+/// The copy that this run starts or resumes.
+struct CopyStart {
+    copy_id: u64,
+    /// Whether an earlier run has copied all data, so that only the markers remain to be updated.
+    already_copied: bool,
+}
+
 impl Stores<'_> {
-    /// Takes both stores out of service. Returns the copy's ID, and whether an earlier run has
-    /// copied all data.
-    async fn begin(&self) -> Result<(u64, bool), CliError> {
+    /// Takes both stores out of service, or resumes the copy that did so.
+    async fn begin(&self) -> Result<CopyStart, CliError> {
         let (source, destination) = (self.source.copy_marker().await?, self.destination.copy_marker().await?);
         if let (Some(source), Some(destination)) = (&source, &destination)
             && source.copy_id == destination.copy_id
         {
             match (source.stage, destination.stage) {
                 (CopyStage::Retiring, CopyStage::Incomplete) => {
-                    return self.check_unused().await.map(|()| (source.copy_id, false));
+                    self.check_unused().await?;
+                    return Ok(CopyStart { copy_id: source.copy_id, already_copied: false });
                 }
-                (CopyStage::Retired, CopyStage::Incomplete | CopyStage::Complete) => return Ok((source.copy_id, true)),
+                (CopyStage::Retired, CopyStage::Incomplete | CopyStage::Complete) => {
+                    return Ok(CopyStart { copy_id: source.copy_id, already_copied: true });
+                }
                 _ => {}
             }
         }
@@ -138,7 +147,7 @@ impl Stores<'_> {
             self.destination.set_copy_marker(destination.as_ref()).await?;
             return Err(error);
         }
-        Ok((copy_id, false))
+        Ok(CopyStart { copy_id, already_copied: false })
     }
 
     async fn mark_both(&self, copy_id: u64) -> Result<(), CliError> {
@@ -210,22 +219,14 @@ impl Stores<'_> {
         let mut report_at = Instant::now();
         let mut page = Some(self.source.export(None).await?);
         while let Some(ExportPage { mut records, next }) = page {
-            // A transactional claim can survive the sweep, because the application's transaction may
-            // still commit in the source. The destination would never see that commit, so the record is
-            // copied as unknown to keep a retry from executing it again.
             for ExportedRecord { record, .. } in &mut records {
-                // `on_claim_expiry` treats a transactional claim as safe to retry, so clear that flag
-                // on `processing` records first. The `false` says that the claim's owner is not alive.
-                record.transactional &= record.state != State::Processing;
-                if let Some(unknown) = change::on_claim_expiry(record, false, now) {
-                    *record = unknown;
-                }
+                mark_unknown_if_running(record, now);
             }
             copied += records.len();
             totals.queued += records.iter().filter(|record| record.queued.is_some()).count();
             let read_next = async { if next.is_some() { self.source.export(next).await.map(Some) } else { Ok(None) } };
-            let conflicts;
-            (conflicts, page) = tokio::try_join!(self.destination.import(records), read_next)?;
+            let (conflicts, next_page) = tokio::try_join!(self.destination.import(records), read_next)?;
+            page = next_page;
             for id in &conflicts {
                 console.note(&format!("{namespace}: conflict: the destination has another version of record {id}"));
             }
@@ -256,6 +257,21 @@ impl Stores<'_> {
             self.destination.import_audit_log(entries).await?;
         }
         Ok(copied)
+    }
+}
+
+/// Marks a record as unknown if it is still claimed, so that a retry does not execute it again.
+///
+/// A transactional claim can survive the sweep, because the application's transaction may still commit
+/// in the source. The destination would never see that commit.
+fn mark_unknown_if_running(record: &mut Record, now: Timestamp) {
+    // `on_claim_expiry` would treat a transactional claim as safe to retry.
+    if record.state == State::Processing {
+        record.transactional = false;
+    }
+    let owner_alive = false;
+    if let Some(unknown) = change::on_claim_expiry(record, owner_alive, now) {
+        *record = unknown;
     }
 }
 

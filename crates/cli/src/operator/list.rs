@@ -5,34 +5,38 @@ use oncekey_store::{Filter, StoreAdmin};
 
 use crate::console::{Console, escape, table};
 use crate::exit::CliError;
+use crate::operator::TRUST_STORE_CLOCK;
 
 /// Records are read and printed page by page to limit memory use.
 const PAGE_SIZE: u32 = 1000;
 
+/// The text before and after the records in JSON output, which has the admin API's list format.
+const JSON_OPENING: &str = r#"{"records":["#;
+const JSON_CLOSING: &str = r#"],"next":null}"#;
+
 /// Prints the matching unexpired records, newest claim first, as a table or as a single JSON document.
 pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut pages = Pages::new(store, filter);
-    let mut printed = 0;
+    let mut is_first_page = true;
     while let Some(records) = pages.next().await? {
         let text =
-            if console.json { render_json(&records, printed == 0)? } else { render_table(&records, printed == 0) };
-        printed += records.len();
-        if !console.print(&text)? {
+            if console.json { render_json(&records, is_first_page)? } else { render_table(&records, is_first_page) };
+        is_first_page = false;
+        let stdout_is_open = console.print(&text)?;
+        if !stdout_is_open {
             return Ok(());
         }
     }
-    match (console.json, printed) {
-        (true, 0) => console.print("{\"records\":[],\"next\":null}\n").map(drop),
-        (true, _) => console.print("],\"next\":null}\n").map(drop),
-        (false, 0) => {
-            // Mention the namespace: the user may be searching the default one by accident.
-            let suffix =
-                filter.namespace.as_ref().map(|name| format!(" in the namespace `{name}`")).unwrap_or_default();
-            console.note(&format!("No record matches{suffix}."));
-            Ok(())
-        }
-        (false, _) => Ok(()),
+    let is_empty = is_first_page;
+    if console.json {
+        let opening = if is_empty { JSON_OPENING } else { "" };
+        console.print(&format!("{opening}{JSON_CLOSING}\n"))?;
+    } else if is_empty {
+        // Mention the namespace: the user may be searching the default one by accident.
+        let suffix = filter.namespace.as_ref().map(|name| format!(" in the namespace `{name}`")).unwrap_or_default();
+        console.note(&format!("No record matches{suffix}."));
     }
+    Ok(())
 }
 
 /// Iterates over the non-empty pages of a listing.
@@ -53,9 +57,8 @@ impl<'a> Pages<'a> {
             let page = self.store.list(self.filter, self.cursor.take(), PAGE_SIZE).await?;
             self.done = page.next.is_none();
             self.cursor = page.next;
-            // `true` trusts the store's clock to decide which records have expired.
             let records: Vec<_> =
-                page.records.iter().filter_map(|listed| RecordView::from_listed(listed, true)).collect();
+                page.records.iter().filter_map(|listed| RecordView::from_listed(listed, TRUST_STORE_CLOCK)).collect();
             if !records.is_empty() {
                 return Ok(Some(records));
             }
@@ -64,10 +67,10 @@ impl<'a> Pages<'a> {
     }
 }
 
-fn render_json(records: &[RecordView], first: bool) -> Result<String, CliError> {
+fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, CliError> {
     let mut text = String::new();
     for (index, record) in records.iter().enumerate() {
-        text.push_str(if first && index == 0 { "{\"records\":[" } else { ",\n" });
+        text.push_str(if is_first_page && index == 0 { JSON_OPENING } else { ",\n" });
         text.push_str(&serde_json::to_string(record).map_err(CliError::failed)?);
     }
     Ok(text)
@@ -75,7 +78,7 @@ fn render_json(records: &[RecordView], first: bool) -> Result<String, CliError> 
 
 /// Formats one page as a table. Client-controlled columns come last so that they cannot misalign
 /// the others.
-fn render_table(records: &[RecordView], first: bool) -> String {
+fn render_table(records: &[RecordView], is_first_page: bool) -> String {
     let header =
         ["ID", "STATE", "STARTED", "STATUS", "ATTEMPTS", "REPLAYS", "ROUTE", "SCOPE", "KEY"].map(str::to_owned);
     let rows = records.iter().map(|record| {
@@ -91,5 +94,7 @@ fn render_table(records: &[RecordView], first: bool) -> String {
             escape(&record.identity.key),
         ]
     });
-    table(&first.then_some(header).into_iter().chain(rows).collect::<Vec<_>>())
+    let mut lines = if is_first_page { vec![header] } else { Vec::new() };
+    lines.extend(rows);
+    table(&lines)
 }

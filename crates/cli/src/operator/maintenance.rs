@@ -48,23 +48,32 @@ pub(crate) async fn stats(
     let guarantee = store.guarantee().await?;
     let levels = guarantee_levels(routes, &guarantee);
     let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
-    if console.json { console.print_json(&view) } else { console.print(&render_table(&view)) }.map(drop)
+    if console.json {
+        console.print_json(&view)?;
+    } else {
+        console.print(&render_table(&view))?;
+    }
+    Ok(())
 }
 
 fn render_table(view: &StatsView) -> String {
-    let states = view.records.iter().map(|(state, number)| [(*state).to_owned(), number.to_string()]);
-    let rest = [
-        ("bytes", view.bytes.to_string()),
-        ("guarantee", view.guarantee.to_owned()),
-        ("store", escape(&view.store)),
-        ("version", view.version.clone()),
-    ];
-    let rest = rest.map(|(name, value)| [name.to_owned(), value]);
-    let levels = view
-        .route_guarantees
-        .iter()
-        .map(|(route, level)| [format!("guarantee for {}", escape(route)), (*level).to_owned()]);
-    let declared = view.declared.iter().map(|(setting, value)| [format!("declared {setting}"), (*value).to_owned()]);
-    let shadow = view.shadow.iter().map(|route| ["shadow route".to_owned(), escape(route)]);
-    table(&states.chain(rest).chain(levels).chain(declared).chain(shadow).collect::<Vec<_>>())
+    let mut rows = Vec::new();
+    let mut add_row = |name: &str, value: &str| rows.push([name.to_owned(), value.to_owned()]);
+    for (state, count) in &view.records {
+        add_row(state, &count.to_string());
+    }
+    add_row("bytes", &view.bytes.to_string());
+    add_row("guarantee", view.guarantee);
+    add_row("store", &escape(&view.store));
+    add_row("version", &view.version);
+    for (route, level) in &view.route_guarantees {
+        add_row(&format!("guarantee for {}", escape(route)), level);
+    }
+    for (setting, value) in &view.declared {
+        add_row(&format!("declared {setting}"), value);
+    }
+    for route in &view.shadow {
+        add_row("shadow route", &escape(route));
+    }
+    table(&rows)
 }

@@ -31,38 +31,43 @@ struct RekeyView {
 /// counts. Fails if any record is unreadable or still uses another key afterwards.
 pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut rekeyed = 0;
-    let mut last = RekeyStats::default();
+    let mut last_pass = RekeyStats::default();
     let mut converged = false;
-    for _ in 0..if dry_run { 1 } else { MAX_PASSES } {
-        last = run_pass(|cursor| store.rekey(cursor, BATCH_SIZE, dry_run)).await?;
+    let max_passes = if dry_run { 1 } else { MAX_PASSES };
+    for _ in 0..max_passes {
+        last_pass = run_pass(|cursor| store.rekey(cursor, BATCH_SIZE, dry_run)).await?;
         if !dry_run {
             // A worker that starts a queued operation changes the record's position in the listing. If
             // the record moves to a part that was already scanned, it is missed and keeps its old key.
             // Scan the queued and running records again, without counting them twice as scanned or
             // unreadable.
             let unfinished = run_pass(|cursor| store.rekey_unfinished(cursor, BATCH_SIZE)).await?;
-            last += RekeyStats { scanned: 0, unreadable: 0, ..unfinished };
+            last_pass += RekeyStats { scanned: 0, unreadable: 0, ..unfinished };
         }
-        rekeyed += last.reencrypted;
+        rekeyed += last_pass.reencrypted;
         // `changed` counts records that another writer modified before they could be re-encrypted. They
         // may still use an old key, so they need another pass.
-        converged = last.reencrypted == 0 && last.changed == 0;
+        converged = last_pass.reencrypted == 0 && last_pass.changed == 0;
         if converged {
             break;
         }
     }
     let view = RekeyView {
-        records: last.scanned,
+        records: last_pass.scanned,
         rekeyed,
-        unreadable: last.unreadable,
+        unreadable: last_pass.unreadable,
         key: store.primary_key_id().to_string(),
     };
     if console.json {
         console.print_json(&view)?;
     } else {
-        let rows = [("records", view.records), ("rekeyed", view.rekeyed), ("unreadable", view.unreadable)];
-        let rows = rows.map(|(name, number)| [name.to_owned(), number.to_string()]);
-        console.print(&table(&rows.into_iter().chain([["key".to_owned(), view.key]]).collect::<Vec<_>>()))?;
+        let rows = [
+            ("records", view.records.to_string()),
+            ("rekeyed", view.rekeyed.to_string()),
+            ("unreadable", view.unreadable.to_string()),
+            ("key", view.key),
+        ];
+        console.print(&table(&rows.map(|(name, value)| [name.to_owned(), value])))?;
     }
     console.note(&format!(
         "This covers the namespace `{}`. Rekey every namespace that uses a key before you remove that key.",
@@ -76,15 +81,16 @@ pub(crate) async fn rekey(store: &EncryptedStore, dry_run: bool, console: &mut C
              then run rekey again.",
         ));
     }
-    if last.unreadable > 0 {
+    if last_pass.unreadable > 0 {
         return Err(CliError::failed(format_args!(
             "Unreadable records ({}) were left unchanged; see the log for their IDs. Keep the old keys.",
-            last.unreadable
+            last_pass.unreadable
         )));
     }
     Ok(())
 }
 
+/// Calls `run_batch` with each successive cursor until the scan ends, and sums the results.
 async fn run_pass<F>(run_batch: impl Fn(Option<Cursor>) -> F) -> Result<RekeyStats, CliError>
 where
     F: Future<Output = Result<(RekeyStats, Option<Cursor>), StoreError>>,

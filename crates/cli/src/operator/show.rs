@@ -8,6 +8,7 @@ use oncekey_store::{AuditFilter, Filter, RecordSnapshot, StoreAdmin};
 use crate::arguments::RecordSelector;
 use crate::console::{Console, escape, escape_lines, table};
 use crate::exit::CliError;
+use crate::operator::TRUST_STORE_CLOCK;
 use crate::operator::list::Pages;
 
 /// Prints one record. Fails if there is no match or more than one.
@@ -22,7 +23,7 @@ pub(crate) async fn show(
         Some(id) => id,
         None => find_unique(store, &Filter { namespace, scope, key, ..Filter::default() }).await?,
     };
-    let (record, snapshot) = read(store, id).await?;
+    let (record, snapshot) = read_record(store, id).await?;
     let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
     let audit_log = store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await?;
     let history = history::history(&snapshot.record, &record, &audit_log.entries);
@@ -31,16 +32,23 @@ pub(crate) async fn show(
     if console.json {
         return console.print_json(&view).map(drop);
     }
-    let response = view.response.as_ref().map_or_else(String::new, |response| render_response(response.as_ref()));
-    console.print(&(render_fields(&view.record) + &render_history(&view.history) + &response)).map(drop)
+    let mut text = render_fields(&view.record) + &render_history(&view.history);
+    if let Some(response) = &view.response {
+        text += &render_response(response.as_ref());
+    }
+    console.print(&text).map(drop)
 }
 
 /// Reads a record in its effective state. An expired record is treated as missing. The effective state
 /// applies expiry by the store's clock, even if no sweep has updated the record yet.
-pub(super) async fn read(store: &dyn StoreAdmin, id: RecordId) -> Result<(RecordView, RecordSnapshot), CliError> {
-    let snapshot = store.get(id).await?;
-    let view = snapshot.and_then(|snapshot| Some((RecordView::from_snapshot(&snapshot, true)?, snapshot)));
-    view.ok_or_else(|| CliError::failed(format_args!("Record {id} does not exist or has expired.")))
+pub(super) async fn read_record(
+    store: &dyn StoreAdmin,
+    id: RecordId,
+) -> Result<(RecordView, RecordSnapshot), CliError> {
+    let not_found = || CliError::failed(format_args!("Record {id} does not exist or has expired."));
+    let snapshot = store.get(id).await?.ok_or_else(not_found)?;
+    let view = RecordView::from_snapshot(&snapshot, TRUST_STORE_CLOCK).ok_or_else(not_found)?;
+    Ok((view, snapshot))
 }
 
 /// Returns the ID of the only matching record. A scope value and key can match several records,
@@ -99,10 +107,10 @@ fn render_history(events: &[EventView]) -> String {
 
 fn render_response(response: Option<&ResponseView>) -> String {
     let Some(response) = response else { return "\nNo response is recorded.\n".to_owned() };
-    let lines = |lines: &[(String, String)]| -> String {
+    let format_headers = |lines: &[(String, String)]| -> String {
         lines.iter().map(|(name, value)| [name, ": ", &escape(value), "\n"].concat()).collect()
     };
-    let head = lines(&response.headers);
+    let head = format_headers(&response.headers);
     let body = match &response.body {
         BodyView::Body(body) => escape_lines(body),
         BodyView::BodyBase64(body) => format!("(base64) {body}"),
@@ -113,7 +121,7 @@ fn render_response(response: Option<&ResponseView>) -> String {
     };
     let trailers = match &response.trailers[..] {
         [] => String::new(),
-        trailers => format!("\n(trailers)\n{}", lines(trailers)),
+        trailers => format!("\n(trailers)\n{}", format_headers(trailers)),
     };
     format!("\n{}\n{head}\n{body}\n{trailers}", response.status)
 }

@@ -2,6 +2,7 @@
 //!
 //! The gateway streams one line of JSON per request from `GET /api/tap` on its admin listener.
 
+use std::error::Error;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
@@ -15,6 +16,9 @@ use crate::console::{Console, escape};
 use crate::exit::CliError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The gateway counts as unresponsive after this many keepalive intervals without data.
+const MAX_MISSED_KEEPALIVES: u32 = 3;
 
 const MAX_LINE_BYTES: usize = 1024 * 1024;
 
@@ -76,11 +80,16 @@ async fn connect(listener: &Url, token: Option<Secret>, query: &[(&str, String)]
     }
     let response = request.send().await.map_err(|error| {
         let error = error.without_url();
-        let cause = std::iter::successors(std::error::Error::source(&error), |cause| cause.source()).last();
-        let reason = cause.map_or_else(|| error.to_string(), ToString::to_string);
-        CliError::unavailable(format_args!("cannot connect to the gateway at {listener}: {reason}"))
+        CliError::unavailable(format_args!("cannot connect to the gateway at {listener}: {}", root_cause(&error)))
     })?;
     if response.status() == StatusCode::OK { Ok(response) } else { Err(response_error(response, listener).await) }
+}
+
+fn root_cause<'a>(mut error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+    while let Some(source) = error.source() {
+        error = source;
+    }
+    error
 }
 
 fn client(url: &Url) -> Result<Client, String> {
@@ -90,7 +99,7 @@ fn client(url: &Url) -> Result<Client, String> {
         .redirect(redirect::Policy::none())
         .no_proxy()
         .connect_timeout(CONNECT_TIMEOUT)
-        .read_timeout(KEEPALIVE_INTERVAL * 3);
+        .read_timeout(KEEPALIVE_INTERVAL * MAX_MISSED_KEEPALIVES);
     client.build().map_err(|error| error.to_string())
 }
 

@@ -19,8 +19,8 @@ pub(crate) fn current_user(environment: &Environment) -> String {
 fn lookup_name(users: &str, uid: u32) -> Option<String> {
     users.lines().find_map(|line| {
         let mut fields = line.split(':');
-        let (name, _, number) = (fields.next()?, fields.next()?, fields.next()?);
-        (number.parse() == Ok(uid)).then(|| name.to_owned())
+        let (name, _password, user_id) = (fields.next()?, fields.next()?, fields.next()?);
+        (user_id.parse() == Ok(uid)).then(|| name.to_owned())
     })
 }
 

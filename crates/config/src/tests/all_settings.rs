@@ -20,16 +20,21 @@ fn load_isolated(file: &str, environment: Environment) -> LoadedConfig {
 }
 
 /// Returns the allowed values as listed in errors. No setting accepts a float.
-fn allowed(setting: &Setting) -> String {
+fn allowed_values(setting: &Setting) -> String {
     let error = setting.validate(&Value::Float(1.5)).expect_err(setting.name);
-    error.split_once("; allowed: ").expect(&error).1.to_owned()
+    let (_, allowed) = error.split_once("; allowed: ").expect(&error);
+    allowed.to_owned()
 }
 
 /// Returns the limits of a duration, size or count.
 fn limits(setting: &Setting) -> Option<[String; 2]> {
-    let allowed = allowed(setting);
-    let (min, max) = allowed.split_once(" from ")?.1.split_once(" to ")?;
-    (!setting.example.is_array()).then(|| [min.to_owned(), max.to_owned()])
+    if setting.example.is_array() {
+        return None;
+    }
+    let allowed = allowed_values(setting);
+    let (_, range) = allowed.split_once(" from ")?;
+    let (min, max) = range.split_once(" to ")?;
+    Some([min.to_owned(), max.to_owned()])
 }
 
 fn to_value(text: &str) -> Value {
@@ -50,7 +55,8 @@ fn every_field_is_listed_in_defaults_toml() {
         let unknown = Setting { name: format!("{prefix}unknown").leak(), example: true.into(), ..*setting };
         // Serde lists the fields: "unknown field `unknown`, expected one of `a`, `b`".
         let error = unknown.validate(&unknown.example).expect_err(unknown.name);
-        for field in error.split('`').skip(3).step_by(2) {
+        let quoted_names = error.split('`').skip(1).step_by(2);
+        for field in quoted_names.skip(1) {
             let mut keys = SETTINGS.iter().filter_map(|listed| listed.name.strip_prefix(prefix)?.split('.').next());
             assert!(keys.any(|key| key == field), "{prefix}{field} is missing");
         }
@@ -64,13 +70,13 @@ fn every_setting_is_read_from_the_environment() {
         let text = setting.example.as_str().map_or_else(|| setting.example.to_string(), str::to_owned);
         let merged = load_isolated("", environment(&text)).merged;
         let layer = if setting.level == Level::Top { merged.top } else { merged.defaults };
-        assert_eq!(layer.0[setting.name].value, setting.example, "{variable}");
-        assert_eq!(layer.0[setting.name].source, ConfigSource::Environment(variable.clone()));
+        assert_eq!(layer.entries[setting.name].value, setting.example, "{variable}");
+        assert_eq!(layer.entries[setting.name].source, ConfigSource::Environment(variable.clone()));
 
         let invalid = if setting.example.is_str() { "" } else { "[1.5]" };
         let error = load_with("", environment(invalid), Vec::new()).expect_err(&variable);
         assert!(error.starts_with(&format!("environment {variable}: {}: ", setting.name)), "{error}");
-        assert!(error.ends_with(&allowed(setting)) || text.starts_with("env:"), "{error}");
+        assert!(error.ends_with(&allowed_values(setting)) || text.starts_with("env:"), "{error}");
     }
 }
 
@@ -86,12 +92,12 @@ fn every_setting_is_read_from_the_file() {
                 Level::Defaults => &merged.defaults,
                 Level::Route => &merged.routes[0].overrides,
             };
-            assert_eq!(&layer.0[name].value, example, "{name}");
+            assert_eq!(&layer.entries[name].value, example, "{name}");
             assert_eq!(layer.source(name).to_string(), position, "{name}");
 
             let error = load_error(&format!("{heading}\n{name} = 1.5"));
             assert!(error.starts_with(&format!("{position}: {}: ", level.qualify(name))), "{error}");
-            assert!(error.ends_with(&allowed(setting)), "{error}");
+            assert!(error.ends_with(&allowed_values(setting)), "{error}");
         }
     }
 }
@@ -100,12 +106,15 @@ fn every_setting_is_read_from_the_file() {
 fn ranges_are_inclusive_and_enforced() {
     for setting in SETTINGS.iter() {
         // Try each limit, and then one unit below the minimum or above the maximum.
-        for (limit, step) in limits(setting).into_iter().flatten().zip([-1, 1]) {
+        let Some([min, max]) = limits(setting) else { continue };
+        for (limit, step) in [(min, -1), (max, 1)] {
             setting.validate(&to_value(&limit)).expect(setting.name);
             let (number, unit) = limit.split_at(limit.find(char::is_alphabetic).unwrap_or(limit.len()));
             let outside = format!("{}{unit}", number.parse::<i64>().unwrap() + step);
             let error = setting.validate(&to_value(&outside)).expect_err(setting.name);
-            assert!(error.contains(" is out of range; ") || (outside.starts_with('-') && !unit.is_empty()), "{error}");
+            // A negative duration or size is a syntax error rather than a range error.
+            let is_syntax_error = outside.starts_with('-') && !unit.is_empty();
+            assert!(error.contains(" is out of range; ") || is_syntax_error, "{error}");
         }
     }
 }
@@ -128,7 +137,7 @@ fn every_quantity_changes_the_config() {
 fn declared_values_reach_the_matching_store() {
     for setting in SETTINGS.iter() {
         let Some(name) = setting.name.strip_prefix("declare.") else { continue };
-        for word in allowed(setting).split(", ") {
+        for word in allowed_values(setting).split(", ") {
             let config = load_isolated(&format!("declare.{name} = '{word}'"), Environment::default()).config;
             let value = config.store.declared[name];
             assert_eq!(value, word);
@@ -155,7 +164,7 @@ fn reference_lists_every_setting_with_its_default_and_range() {
         let cells: Vec<_> = rows[name].split(" | ").map(|cell| cell.replace('`', "")).collect();
         let default = if setting.has_default { setting.example.to_string() } else { "unset".to_owned() };
         assert_eq!(cells[0], default, "default of {name}");
-        let allowed = allowed(setting);
+        let allowed = allowed_values(setting);
         let is_keyword_list = !allowed.replace(", ", "").contains([' ', ':']);
         if let Some([min, max]) = limits(setting) {
             assert_eq!(cells[1].trim_start_matches("whole seconds from "), format!("{min} to {max}"), "{name}");

@@ -124,9 +124,21 @@ fn invalid_combinations_are_rejected() {
 
 #[test]
 fn default_probe_may_apply_to_some_routes() {
-    let text = "[defaults]\nprobe_url = \"http://api/{scope}/{key}\"\nprobe_headers = { Authorization = \"env:T\", X-A = \"a b\" }\n\
-                [[route]]\npath = \"/a\"\non_unknown = \"probe\"\nprobe_settle = \"1h\"\n\
-                [[route]]\npath = \"/b\"\nmax_attempts = 7\ntrust_outcome = true\n";
+    let text = r#"
+        [defaults]
+        probe_url = "http://api/{scope}/{key}"
+        probe_headers = { Authorization = "env:T", X-A = "a b" }
+
+        [[route]]
+        path = "/a"
+        on_unknown = "probe"
+        probe_settle = "1h"
+
+        [[route]]
+        path = "/b"
+        max_attempts = 7
+        trust_outcome = true
+    "#;
     let mut loaded = load_file(text).expect("valid config");
     assert_eq!(loaded.warnings.len(), 0);
     let routes = &loaded.config.routes;
@@ -137,7 +149,7 @@ fn default_probe_may_apply_to_some_routes() {
     assert!(routes[0].probe.is_some() && routes[1].probe.is_none());
 
     let error = loaded.resolve_probe_headers(&Environment::default()).expect_err("the secret is missing").to_string();
-    assert_eq!(error, "oncekey.toml:3:17: defaults.probe_headers: `authorization`: T is not set");
+    assert_eq!(error, "oncekey.toml:4:25: defaults.probe_headers: `authorization`: T is not set");
     loaded.resolve_probe_headers(&Environment::from([("T", "Bearer s3cret")])).expect("secret is set");
     let headers = &loaded.config.routes[0].probe.as_ref().expect("route has a probe").resolved_headers;
     assert_eq!((headers["authorization"].as_bytes(), headers["x-a"].as_bytes()), (&b"Bearer s3cret"[..], &b"a b"[..]));
@@ -283,8 +295,21 @@ fn typical_settings_produce_no_warnings() {
 
 #[test]
 fn inherited_warning_is_reported_once() {
-    let text = "[defaults]\nttl = \"1h\"\n[[route]]\npath = \"/a\"\n[[route]]\npath = \"/b\"\n[[route]]\npath = \"/c\"\nttl = \"2h\"\n";
-    assert_eq!(warnings(text).lines().count(), 2);
+    let text = r#"
+        [defaults]
+        ttl = "1h"
+
+        [[route]]
+        path = "/a"
+
+        [[route]]
+        path = "/b"
+
+        [[route]]
+        path = "/c"
+        ttl = "2h"
+    "#;
+    assert_eq!(warnings(text).lines().count(), 2, "one warning for `[defaults]` and one for `/c`");
 }
 
 #[test]
@@ -300,7 +325,18 @@ fn defaults_match_library_defaults() {
 
 #[test]
 fn route_inherits_and_overrides_defaults() {
-    let text = "[defaults]\nkey = \"required\"\nkey_format = \"uuid4\"\nrequire = \"at_most_once\"\n[[route]]\npath = \"/orders/{id}\"\nmethods = [\"PUT\", \"REPORT\"]\nkey_format = \"any\"\nfingerprint = { headers = [\"X-B\", \"X-A\"], ignore = [\"/b\", \"/a b\"] }\n";
+    let text = r#"
+        [defaults]
+        key = "required"
+        key_format = "uuid4"
+        require = "at_most_once"
+
+        [[route]]
+        path = "/orders/{id}"
+        methods = ["PUT", "REPORT"]
+        key_format = "any"
+        fingerprint = { headers = ["X-B", "X-A"], ignore = ["/b", "/a b"] }
+    "#;
     let config = load_file(text).expect("valid config").config;
     let route_config = &config.routes[0];
     let expected = Route::at("/orders/{id}")
@@ -314,15 +350,28 @@ fn route_inherits_and_overrides_defaults() {
 
 #[test]
 fn response_options_follow_profile_unless_overridden() {
-    let text = "profile = \"ietf\"\nproblem_type_base = \"https://top.example/\"\n[defaults]\nanswer_headers = { Vary = \"Origin\" }\n\
-                [[route]]\npath = \"/a\"\n\
-                [[route]]\npath = \"/b\"\nin_progress_status = 202\nproblem_type_base = \"/problems/\"\nanswer_headers = [\"Vary: A\", \"vary: B\"]\n";
+    let text = r#"
+        profile = "ietf"
+        problem_type_base = "https://top.example/"
+
+        [defaults]
+        answer_headers = { Vary = "Origin" }
+
+        [[route]]
+        path = "/a"
+
+        [[route]]
+        path = "/b"
+        in_progress_status = 202
+        problem_type_base = "/problems/"
+        answer_headers = ["Vary: A", "vary: B"]
+    "#;
     let config = load_file(text).expect("valid config").config;
     let summarize = |options: &oncekey_tower::ResponseOptions| {
         let vary: Vec<_> =
             options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
-        let style = options.format();
-        (style.profile.name(), style.in_progress.as_u16(), style.type_base.clone(), vary.join("+"))
+        let format = options.format();
+        (format.profile.name(), format.in_progress.as_u16(), format.type_base.clone(), vary.join("+"))
     };
     let inherited = ("ietf", 409, "https://top.example/".to_owned(), "Origin".to_owned());
     assert_eq!(summarize(&config.response_options), inherited);

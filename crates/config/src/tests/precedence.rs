@@ -158,7 +158,7 @@ fn store_urls_can_come_from_variables() {
 }
 
 #[test]
-fn listed_status_leaves_less_specific_lists() {
+fn most_specific_status_list_wins() {
     use oncekey_core::policy::ResponseClass::{Completed, Failed, Released, Unknown};
 
     let statuses = [401, 429, 502].map(|code| http::StatusCode::from_u16(code).expect("valid status"));
@@ -181,7 +181,8 @@ fn listed_status_leaves_less_specific_lists() {
         ("retry_status = [429]\n[[route]]\npath = '/a'\nrelease_status = [401, 429]", [Released, Released, Unknown]),
     ] {
         let loaded = load_file(&format!("[defaults]\n{settings}")).expect(settings);
-        for loaded in [load_file(&loaded.to_toml()).expect(settings), loaded] {
+        let printed_and_reloaded = load_file(&loaded.to_toml()).expect(settings);
+        for loaded in [loaded, printed_and_reloaded] {
             let recording = &loaded.config.routes[0].route.get_policy().recording;
             assert_eq!(statuses.map(|status| recording.classify(status, false)), expected, "{settings}");
         }

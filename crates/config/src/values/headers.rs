@@ -1,14 +1,11 @@
 //! Deserializers for header names and header tables.
-//!
-//! The helpers `any` and `string` come from the parent module. Their text argument describes the
-//! allowed values and is appended to every error.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::Recipe;
 use serde::Deserializer;
 use toml::Value;
 
-use super::{any, as_str, list, string, wrong_type};
+use super::{as_str, deserialize_string, deserialize_value, parse_list, wrong_type};
 use crate::probe::{HeaderSource, ProbeHeaders};
 
 fn is_framing(name: &str) -> bool {
@@ -51,41 +48,52 @@ fn parse_unreserved(text: &str, is_reserved: fn(&str) -> bool) -> Result<HeaderN
 
 fn parse_value(name: &str, text: &str) -> Result<HeaderValue, String> {
     let is_visible = !text.is_empty() && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
-    let value = text.parse().ok().filter(|_| is_visible);
-    value.ok_or_else(|| format!("`{name}` needs a value of visible ASCII characters"))
+    match text.parse() {
+        Ok(value) if is_visible => Ok(value),
+        _ => Err(format!("`{name}` needs a value of visible ASCII characters")),
+    }
 }
 
 /// Parses each name and value in a table of strings.
-fn table<T>(value: &Value, parse: impl Fn(&str, &str) -> Result<T, String>) -> Result<Vec<T>, String> {
-    let entries = value.as_table().ok_or_else(|| wrong_type(value, "a table"))?.iter();
-    entries.map(|(name, value)| parse(name, as_str(value).map_err(|error| format!("`{name}`: {error}"))?)).collect()
+fn parse_table<T>(value: &Value, parse: impl Fn(&str, &str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    let table = value.as_table().ok_or_else(|| wrong_type(value, "a table"))?;
+    let mut entries = Vec::new();
+    for (name, value) in table {
+        let text = as_str(value).map_err(|error| format!("`{name}`: {error}"))?;
+        entries.push(parse(name, text)?);
+    }
+    Ok(entries)
 }
 
 /// Parses `key_header`, the request header that carries the idempotency key.
 pub(crate) fn key<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderName, D::Error> {
-    string(de, "a header name, except framing and credential headers", |text| parse_unreserved(text, is_reserved))
+    deserialize_string(de, "a header name, except framing and credential headers", |text| {
+        parse_unreserved(text, is_reserved)
+    })
 }
 
 pub(crate) fn names<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
-    any(de, "a list of header names", |value| list(value, parse_name))
+    deserialize_value(de, "a list of header names", |value| parse_list(value, parse_name))
 }
 
 /// Parses `auth.headers`, the request headers to send to the authentication service.
 pub(crate) fn auth<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
     let parse = |text: &str| parse_unreserved(text, |name| is_reserved(name) && !is_credential(name));
-    any(de, "a list of header names, except Host and framing headers", |value| list(value, parse))
+    deserialize_value(de, "a list of header names, except Host and framing headers", |value| parse_list(value, parse))
 }
 
 /// Parses `forward_key_as`, the headers that carry a derived key to the upstream.
 pub(crate) fn forwarded<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
     let parse = |text: &str| parse_unreserved(text, is_reserved_upstream);
-    any(de, "a list of header names, except framing and credential headers", |value| list(value, parse))
+    deserialize_value(de, "a list of header names, except framing and credential headers", |value| {
+        parse_list(value, parse)
+    })
 }
 
 /// Parses `fingerprint.headers`, the headers that must match for a request to count as a retry.
 pub(crate) fn fingerprinted<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<HeaderName>, D::Error> {
-    any(de, "a list of header names, without Authorization", |value| {
-        let names = list(value, parse_name)?;
+    deserialize_value(de, "a list of header names, without Authorization", |value| {
+        let names = parse_list(value, parse_name)?;
         Recipe::new(&names).map_err(|error| error.to_string())?;
         Ok(names)
     })
@@ -101,9 +109,9 @@ pub(crate) fn response<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderMap, D:
         parse(name, text.trim())
     };
     let allowed = "a table of header names and values, or a list of \"NAME: VALUE\", except headers that oncekey sets";
-    let headers = any(de, allowed, |value| match value {
-        Value::Table(_) => table(value, parse),
-        Value::Array(_) => list(value, parse_line),
+    let headers = deserialize_value(de, allowed, |value| match value {
+        Value::Table(_) => parse_table(value, parse),
+        Value::Array(_) => parse_list(value, parse_line),
         _ => Err(wrong_type(value, "a table or a list")),
     });
     headers.map(HeaderMap::from_iter)
@@ -123,5 +131,5 @@ pub(crate) fn probe<'de, D: Deserializer<'de>>(de: D) -> Result<ProbeHeaders, D:
         Ok((header, source))
     };
     let allowed = "a table of header names and values; a value may be env:NAME or file:PATH";
-    any(de, allowed, |value| table(value, parse)).map(ProbeHeaders)
+    deserialize_value(de, allowed, |value| parse_table(value, parse)).map(ProbeHeaders)
 }

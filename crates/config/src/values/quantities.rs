@@ -9,7 +9,7 @@ use bytesize::{ByteSize, GIB, KIB, MIB};
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
-use super::{any, as_integer, wrong_type};
+use super::{as_integer, deserialize_value, wrong_type};
 
 pub(crate) const SECOND: u64 = 1000;
 pub(crate) const MINUTE: u64 = 60 * SECOND;
@@ -19,27 +19,35 @@ pub(crate) const DAY: u64 = 24 * HOUR;
 const TIME_UNITS: [(&str, u64); 5] = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", SECOND), ("ms", 1)];
 const BINARY_UNITS: [(&str, u64); 4] = [("GiB", GIB), ("MiB", MIB), ("KiB", KIB), ("B", 1)];
 
+/// Limits each number in a duration, because `humantime` can panic on a sum near `Duration::MAX`.
+const MAX_DURATION_DIGITS: usize = 12;
+
 /// A duration of `MIN` to `MAX` milliseconds.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) struct DurationIn<const MIN: u64, const MAX: u64>(pub(crate) Duration);
+pub(crate) struct DurationIn<const MIN: u64, const MAX: u64> {
+    pub(crate) value: Duration,
+}
 
 impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for DurationIn<MIN, MAX> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let [min, max] = [MIN, MAX].map(|millis| format_limit(millis, &TIME_UNITS, "0s"));
-        any(de, &format!("a duration from {min} to {max}"), |value| duration_in(value, MIN, MAX)).map(Self)
+        deserialize_value(de, &format!("a duration from {min} to {max}"), |value| duration_in(value, MIN, MAX))
+            .map(|value| Self { value })
     }
 }
 
 /// A size of `MIN` to `MAX` bytes.
 #[derive(PartialEq)]
-pub(crate) struct SizeIn<const MIN: u64, const MAX: u64>(pub(crate) u64);
+pub(crate) struct SizeIn<const MIN: u64, const MAX: u64> {
+    pub(crate) value: u64,
+}
 
 impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for SizeIn<MIN, MAX> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let [min, max] = [MIN, MAX].map(|bytes| format_limit(bytes, &BINARY_UNITS, "0B"));
-        any(de, &format!("a size from {min} to {max}"), |value| match value {
-            Value::Integer(bytes) => in_range((*bytes).into(), MIN, MAX).map(Self),
-            Value::String(text) => in_range(parse_size(text)?.into(), MIN, MAX).map(Self),
+        deserialize_value(de, &format!("a size from {min} to {max}"), |value| match value {
+            Value::Integer(bytes) => in_range((*bytes).into(), MIN, MAX).map(|value| Self { value }),
+            Value::String(text) => in_range(parse_size(text)?.into(), MIN, MAX).map(|value| Self { value }),
             _ => Err(wrong_type(value, "a string like \"1MiB\" or a number of bytes")),
         })
     }
@@ -47,12 +55,15 @@ impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for SizeIn<MIN, MAX> 
 
 /// An integer from `MIN` to `MAX`.
 #[derive(PartialEq)]
-pub(crate) struct CountIn<const MIN: u32, const MAX: u32>(pub(crate) u32);
+pub(crate) struct CountIn<const MIN: u32, const MAX: u32> {
+    pub(crate) value: u32,
+}
 
 impl<'de, const MIN: u32, const MAX: u32> Deserialize<'de> for CountIn<MIN, MAX> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let allowed = format!("a whole number from {MIN} to {MAX}");
-        any(de, &allowed, |value| in_range(as_integer(value)?.into(), MIN, MAX)).map(Self)
+        deserialize_value(de, &allowed, |value| in_range(as_integer(value)?.into(), MIN, MAX))
+            .map(|value| Self { value })
     }
 }
 
@@ -85,8 +96,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         Err(format!("`{unit}` is not a time unit; units are ms, s, m, h and d"))
     } else if text.ends_with(is_digit) {
         Err(format!("`{text}` needs a unit: ms, s, m, h or d"))
-    } else if text.split(char::is_alphabetic).any(|number| number.len() > 12) {
-        // `humantime` can panic on a sum near `Duration::MAX`.
+    } else if text.split(char::is_alphabetic).any(|number| number.len() > MAX_DURATION_DIGITS) {
         Err(format!("`{text}` is out of range"))
     } else {
         humantime::parse_duration(text).map_err(|error| error.to_string())

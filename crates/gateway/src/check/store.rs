@@ -3,9 +3,6 @@
 //! The checks first test the backend and its optional Redis tier (the `fast` setting). They then open
 //! the store without migrating it, and compare the protection that it offers against a second execution
 //! with each route's `require` setting (see `docs/concepts/guarantees.md`).
-//!
-//! The first argument of each `report` call is the label that `oncekey check` prints. `promise` is the
-//! label for the guarantee level, and `store rights` for permissions.
 
 use std::io;
 use std::path::Path;
@@ -22,6 +19,10 @@ use super::report::Report;
 use crate::error::{ErrorKind, needs_migration};
 use crate::guarantees::{check_requirements, guarantee_levels};
 use crate::store_factory;
+
+// The identifiers of two checks in the output of `oncekey check --json`.
+const PERMISSIONS_CHECK: &str = "store rights";
+const GUARANTEE_CHECK: &str = "promise";
 
 /// Clock skew between this machine and the store above which `check` warns.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
@@ -46,7 +47,7 @@ pub(super) async fn check(config: &Config, report: &mut Report) {
     let guarantee = match open_store(&config.store, report).await {
         Some(store) => {
             check_in_service(&config.store, report).await;
-            check_function(config, report).await;
+            check_completion_function(config, report).await;
             with_timeout(&config.store, store.guarantee()).await
         }
         None => Ok(expected),
@@ -69,7 +70,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
     let check_access = |path: &Path, mode| access(path, mode).map_err(io::Error::from);
     if let Err(error) = check_access(directory, Access::WRITE_OK | Access::EXEC_OK) {
         let message = format!("{}: directory {} is not writable: {error}", config.url, directory.display());
-        report.fail("store rights", ErrorKind::Config, message, hint);
+        report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, hint);
         return None;
     }
     for suffix in ["", "-wal", "-shm"] {
@@ -79,11 +80,11 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
         if let Err(error) = check_access(&file, Access::READ_OK | Access::WRITE_OK)
             && (error.kind() != io::ErrorKind::NotFound || file.is_symlink())
         {
-            report.fail("store rights", ErrorKind::Config, format_args!("{}{suffix}: {error}", config.url), hint);
+            report.fail(PERMISSIONS_CHECK, ErrorKind::Config, format_args!("{}{suffix}: {error}", config.url), hint);
             return None;
         }
     }
-    report.ok("store rights", "the file and its directory are writable");
+    report.ok(PERMISSIONS_CHECK, "the file and its directory are writable");
     Some(oncekey_store_sqlite::expected_guarantee(path))
 }
 
@@ -93,7 +94,13 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     let sent_at = SystemClock.now();
     let preflight = async { oncekey_store_postgres::preflight(&store_factory::postgres_options(url, store)?).await };
     let hint = "start the server, or correct the URL and the role";
-    let info = with_timeout(store, preflight).await.map_err(|error| report.error("store", error, hint)).ok()?;
+    let info = match with_timeout(store, preflight).await {
+        Ok(info) => info,
+        Err(error) => {
+            report.error("store", error, hint);
+            return None;
+        }
+    };
     let received_at = SystemClock.now();
     let mut is_usable = true;
     for (is_needed, missing, purpose) in [
@@ -108,20 +115,20 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     ] {
         if is_needed && !missing.is_empty() {
             let message = format!("the role lacks {}{purpose}", missing.join(", "));
-            report.fail("store rights", ErrorKind::Config, message, "GRANT them to the role");
+            report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, "GRANT them to the role");
             is_usable = false;
         }
     }
     if is_usable {
-        report.ok("store rights", "the role has all required privileges");
+        report.ok(PERMISSIONS_CHECK, "the role has all required privileges");
     }
     if is_usable && store.auto_migrate && !info.may_create {
         let hint = "GRANT CREATE on the schema for the upgrade, or run `oncekey migrate` as another role";
-        report.warn("store rights", "the role cannot create tables, which migrations require", Some(hint));
+        report.warn(PERMISSIONS_CHECK, "the role cannot create tables, which migrations require", Some(hint));
     }
     if !info.other_roles.is_empty() {
         let message = format!("other roles can access oncekey's tables: {}", info.other_roles.join(", "));
-        report.warn("store rights", message, Some("REVOKE their access unless they may read or change the records"));
+        report.warn(PERMISSIONS_CHECK, message, Some("REVOKE their access unless they may read or change the records"));
     }
     if !info.other_schemas.is_empty() {
         let message = format!("another schema also contains oncekey's tables: {}", info.other_schemas.join(", "));
@@ -145,14 +152,19 @@ async fn redis_preflight(
 /// Checks connectivity, ACL permissions and clock skew.
 async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> Option<Guarantee> {
     let sent_at = SystemClock.now();
-    let info =
-        redis_preflight(url, config).await.map_err(|error| report.error("store", error, REDIS_CONNECTION_HINT)).ok()?;
+    let info = match redis_preflight(url, config).await {
+        Ok(info) => info,
+        Err(error) => {
+            report.error("store", error, REDIS_CONNECTION_HINT);
+            return None;
+        }
+    };
     let received_at = SystemClock.now();
     if info.missing.is_empty() {
-        report.ok("store rights", "the user has all required permissions");
+        report.ok(PERMISSIONS_CHECK, "the user has all required permissions");
     } else {
         let message = format!("the user lacks {}", info.missing.join(", "));
-        report.fail("store rights", ErrorKind::Config, message, REDIS_PERMISSION_HINT);
+        report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, REDIS_PERMISSION_HINT);
     }
     check_clock(sent_at, info.now, received_at, report);
     info.missing.is_empty().then_some(info.guarantee)
@@ -260,7 +272,7 @@ fn report_migration_needed(config: &StoreConfig, message: String, report: &mut R
 }
 
 /// Checks the SQL function that the applications of transactional routes call.
-async fn check_function(config: &Config, report: &mut Report) {
+async fn check_completion_function(config: &Config, report: &mut Report) {
     const CHECK: &str = "oncekey_complete";
     let StoreUrl::Postgres(url) = &config.store.url else { return };
     if !config.routes.iter().any(|route_config| route_config.route.get_policy().transactional) {
@@ -291,15 +303,15 @@ async fn check_function(config: &Config, report: &mut Report) {
 fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, report: &mut Report) {
     let guarantee = match result {
         Ok(guarantee) => guarantee,
-        Err(error) => return report.error("promise", error, "check the store"),
+        Err(error) => return report.error(GUARANTEE_CHECK, error, "check the store"),
     };
     let level = guarantee_levels(&config.routes, &guarantee).lowest();
-    report.ok("promise", format_args!("store: {}, weakest route: {level}", guarantee.level));
+    report.ok(GUARANTEE_CHECK, format_args!("store: {}, weakest route: {level}", guarantee.level));
     for limit in &guarantee.limits {
-        report.warn("promise", limit, None);
+        report.warn(GUARANTEE_CHECK, limit, None);
     }
     if let Err(error) = check_requirements(&config.routes, &guarantee) {
-        report.fail("promise", ErrorKind::Config, error, "change the limiting setting, or lower `require`");
+        report.fail(GUARANTEE_CHECK, ErrorKind::Config, error, "change the limiting setting, or lower `require`");
     }
 }
 

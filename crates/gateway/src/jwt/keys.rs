@@ -79,9 +79,10 @@ impl Key {
 
 /// Returns whether the key's `use` and `key_ops` permit signature verification.
 fn allows_verification(jwk: &Jwk) -> bool {
-    let used = jwk.common.public_key_use.as_ref().is_none_or(|used| *used == PublicKeyUse::Signature);
+    let is_for_signatures =
+        jwk.common.public_key_use.as_ref().is_none_or(|key_use| *key_use == PublicKeyUse::Signature);
     let operations = jwk.common.key_operations.as_ref();
-    used && operations.is_none_or(|operations| operations.contains(&KeyOperations::Verify))
+    is_for_signatures && operations.is_none_or(|operations| operations.contains(&KeyOperations::Verify))
 }
 
 /// Returns the algorithms for the key's type, narrowed to its `alg` if it has one.

@@ -57,6 +57,7 @@ impl Refresher {
                 RefreshResult::Failed => URL_RETRY_INTERVAL,
                 RefreshResult::Changed | RefreshResult::Unchanged => URL_INTERVAL,
             };
+            // Wait until a refresh is requested or the interval ends, but at least for the backoff.
             let requested = timeout_at(started + interval, self.refresh_requested.notified()).await.is_ok();
             sleep_until(started + self.backoff.min(interval)).await;
             result = self.refresh().await;

@@ -122,11 +122,13 @@ impl JwtVerifier {
         if now >= expires + leeway {
             return Err(JwtError::Expired);
         }
-        match claims.get("nbf").map(Value::as_f64) {
-            None => Ok(()),
-            Some(Some(not_before)) if now + leeway >= not_before => Ok(()),
-            Some(_) => Err(JwtError::TooEarly),
+        if let Some(not_before) = claims.get("nbf") {
+            let not_before = not_before.as_f64().ok_or(JwtError::TooEarly)?;
+            if now + leeway < not_before {
+                return Err(JwtError::TooEarly);
+            }
         }
+        Ok(())
     }
 
     fn matches_audience(&self, claim: Option<&Value>) -> bool {
@@ -153,7 +155,8 @@ fn bearer_token(head: &request::Parts) -> Result<Option<&[u8]>, InvalidScope> {
     };
     let (scheme, token) = value.split_at(value.iter().position(|byte| *byte == b' ').unwrap_or(value.len()));
     let token = token.trim_ascii();
-    Ok(Some(token).filter(|token| scheme.eq_ignore_ascii_case(b"bearer") && !token.is_empty()))
+    let is_bearer = scheme.eq_ignore_ascii_case(b"bearer") && !token.is_empty();
+    Ok(is_bearer.then_some(token))
 }
 
 fn claim_value(claims: &Claims, name: &str) -> Result<Option<String>, InvalidScope> {

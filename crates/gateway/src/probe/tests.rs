@@ -53,12 +53,13 @@ async fn exchange(response: &str, configure: impl FnOnce(&mut Policy)) -> (Strin
 }
 
 async fn probe_with(response: &str) -> ProbeResult {
-    exchange(response, |_| {}).await.1
+    let (_, result) = exchange(response, |_| {}).await;
+    result
 }
 
-fn expect_completed(result: ProbeResult) -> (u16, HeaderMap, Option<Bytes>) {
+fn expect_completed(result: ProbeResult) -> Arc<RecordedResponse> {
     let ProbeResult::Completed(response) = result else { panic!("expected a completed outcome: {result:?}") };
-    (response.status.as_u16(), response.headers.clone(), response.body.stored_bytes().cloned())
+    response
 }
 
 fn expect_inconclusive(result: ProbeResult) -> String {
@@ -81,9 +82,10 @@ async fn success_is_recorded_as_outcome() {
     let response = "HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nDate: Tue, 01 Dec 2026 10:00:00 GMT\r\n\
                   Set-Cookie: a=b\r\nIdempotent-Replayed: true\r\nOncekey-Outcome: failed\r\nX-Order: 7\r\n\
                   Content-Length: 7\r\n\r\n{\"o\":7}";
-    let (status, headers, body) = expect_completed(probe_with(response).await);
-    assert_eq!((status, body.as_deref()), (201, Some(&b"{\"o\":7}"[..])));
-    let mut names: Vec<_> = headers.keys().map(HeaderName::as_str).collect();
+    let recorded = expect_completed(probe_with(response).await);
+    assert_eq!(recorded.status, 201);
+    assert_eq!(recorded.body.stored_bytes(), Some(&Bytes::from("{\"o\":7}")));
+    let mut names: Vec<_> = recorded.headers.keys().map(HeaderName::as_str).collect();
     names.sort_unstable();
     assert_eq!(names, ["content-type", "x-order"]);
 }
@@ -119,10 +121,10 @@ async fn oversized_response_is_recorded_without_body() {
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nlarge\r\n0\r\n\r\n",
     ] {
         let (_, result) = exchange(response, small).await;
-        assert_eq!(expect_completed(result).2, None);
+        assert_eq!(expect_completed(result).body.stored_bytes(), None);
     }
     let (_, result) = exchange("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nfits", small).await;
-    assert_eq!(expect_completed(result).2.as_deref(), Some(&b"fits"[..]));
+    assert_eq!(expect_completed(result).body.stored_bytes(), Some(&Bytes::from("fits")));
 }
 
 #[tokio::test]

@@ -85,5 +85,6 @@ impl Injector for HeaderInjector<'_> {
 pub(super) fn link_context(execution: TraceContext) -> SpanContext {
     let trace = TraceId::from_bytes(execution.trace_id());
     let span = SpanId::from_bytes(execution.span_id());
-    SpanContext::new(trace, span, TraceFlags::SAMPLED, true, TraceState::NONE)
+    let is_remote = true;
+    SpanContext::new(trace, span, TraceFlags::SAMPLED, is_remote, TraceState::NONE)
 }

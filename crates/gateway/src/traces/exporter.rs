@@ -60,9 +60,10 @@ impl RuntimeExporter {
     }
 
     fn log_transition(&self, result: &OTelSdkResult) {
+        let was_failing = self.failing.swap(result.is_err(), Ordering::Relaxed);
         match result {
-            Ok(()) if self.failing.swap(false, Ordering::Relaxed) => tracing::info!("span export recovered"),
-            Err(error) if !self.failing.swap(true, Ordering::Relaxed) => {
+            Ok(()) if was_failing => tracing::info!("span export recovered"),
+            Err(error) if !was_failing => {
                 tracing::warn!(%error, "cannot export spans; they are dropped when the queue is full");
             }
             Ok(()) | Err(_) => {}

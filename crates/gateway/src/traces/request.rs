@@ -15,7 +15,9 @@ use super::context::{extract, link_context};
 
 /// Wraps each request in a span. If tracing is disabled, it calls the inner service directly.
 #[derive(Clone, Debug)]
-pub(crate) struct Traced<S>(pub(crate) S);
+pub(crate) struct Traced<S> {
+    pub(crate) inner: S,
+}
 
 impl<S, B, E> Service<Request<B>> for Traced<S>
 where
@@ -32,17 +34,17 @@ where
     type Future = S::Future;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), E>> {
-        self.0.poll_ready(cx)
+        self.inner.poll_ready(cx)
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
         let span = server_span(request.method());
         if span.is_disabled() {
-            return self.0.call(request);
+            return self.inner.call(request);
         }
         // This only fails if the span has already started.
         let _ = span.set_parent(extract(request.headers()));
-        let future = span.in_scope(|| self.0.call(request));
+        let future = span.in_scope(|| self.inner.call(request));
         let request_span = span.clone();
         let future = async move {
             let mut result = future.await;
@@ -56,7 +58,7 @@ where
 /// Creates the request span. The path is omitted because it may contain sensitive data; the layer
 /// records the route and outcome instead.
 fn server_span(method: &Method) -> Span {
-    const KNOWN: [Method; 9] = [
+    const STANDARD_METHODS: [Method; 9] = [
         Method::CONNECT,
         Method::DELETE,
         Method::GET,
@@ -68,7 +70,7 @@ fn server_span(method: &Method) -> Span {
         Method::TRACE,
     ];
     // OpenTelemetry's HTTP conventions use `_OTHER` for nonstandard methods.
-    let method = KNOWN.iter().find(|known| *known == method).map_or("_OTHER", Method::as_str);
+    let method = STANDARD_METHODS.iter().find(|known| *known == method).map_or("_OTHER", Method::as_str);
     tracing::info_span!(
         target: SPAN_TARGET,
         "request",

@@ -43,6 +43,7 @@ pub(super) struct ExporterConfig {
 /// Reads the exporter settings. Returns `None` unless an endpoint is set or `OTEL_TRACES_EXPORTER` is `otlp`.
 pub(super) fn read(environment: &Environment) -> Result<Option<ExporterConfig>, String> {
     let var = |name: &str| Ok::<_, String>(environment.get(name)?.map(str::trim).filter(|value| !value.is_empty()));
+    // The variable for traces takes precedence over the general one.
     let otlp_var = |name: &str| -> Result<_, String> {
         Ok(var(&format!("OTEL_EXPORTER_OTLP_TRACES_{name}"))?.or(var(&format!("OTEL_EXPORTER_OTLP_{name}"))?))
     };

@@ -33,8 +33,8 @@ mod sqlite {
     #[test]
     fn open_rejects_non_database_file() {
         let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("letter.txt");
-        std::fs::write(&path, "Dear database, ".repeat(100)).unwrap();
+        let path = dir.path().join("notes.txt");
+        std::fs::write(&path, "not a database ".repeat(100)).unwrap();
         assert!(matches!(
             oncekey::sqlite::open(path).err(),
             Some(StoreError::Misconfigured(_) | StoreError::Corrupt(_))

@@ -48,7 +48,7 @@ fn order(account: &str, item: String) -> TestRequest {
 async fn waiting_duplicates_do_not_block_other_requests() {
     let server = tokio::task::block_in_place(|| PostgresServer::start(Release::V15)).unwrap();
     let database = server.database().await.unwrap();
-    server.execute(&database, "CREATE TABLE orders (what TEXT NOT NULL)").await.unwrap();
+    server.execute(&database, "CREATE TABLE orders (item TEXT NOT NULL)").await.unwrap();
     let store = oncekey::postgres::open(&server.url(&database)).await.unwrap();
     let transactions = PgTransactions::open(&store, POOL_SIZE, TransactionOptions::default()).await.unwrap();
 
@@ -62,17 +62,18 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     let signals =
         Arc::new(Signals { arrived: Semaphore::new(0), executing: Semaphore::new(0), resume: Semaphore::new(0) });
     let layer_signals = signals.clone();
-    let count = from_fn(move |request: Request, next: Next| {
+    let count_arrivals = from_fn(move |request: Request, next: Next| {
         layer_signals.arrived.add_permits(1);
         async move { Ok::<Response, StatusCode>(next.run(request).await) }
     });
-    let app = Router::new().route("/orders", post(create_order)).layer(oncekey.layer()).layer(count);
+    let app = Router::new().route("/orders", post(create_order)).layer(oncekey.layer()).layer(count_arrivals);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let mut server_task = JoinSet::new();
     let app = app.with_state(signals.clone());
     server_task.spawn(async move { axum::serve(listener, app).await.unwrap() });
 
+    // Start one slow request and its duplicates, and wait until all have arrived and one is executing.
     let mut slow = JoinSet::new();
     for _ in 0..=DUPLICATES {
         slow.spawn(async move { Client::new(address).call(&order("slow", "slow".to_owned())).await.unwrap() });
@@ -80,6 +81,7 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     drop(timeout(TEST_TIMEOUT, signals.arrived.acquire_many(DUPLICATES + 1)).await.unwrap().unwrap());
     timeout(TEST_TIMEOUT, signals.executing.acquire()).await.unwrap().unwrap().forget();
 
+    // The duplicates hold no connections, so other requests can still use the pool.
     let mut others = JoinSet::new();
     for n in 0..50 {
         let call = order(&format!("acc-{n}"), format!("order of {n}"));
@@ -96,12 +98,13 @@ async fn waiting_duplicates_do_not_block_other_requests() {
         ASSERT (SELECT count(*) FROM pg_stat_activity WHERE state LIKE 'idle in transaction%') = 1; END $$";
     wait_until("exactly one open transaction", async || server.execute(&database, check).await.ok()).await;
 
+    // Let the slow request finish. All duplicates replay its response.
     signals.resume.add_permits(1);
     let responses = slow.join_all().await;
     assert!(responses.iter().all(|response| response.status == StatusCode::CREATED), "{responses:?}");
     assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
     assert_eq!(signals.executing.available_permits(), 0, "executed once");
-    let check = "DO $$ BEGIN ASSERT (SELECT count(*) FROM orders WHERE what = 'slow') = 1; END $$";
+    let check = "DO $$ BEGIN ASSERT (SELECT count(*) FROM orders WHERE item = 'slow') = 1; END $$";
     server.execute(&database, check).await.unwrap();
     oncekey.shutdown().await;
 }

@@ -24,7 +24,7 @@ struct App {
 async fn app() -> App {
     let dir = TempDir::new().unwrap();
     let store = oncekey::sqlite::open(dir.path().join("orders.db")).unwrap();
-    store.create_tables("CREATE TABLE orders (what TEXT NOT NULL) STRICT").await.unwrap();
+    store.create_tables("CREATE TABLE orders (item TEXT NOT NULL) STRICT").await.unwrap();
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
     let route = Route::all().transactional(store.clone());
     let oncekey = Oncekey::builder(store.clone(), scope).route(route).build().await.unwrap();
@@ -50,7 +50,7 @@ impl App {
         self.client.call(&TestRequest::post("/orders").scope("acc-1").key(key).body(item)).await.unwrap()
     }
 
-    async fn rows(&self) -> i64 {
+    async fn row_count(&self) -> i64 {
         let count = |connection: &rusqlite::Connection| {
             connection.query_row("SELECT count(*) FROM orders", [], |row| row.get(0))
         };
@@ -60,17 +60,17 @@ impl App {
 
 /// Inserts a row, then produces the outcome that the request body names.
 async fn create_order(transaction: SqliteTransaction, item: String) -> Response {
-    if item == "unchecked" {
+    if item == "invalid" {
         return (StatusCode::UNPROCESSABLE_ENTITY, "no order").into_response();
     }
     transaction.run(move |connection| {
         connection.execute("INSERT INTO orders VALUES (?1)", [&item])?;
         let response = match &*item {
             "declined" => (StatusCode::CONFLICT, "declined").into_response(),
-            "later" => (StatusCode::TOO_MANY_REQUESTS, "later").into_response(),
-            "broken" => (StatusCode::INTERNAL_SERVER_ERROR, "broken").into_response(),
-            "huge" => vec![b'x'; 9 * 1024 * 1024].into_response(),
-            "wrong" => return Err(connection.execute("INSERT INTO nowhere VALUES (1)", []).unwrap_err()),
+            "rate-limited" => (StatusCode::TOO_MANY_REQUESTS, "rate-limited").into_response(),
+            "server-error" => (StatusCode::INTERNAL_SERVER_ERROR, "server-error").into_response(),
+            "oversized-response" => vec![b'x'; 9 * 1024 * 1024].into_response(),
+            "sql-error" => return Err(connection.execute("INSERT INTO nowhere VALUES (1)", []).unwrap_err()),
             "panic" => panic!("injected panic"),
             _ => (StatusCode::CREATED, [("x-order", "1")], format!("placed {item}")).into_response(),
         };
@@ -84,7 +84,7 @@ async fn create_order_without_axum(request: Request) -> Result<Response, Infalli
         Err(NoTransactionError) => return Ok(StatusCode::NOT_IMPLEMENTED.into_response()),
     };
     Ok(transaction.respond(|connection| {
-        connection.execute("INSERT INTO orders VALUES ('by a function')", [])?;
+        connection.execute("INSERT INTO orders VALUES ('tea')", [])?;
         Ok::<_, rusqlite::Error>(http::Response::new("placed".into()))
     }))
 }
@@ -93,29 +93,37 @@ async fn create_order_without_axum(request: Request) -> Result<Response, Infalli
 async fn response_commits_with_rows_and_is_replayed() {
     let app = app().await;
     let first = app.order("k", "tea").await;
-    assert_eq!((first.status.as_u16(), first.header("x-order"), &first.body[..]), (201, Some("1"), &b"placed tea"[..]));
+    assert_eq!(first.status, StatusCode::CREATED);
+    assert_eq!(first.header("x-order"), Some("1"));
+    assert_eq!(&first.body[..], b"placed tea");
+
     let retry = app.order("k", "tea").await;
-    assert_eq!((retry.status, retry.header("x-order"), retry.is_replay()), (first.status, Some("1"), true));
-    assert_eq!((retry.body, app.rows().await), (first.body, 1));
+    assert!(retry.is_replay());
+    assert_eq!(retry.status, first.status);
+    assert_eq!(retry.header("x-order"), Some("1"));
+    assert_eq!(retry.body, first.body);
+    assert_eq!(app.row_count().await, 1);
     app.oncekey.shutdown().await;
 }
 
 #[tokio::test]
 async fn client_error_is_recorded_without_rows() {
     let app = app().await;
-    for (item, status) in [("declined", 409), ("unchecked", 422)] {
+    for (item, status) in [("declined", 409), ("invalid", 422)] {
         for replayed in [false, true] {
             let response = app.order(item, item).await;
             assert_eq!((response.status.as_u16(), response.is_replay()), (status, replayed), "{item}");
         }
     }
-    assert_eq!(app.rows().await, 0);
+    assert_eq!(app.row_count().await, 0);
 }
 
 #[tokio::test]
 async fn failure_rolls_back_and_retry_executes() {
     let app = app().await;
-    for (item, status) in [("later", 429), ("broken", 500), ("huge", 500), ("wrong", 500)] {
+    for (item, status) in
+        [("rate-limited", 429), ("server-error", 500), ("oversized-response", 500), ("sql-error", 500)]
+    {
         for _ in 0..2 {
             let response = app.order(item, item).await;
             assert_eq!((response.status.as_u16(), response.is_replay()), (status, false), "{item}: {response:?}");
@@ -125,7 +133,7 @@ async fn failure_rolls_back_and_retry_executes() {
         let response = app.order("panic", "panic").await;
         assert!(response.status.is_server_error() && !response.is_replay(), "{response:?}");
     }
-    assert_eq!(app.rows().await, 0);
+    assert_eq!(app.row_count().await, 0);
     let records: u64 = StoreHandle::from(app.store).admin().unwrap().stats().await.unwrap().records.values().sum();
     assert_eq!(records, 0);
 }
@@ -134,7 +142,7 @@ async fn failure_rolls_back_and_retry_executes() {
 async fn transactional_route_requires_key() {
     let app = app().await;
     let keyless = app.client.call(&TestRequest::post("/orders").scope("acc-1").body("tea")).await.unwrap();
-    assert_eq!((keyless.problem(), app.rows().await), (Some("key-missing"), 0));
+    assert_eq!((keyless.problem(), app.row_count().await), (Some("key-missing"), 0));
 }
 
 #[tokio::test]
@@ -142,7 +150,7 @@ async fn unprotected_request_has_no_transaction() {
     let app = app().await;
     for (path, status) in [("/unprotected/orders", 500), ("/unprotected/service", 501)] {
         let response = app.client.call(&TestRequest::post(path).body("tea")).await.unwrap();
-        assert_eq!((response.status.as_u16(), app.rows().await), (status, 0));
+        assert_eq!((response.status.as_u16(), app.row_count().await), (status, 0));
     }
 }
 
@@ -157,7 +165,7 @@ async fn plain_service_can_use_transaction() {
             (200, replayed, &b"placed"[..])
         );
     }
-    assert_eq!(app.rows().await, 1);
+    assert_eq!(app.row_count().await, 1);
 }
 
 /// `SqliteTransaction::run` passes its closure to oncekey in the response extensions. The middleware on

@@ -86,7 +86,7 @@ impl Gateway {
     /// Responds 200 to GET and 413 to other methods, without reading the body.
     async fn reject_uploads() -> Self {
         let service = tower::service_fn(|request: Request<ClientBody>| async move {
-            let mut response = Response::new(ResponseBody::whole(Bytes::from_static(b"got")));
+            let mut response = Response::new(ResponseBody::whole(Bytes::from_static(b"body")));
             if request.method() != http::Method::GET {
                 *response.status_mut() = http::StatusCode::PAYLOAD_TOO_LARGE;
             }
@@ -108,7 +108,7 @@ impl Gateway {
 
     /// Sends bytes on a new connection and reads one response.
     async fn request(&self, request: impl AsRef<[u8]>) -> Message {
-        self.send(request).await.message().await
+        self.send(request).await.read_message().await
     }
 }
 
@@ -136,8 +136,8 @@ fn options() -> ServerOptions {
 const GET: &str = "GET /next HTTP/1.1\r\nHost: shop.example\r\n\r\n";
 
 /// Reads a response and asserts that the connection then closes gracefully.
-async fn last_message(client: &mut Peer) -> Message {
-    let message = client.message().await;
+async fn read_last_response(client: &mut Peer) -> Message {
+    let message = client.read_message().await;
     assert_eq!(client.read_to_end().await.unwrap(), b"", "unexpected data after {}", message.head);
     message
 }

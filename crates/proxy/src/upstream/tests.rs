@@ -105,24 +105,19 @@ impl Fixture {
     }
 
     /// Sends a keyed request in the background.
-    async fn start_post(&self) -> PendingResponse {
-        self.start(keyed(start_execution().await.attempt))
+    async fn start_keyed(&self) -> PendingResponse {
+        self.start(keyed_request(start_execution().await.attempt))
     }
 
     /// Sends a keyed request on a connection that was checked out earlier.
-    async fn post_on(&self, connection: ReadyConnection) -> Result<RawResponse, UpstreamError> {
+    async fn send_keyed_on(&self, connection: ReadyConnection) -> Result<RawResponse, UpstreamError> {
         let shared = &self.upstream.0;
         let attempt = start_execution().await.attempt;
         let transport = &shared.balancer.replicas().await.transports[0];
         let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
-        Ok(with_timeout(transport.send(
-            Some(connection),
-            keyed(attempt.clone()),
-            Some(&attempt),
-            shared.http,
-            deadline,
-        ))
-        .await?)
+        let request = keyed_request(attempt.clone());
+        let response = transport.send(Some(connection), request, Some(&attempt), shared.http, deadline);
+        Ok(with_timeout(response).await?)
     }
 
     fn transport(&self) -> Arc<Transport> {
@@ -130,13 +125,13 @@ impl Fixture {
     }
 
     /// Sends a keyed request.
-    async fn post(&self) -> SendResult {
-        self.send(keyed(start_execution().await.attempt)).await
+    async fn send_keyed(&self) -> SendResult {
+        self.send(keyed_request(start_execution().await.attempt)).await
     }
 
     /// Sends a keyed request that is expected to time out waiting for a connection or stream.
-    async fn post_with_short_timeout(&self) -> SendResult {
-        self.send(keyed(start_execution_with(Duration::from_millis(300)).await.attempt)).await
+    async fn send_keyed_with_short_timeout(&self) -> SendResult {
+        self.send(keyed_request(start_execution_with(Duration::from_millis(300)).await.attempt)).await
     }
 }
 
@@ -159,23 +154,26 @@ where
 async fn start_exchange(http: HttpVersion, request: Request<RequestBody>) -> (Peer, PendingResponse) {
     let (fixture, listener) = Fixture::scripted(http);
     let pending = fixture.start(request);
-    (listener.accept().await, pending.inspect(move |_| drop((fixture, listener))).boxed())
-}
-
-/// Sends a keyed request and returns the upstream after it has read the request.
-async fn post_over_http1() -> (Peer, PendingResponse) {
-    let (mut peer, pending) = start_exchange(HttpVersion::Auto, keyed(start_execution().await.attempt)).await;
-    peer.message().await;
+    let peer = listener.accept().await;
+    // Keep the client and the listener alive until the response arrives.
+    let pending = pending.inspect(move |_| drop((fixture, listener))).boxed();
     (peer, pending)
 }
 
-/// Like [`post_over_http1`], but also returns the stream ID. A resent request would time out.
-async fn post_over_http2() -> (Http2Peer, u32, PendingResponse) {
-    let (peer, pending) = start_exchange(HttpVersion::Http2, keyed(start_execution().await.attempt)).await;
-    let mut frames = Http2Peer::accept(peer, &[]).await;
-    let (stream, body) = frames.request().await;
+/// Sends a keyed request and returns the upstream after it has read the request.
+async fn start_keyed_over_http1() -> (Peer, PendingResponse) {
+    let (mut peer, pending) = start_exchange(HttpVersion::Auto, keyed_request(start_execution().await.attempt)).await;
+    peer.read_message().await;
+    (peer, pending)
+}
+
+/// Like [`start_keyed_over_http1`], but also returns the stream ID. A resent request would time out.
+async fn start_keyed_over_http2() -> (Http2Peer, u32, PendingResponse) {
+    let (peer, pending) = start_exchange(HttpVersion::Http2, keyed_request(start_execution().await.attempt)).await;
+    let mut peer = Http2Peer::accept(peer, &[]).await;
+    let (stream, body) = peer.read_request().await;
     assert_eq!(body, b"an order");
-    (frames, stream, pending)
+    (peer, stream, pending)
 }
 
 /// Lets the client's tasks run until `condition` holds.
@@ -189,16 +187,16 @@ fn sorted_names(headers: &http::HeaderMap) -> Vec<&str> {
     names
 }
 
-fn bodyless(method: Method) -> Request<RequestBody> {
-    unprotected(method, RequestBody::whole(Bytes::new()))
+fn bodyless_request(method: Method) -> Request<RequestBody> {
+    unprotected_request(method, RequestBody::whole(Bytes::new()))
 }
 
-fn unprotected(method: Method, body: RequestBody) -> Request<RequestBody> {
+fn unprotected_request(method: Method, body: RequestBody) -> Request<RequestBody> {
     Request::builder().method(method).uri("/orders?a=1").header("host", "shop.example").body(body).unwrap()
 }
 
-fn keyed(attempt: Attempt) -> Request<RequestBody> {
-    let mut request = unprotected(Method::POST, RequestBody::whole(Bytes::from_static(b"an order")));
+fn keyed_request(attempt: Attempt) -> Request<RequestBody> {
+    let mut request = unprotected_request(Method::POST, RequestBody::whole(Bytes::from_static(b"an order")));
     request.extensions_mut().insert(attempt);
     request
 }
@@ -211,6 +209,7 @@ struct PendingExecution {
 }
 
 impl PendingExecution {
+    /// Lets the lease expire and deletes the record, so that the attempt can no longer confirm its claim.
     async fn lose_claim(&self) {
         self.clock.advance(Duration::from_mins(1));
         self.store.purge(self.attempt.id).await.unwrap();
@@ -221,6 +220,7 @@ async fn start_execution() -> PendingExecution {
     start_execution_with(TEST_TIMEOUT).await
 }
 
+/// Runs a call on a new engine until its handler is invoked, and returns the handler's attempt.
 async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
     let store = Arc::new(MemoryStore::new(clock.clone()));
@@ -273,11 +273,9 @@ fn is_interrupted<T>(result: Result<T, UpstreamError>) -> bool {
 
 /// Creates a body that yields the frames sent to the channel.
 fn channel_body() -> (FrameSender, RequestBody) {
-    let (chunks, body) = tokio::sync::mpsc::channel(4);
-    let frames = futures_util::stream::unfold(body, |mut body: tokio::sync::mpsc::Receiver<_>| async move {
-        body.recv().await.map(|frame| (frame, body))
-    });
-    (chunks, RequestBody::streaming(http_body_util::StreamBody::new(frames)))
+    let (sender, mut receiver) = tokio::sync::mpsc::channel(4);
+    let frames = futures_util::stream::poll_fn(move |cx| receiver.poll_recv(cx));
+    (sender, RequestBody::streaming(http_body_util::StreamBody::new(frames)))
 }
 
 type FrameSender = tokio::sync::mpsc::Sender<Result<Frame<Bytes>, std::io::Error>>;

@@ -10,7 +10,7 @@ use oncekey_core::{Event, Fingerprint, OwnerId, Recipe, RecordedResponse};
 use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, ResolveResult, StoreHandle};
 use oncekey_store_test::{granted, samples, written};
 
-use crate::fixture::{OLD, TestDatabase, clock, encrypted};
+use crate::fixture::{OLD_KEY, TestDatabase, clock, encrypted};
 
 const REQUEST: &[u8] = b"CANARY in a queued request";
 const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
@@ -23,7 +23,7 @@ fn canary_response() -> Arc<RecordedResponse> {
 }
 
 /// Stores a response in every possible way: by completing, failing and resolving. Also queues a request.
-async fn fill(store: &StoreHandle) {
+async fn store_canaries(store: &StoreHandle) {
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
         ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
@@ -54,25 +54,25 @@ async fn fill(store: &StoreHandle) {
     granted(&store.queue().expect("queue capability").enqueue(queued, request).await);
 }
 
-fn canaries(database: &TestDatabase) -> usize {
-    database.dump().to_ascii_lowercase().windows(6).filter(|window| *window == b"canary").count()
+fn count_canaries(database: &TestDatabase) -> usize {
+    database.dump().to_ascii_lowercase().windows(b"canary".len()).filter(|window| *window == b"canary").count()
 }
 
 #[tokio::test]
 async fn files_contain_no_plaintext() {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD]).into();
-    fill(&store).await;
-    assert_eq!(canaries(&database), 0);
+    let store = encrypted(database.open(clock()), &[OLD_KEY]).into();
+    store_canaries(&store).await;
+    assert_eq!(count_canaries(&database), 0);
     drop(store);
-    assert_eq!(canaries(&database), 0, "after the WAL checkpoint");
+    assert_eq!(count_canaries(&database), 0, "after the WAL checkpoint");
 }
 
 #[tokio::test]
 async fn control_unencrypted_files_contain_plaintext() {
     let database = TestDatabase::new();
-    fill(&database.open(clock()).into()).await;
+    store_canaries(&database.open(clock()).into()).await;
     assert!(database.dump().windows(REQUEST.len()).any(|window| window == REQUEST));
     // Four records, each with a canary in its body, header, trailer, fingerprint digest and recipe.
-    assert!(canaries(&database) >= 4 * 5, "{}", canaries(&database));
+    assert!(count_canaries(&database) >= 4 * 5, "{}", count_canaries(&database));
 }

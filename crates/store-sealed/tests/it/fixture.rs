@@ -1,4 +1,4 @@
-//! Encrypted memory and SQLite stores. Pairs of stores are in mid-rotation, with different primary keys.
+//! Encrypted memory and SQLite stores.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use rusqlite::Connection;
 use tempfile::TempDir;
 
-pub(crate) const OLD: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
-pub(crate) const NEW: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
+pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
+pub(crate) const NEW_KEY: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
 
 pub(crate) fn keys(texts: &[&str]) -> Arc<Keys> {
     Arc::new(Keys::parse(texts.iter().copied()).expect("keys"))
@@ -24,18 +24,19 @@ pub(crate) fn encrypted(inner: impl Into<StoreHandle>, texts: &[&str]) -> Encryp
     EncryptedStore::new(inner, keys(texts), PlaintextPolicy::Allow)
 }
 
-fn rotating(mut fixture: Fixture) -> Fixture {
-    fixture.store = encrypted(fixture.store, &[OLD, NEW]).into();
-    fixture.other = encrypted(fixture.other, &[NEW, OLD]).into();
+/// Encrypts the fixture's two handles with different primary keys, like two nodes during a key rotation.
+fn with_key_rotation(mut fixture: Fixture) -> Fixture {
+    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]).into();
+    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]).into();
     fixture
 }
 
 pub(crate) fn memory() -> Fixture {
-    rotating(Fixture::new(|clock| Arc::new(MemoryStore::new(clock))))
+    with_key_rotation(Fixture::new(|clock| Arc::new(MemoryStore::new(clock))))
 }
 
 pub(crate) fn sqlite() -> Fixture {
-    rotating(Fixture::shared(TestDatabase::new(), TestDatabase::open))
+    with_key_rotation(Fixture::shared(TestDatabase::new(), TestDatabase::open))
 }
 
 /// A directory with an empty database.
@@ -84,11 +85,11 @@ pub(crate) fn transactions() -> TransactionFixture {
         stores.lock().push(store.clone());
         store
     });
-    let [one, two] = stores.into_inner().try_into().expect("two stores");
+    let [first, second] = stores.into_inner().try_into().expect("two stores");
     TransactionFixture {
-        base: rotating(base),
-        transactions: Arc::new(EncryptedTransactions::new(one, keys(&[OLD, NEW]), PlaintextPolicy::Allow)),
-        other: Arc::new(EncryptedTransactions::new(two, keys(&[NEW, OLD]), PlaintextPolicy::Allow)),
+        base: with_key_rotation(base),
+        transactions: Arc::new(EncryptedTransactions::new(first, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow)),
+        other: Arc::new(EncryptedTransactions::new(second, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow)),
         rows,
     }
 }

@@ -11,7 +11,7 @@ use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
 use oncekey_store_test::{Fault, FaultyStore, LEASE, Op, granted, insert_completed, samples, written};
 use tokio::task::JoinSet;
 
-use crate::fixture::{NEW, OLD, TestDatabase, clock, encrypted, keys};
+use crate::fixture::{NEW_KEY, OLD_KEY, TestDatabase, clock, encrypted, keys};
 
 /// Runs one full pass, two records at a time.
 async fn rekey_all(store: &EncryptedStore) -> RekeyStats {
@@ -47,23 +47,23 @@ async fn insert_failed(store: &dyn Store, key: &str) -> Claim {
 async fn reencrypts_old_and_plaintext_records() {
     let database = TestDatabase::new();
     let plaintext = database.open(clock());
-    insert_completed(&*plaintext, "clear", "one").await;
-    insert_running(&*plaintext, "clear-running").await;
-    let old = encrypted(plaintext.clone(), &[OLD]);
+    insert_completed(&*plaintext, "plaintext", "one").await;
+    insert_running(&*plaintext, "plaintext-running").await;
+    let old = encrypted(plaintext.clone(), &[OLD_KEY]);
     insert_completed(&old, "old", "two").await;
     insert_failed(&old, "old-failed").await;
-    let new = encrypted(plaintext.clone(), &[NEW, OLD]);
+    let new = encrypted(plaintext.clone(), &[NEW_KEY, OLD_KEY]);
     insert_completed(&new, "new", "three").await;
     let before = new.list(&Filter::default(), None, 10).await.expect("listed");
 
-    let (dry, _) = new.rekey(None, 10, true).await.expect("rekey succeeds");
-    assert_eq!(dry, RekeyStats { scanned: 5, reencrypted: 4, ..RekeyStats::default() });
-    assert!(get(&encrypted(plaintext.clone(), &[NEW]), "old").await.is_encrypted(), "a dry run changes nothing");
-    assert_eq!(rekey_all(&new).await, dry);
+    let (dry_run, _) = new.rekey(None, 10, true).await.expect("rekey succeeds");
+    assert_eq!(dry_run, RekeyStats { scanned: 5, reencrypted: 4, ..RekeyStats::default() });
+    assert!(get(&encrypted(plaintext.clone(), &[NEW_KEY]), "old").await.is_encrypted(), "a dry run changes nothing");
+    assert_eq!(rekey_all(&new).await, dry_run);
     assert_eq!(rekey_all(&new).await, RekeyStats { scanned: 5, ..RekeyStats::default() });
 
-    let new_key_only = EncryptedStore::new(plaintext, keys(&[NEW]), PlaintextPolicy::Reject);
-    for (key, body) in [("clear", "one"), ("old", "two"), ("new", "three")] {
+    let new_key_only = EncryptedStore::new(plaintext, keys(&[NEW_KEY]), PlaintextPolicy::Reject);
+    for (key, body) in [("plaintext", "one"), ("old", "two"), ("new", "three")] {
         assert_eq!(get(&new_key_only, key).await.response, Some(samples::response(body)), "{key}");
     }
     let after = new_key_only.list(&Filter::default(), None, 10).await.expect("listed");
@@ -75,12 +75,12 @@ async fn reencrypts_old_and_plaintext_records() {
 async fn unreadable_records_are_counted_and_skipped() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
-    insert_completed(&encrypted(inner.clone(), &[OLD]), "lost", "one").await;
-    insert_completed(&*inner, "clear", "two").await;
+    insert_completed(&encrypted(inner.clone(), &[OLD_KEY]), "unknown-key", "one").await;
+    insert_completed(&*inner, "plaintext", "two").await;
     let sql = "SELECT group_concat(hex(body)) FROM responses";
     let bodies = || database.connect().query_row(sql, [], |row| row.get::<_, String>(0)).expect("bodies are read");
     let before = bodies();
-    let strict = EncryptedStore::new(inner, keys(&[NEW]), PlaintextPolicy::Reject);
+    let strict = EncryptedStore::new(inner, keys(&[NEW_KEY]), PlaintextPolicy::Reject);
     assert_eq!(rekey_all(&strict).await, RekeyStats { scanned: 2, unreadable: 2, ..RekeyStats::default() });
     assert_eq!(bodies(), before, "a possibly forged record must not be encrypted");
 }
@@ -90,11 +90,11 @@ async fn unreadable_records_are_counted_and_skipped() {
 async fn concurrent_write_wins() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
-    let old = encrypted(inner.clone(), &[OLD]);
+    let old = encrypted(inner.clone(), &[OLD_KEY]);
     let claim = insert_failed(&old, "k").await;
 
     let faulty = Arc::new(FaultyStore::new(inner.clone()));
-    let new = Arc::new(encrypted(faulty.clone(), &[NEW, OLD]));
+    let new = Arc::new(encrypted(faulty.clone(), &[NEW_KEY, OLD_KEY]));
     let gate = faulty.hold_before(Op::Reencrypt);
     let mut rekeying = JoinSet::new();
     let store = new.clone();
@@ -110,7 +110,7 @@ async fn concurrent_write_wins() {
     assert_eq!((current.record.token, current.record.state), (retry.token, State::Processing));
     written(&old.record_outcome(claim.identity.id(), retry.token, samples::completed("done")).await);
     assert_eq!(rekey_all(&new).await.reencrypted, 1);
-    assert_eq!(get(&encrypted(inner, &[NEW]), "k").await.response, Some(samples::response("done")));
+    assert_eq!(get(&encrypted(inner, &[NEW_KEY]), "k").await.response, Some(samples::response("done")));
 }
 
 #[tokio::test]
@@ -118,14 +118,14 @@ async fn interrupted_rekey_resumes() {
     let database = TestDatabase::new();
     let inner = database.open(clock());
     for key in ["a", "b", "c"] {
-        insert_completed(&encrypted(inner.clone(), &[OLD]), key, "x").await;
+        insert_completed(&encrypted(inner.clone(), &[OLD_KEY]), key, "x").await;
     }
     let faulty = Arc::new(FaultyStore::new(inner.clone()));
-    let new = encrypted(faulty.clone(), &[NEW, OLD]);
+    let new = encrypted(faulty.clone(), &[NEW_KEY, OLD_KEY]);
     faulty.fail_next(Op::Reencrypt, Fault::ReplyLost);
     new.rekey(None, 10, false).await.expect_err("interrupted");
     assert_eq!(rekey_all(&new).await.reencrypted, 2, "the interrupted write was applied");
-    let new_key_only = encrypted(inner, &[NEW]);
+    let new_key_only = encrypted(inner, &[NEW_KEY]);
     for key in ["a", "b", "c"] {
         assert!(!get(&new_key_only, key).await.is_encrypted(), "{key}");
     }
@@ -138,32 +138,32 @@ async fn rotation_under_load_loses_nothing() {
     const RECORDS: usize = 200;
     let database = TestDatabase::new();
     let inner = database.open(clock());
-    let behind = Arc::new(encrypted(inner.clone(), &[OLD, NEW]));
-    let ahead = Arc::new(encrypted(inner.clone(), &[NEW, OLD]));
+    let old_node = Arc::new(encrypted(inner.clone(), &[OLD_KEY, NEW_KEY]));
+    let new_node = Arc::new(encrypted(inner.clone(), &[NEW_KEY, OLD_KEY]));
     let mut load = JoinSet::new();
     let writer = load.spawn({
-        let ahead = ahead.clone();
+        let new_node = new_node.clone();
         async move {
             for number in 0..RECORDS {
-                let (one, two) = if number % 2 == 0 { (&behind, &ahead) } else { (&ahead, &behind) };
+                let (writing, reading) = if number % 2 == 0 { (&old_node, &new_node) } else { (&new_node, &old_node) };
                 let key = format!("k-{number}");
-                insert_completed(&**one, &key, "x").await;
-                assert_eq!(get(&**two, &key).await.response, Some(samples::response("x")));
+                insert_completed(&**writing, &key, "x").await;
+                assert_eq!(get(&**reading, &key).await.response, Some(samples::response("x")));
             }
         }
     });
     let mut reencrypted = 0;
     while !writer.is_finished() {
-        let total = rekey_all(&ahead).await;
+        let total = rekey_all(&new_node).await;
         assert_eq!(total.unreadable, 0);
         reencrypted += total.reencrypted;
     }
     load.join_all().await;
-    reencrypted += rekey_all(&ahead).await.reencrypted;
+    reencrypted += rekey_all(&new_node).await.reencrypted;
     // Half of the records are written with the old key. The count can be higher, because a record that
     // is reencrypted while running is counted again once it has a response.
     assert!(reencrypted >= RECORDS as u64 / 2, "too few records reencrypted: {reencrypted}");
-    let new_key_only = encrypted(inner, &[NEW]);
+    let new_key_only = encrypted(inner, &[NEW_KEY]);
     for number in 0..RECORDS {
         assert!(!get(&new_key_only, &format!("k-{number}")).await.is_encrypted());
     }
@@ -183,22 +183,25 @@ async fn queued_requests_survive_enabling_encryption_and_rotation() {
         clock.advance(LEASE);
         let store = EncryptedStore::new(plaintext.clone(), keys(&[key]), policy);
         let reserved = store.reserve_due(1, LEASE).await.expect("reserve").pop();
-        reserved.inspect(|reserved| assert_eq!(reserved.request, request)).is_some()
+        let Some(reserved) = reserved else { return false };
+        assert_eq!(reserved.request, request);
+        true
     };
-    assert!(can_run(OLD, PlaintextPolicy::Allow).await);
+    assert!(can_run(OLD_KEY, PlaintextPolicy::Allow).await);
 
-    // The first round encrypts the plaintext request with `OLD`, and the second rotates it to `NEW`.
-    for configured in [[OLD, NEW], [NEW, OLD]] {
+    // The first round encrypts the plaintext request with `OLD_KEY`, and the second rotates it to `NEW_KEY`.
+    for configured in [[OLD_KEY, NEW_KEY], [NEW_KEY, OLD_KEY]] {
         let store = encrypted(plaintext.clone(), &configured);
         assert_eq!(store.rekey(None, 10, true).await.expect("dry run").0.reencrypted, 1);
         assert!(!can_run(configured[0], PlaintextPolicy::Reject).await);
-        assert_eq!((rekey_all(&store).await.reencrypted, rekey_all(&store).await.reencrypted), (1, 0));
+        assert_eq!(rekey_all(&store).await.reencrypted, 1);
+        assert_eq!(rekey_all(&store).await.reencrypted, 0, "a second pass finds nothing to do");
         assert!(can_run(configured[0], PlaintextPolicy::Reject).await);
     }
 }
 
-/// The request needs a key that is not configured. It is queued as the retry of a plaintext record,
-/// which keeps its readable fingerprint, so only the request can cause the report.
+/// The record is written without encryption, and only its queued retry uses the missing key. The
+/// unreadable count can therefore come only from the request.
 #[tokio::test]
 async fn queued_request_under_missing_key_is_reported() {
     let database = TestDatabase::new();
@@ -206,6 +209,6 @@ async fn queued_request_under_missing_key_is_reported() {
     let failed = insert_failed(&*plaintext, "k").await;
     let expected = ExpectedRecord { token: failed.token, state: State::Failed, expired: false };
     let claim = samples::retry(&failed.identity, OwnerId::UNASSIGNED, expected);
-    granted(&encrypted(plaintext.clone(), &[OLD]).enqueue(claim, QueuedRequest("request".into())).await);
-    assert_eq!(rekey_all(&encrypted(plaintext, &[NEW])).await.unreadable, 1);
+    granted(&encrypted(plaintext.clone(), &[OLD_KEY]).enqueue(claim, QueuedRequest("request".into())).await);
+    assert_eq!(rekey_all(&encrypted(plaintext, &[NEW_KEY])).await.unreadable, 1);
 }

@@ -11,10 +11,10 @@ use oncekey_store::{ExpectedRecord, Filter, Outcome, RecordSnapshot, Store, Stor
 use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy};
 use oncekey_store_test::{existing_record, granted, insert_completed, samples, written};
 
-use crate::fixture::{NEW, OLD, TestDatabase, clock, encrypted, keys};
+use crate::fixture::{NEW_KEY, OLD_KEY, TestDatabase, clock, encrypted, keys};
 
 /// Returns the body of a record's response, or `unreadable`.
-fn describe(found: Result<RecordSnapshot, StoreError>) -> String {
+fn body_or_unreadable(found: Result<RecordSnapshot, StoreError>) -> String {
     let response = match found {
         Err(StoreError::Corrupt(_)) => return "unreadable".to_owned(),
         Ok(found) if found.is_encrypted() => return "unreadable".to_owned(),
@@ -23,27 +23,27 @@ fn describe(found: Result<RecordSnapshot, StoreError>) -> String {
     String::from_utf8_lossy(response.body.stored_bytes().expect("body should exist")).into_owned()
 }
 
-/// Describes records `one` and `two`. Panics unless reading and claiming find the same record.
-async fn observe(store: &dyn Store) -> [String; 2] {
-    let observe_key = async |key| {
+/// Returns the bodies of records `one` and `two`. Panics unless reading and claiming find the same record.
+async fn read_both(store: &dyn Store) -> [String; 2] {
+    let read_one = async |key| {
         let claim = samples::claim_for(key);
-        let read = describe(store.get(claim.identity.id()).await.transpose().expect("record exists"));
-        let claimed = describe(store.claim(claim).await.map(|result| existing_record(Ok(result))));
+        let read = body_or_unreadable(store.get(claim.identity.id()).await.transpose().expect("record exists"));
+        let claimed = body_or_unreadable(store.claim(claim).await.map(|result| existing_record(Ok(result))));
         assert_eq!(read, claimed, "{key}");
         read
     };
-    [observe_key("one").await, observe_key("two").await]
+    [read_one("one").await, read_one("two").await]
 }
 
-/// Completes records `one` and `two`, runs the SQL in `damage`, and observes them.
+/// Completes records `one` and `two`, runs the SQL in `damage`, and reads both again.
 async fn after_tampering(damage: &str, policy: PlaintextPolicy) -> [String; 2] {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD]);
+    let store = encrypted(database.open(clock()), &[OLD_KEY]);
     insert_completed(&store, "one", "1st").await;
     insert_completed(&store, "two", "2nd").await;
     drop(store);
     database.connect().execute_batch(damage).expect("table modified");
-    observe(&EncryptedStore::new(database.open(clock()), keys(&[OLD]), policy)).await
+    read_both(&EncryptedStore::new(database.open(clock()), keys(&[OLD_KEY]), policy)).await
 }
 
 /// Makes record `one` look as if it predates encryption, with the response body `1`.
@@ -57,12 +57,12 @@ const INTACT: [&str; 2] = ["1st", "2nd"];
 #[tokio::test]
 async fn tampered_records_are_unreadable() {
     // `3 - seq` selects the other of the two rows.
-    const SWAP: &str = "CREATE TEMP TABLE t AS SELECT * FROM responses; \
+    const SWAP_RESPONSES: &str = "CREATE TEMP TABLE t AS SELECT * FROM responses; \
          UPDATE responses SET body = (SELECT body FROM t WHERE t.seq = 3 - responses.seq)";
     const SWAP_FINGERPRINTS: &str = "CREATE TEMP TABLE t AS SELECT * FROM records; \
          UPDATE records SET recipe = (SELECT recipe FROM t WHERE t.seq = 3 - records.seq)";
     let cases = [
-        (SWAP, BOTH_UNREADABLE),
+        (SWAP_RESPONSES, BOTH_UNREADABLE),
         (SWAP_FINGERPRINTS, BOTH_UNREADABLE),
         ("UPDATE responses SET body = (SELECT body FROM responses WHERE seq = 2)", FIRST_UNREADABLE),
         // Damage the response: truncate it, empty it, drop the byte after the header, change the
@@ -109,7 +109,7 @@ async fn rejecting_plaintext_prevents_forgery() {
 #[tokio::test]
 async fn response_of_earlier_attempt_is_unreadable() {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD]);
+    let store = encrypted(database.open(clock()), &[OLD_KEY]);
     let first = samples::claim_for("one");
     let id = first.identity.id();
     granted(&store.claim(first.clone()).await);
@@ -130,14 +130,14 @@ async fn response_of_earlier_attempt_is_unreadable() {
 #[tokio::test]
 async fn missing_key_makes_record_unreadable_not_absent() {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD]);
+    let store = encrypted(database.open(clock()), &[OLD_KEY]);
     insert_completed(&store, "one", "1st").await;
-    let two = insert_completed(&encrypted(database.open(clock()), &[NEW]), "two", "2nd").await;
-    assert_eq!(observe(&store).await, ["1st", "unreadable"]);
-    assert_eq!(observe(&encrypted(database.open(clock()), &[NEW])).await, ["unreadable", "2nd"]);
-    assert_eq!(observe(&encrypted(database.open(clock()), &[NEW, OLD])).await, INTACT);
+    let two = insert_completed(&encrypted(database.open(clock()), &[NEW_KEY]), "two", "2nd").await;
+    assert_eq!(read_both(&store).await, ["1st", "unreadable"]);
+    assert_eq!(read_both(&encrypted(database.open(clock()), &[NEW_KEY])).await, ["unreadable", "2nd"]);
+    assert_eq!(read_both(&encrypted(database.open(clock()), &[NEW_KEY, OLD_KEY])).await, INTACT);
     // Without the encrypting wrapper.
-    assert_eq!(observe(&*database.open(clock())).await, BOTH_UNREADABLE);
+    assert_eq!(read_both(&*database.open(clock())).await, BOTH_UNREADABLE);
     assert_eq!(store.get_metadata(&[two]).await.expect("query succeeds").len(), 1);
     let listed = store.list(&Filter::default(), None, 10).await.expect("listed");
     assert_eq!(listed.records.len(), 2, "unreadable records are still listed");

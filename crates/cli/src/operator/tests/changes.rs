@@ -30,7 +30,7 @@ async fn resolve_by_id_skips_prompt_and_prints_hint() {
     let fixture = fixture();
     let first = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
     let second = insert_record(&fixture, "acc-1", "k-2", samples::unknown()).await;
-    let file = response_file("made");
+    let file = response_file("created");
     let path = file.path().display();
 
     let output = records(&fixture, &format!("resolve {first} --as completed --response {path}")).await;
@@ -47,7 +47,7 @@ async fn resolve_by_id_skips_prompt_and_prints_hint() {
 #[tokio::test]
 async fn resolve_rejects_known_outcome() {
     let fixture = fixture();
-    let id = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     for options in ["", " --dry-run"] {
         let output = try_records(&fixture, &format!("resolve {id} --as failed{options}"), None).await;
         assert_eq!(output.status, ExitStatus::Failed);
@@ -61,7 +61,7 @@ async fn resolve_rejects_known_outcome() {
 async fn resolve_by_filter_only_changes_unknown_records() {
     let fixture = fixture();
     let unknown = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
-    let completed = insert_record(&fixture, "acc-1", "k-2", samples::completed("made")).await;
+    let completed = insert_record(&fixture, "acc-1", "k-2", samples::completed("created")).await;
     let other = insert_record(&fixture, "acc-2", "k-3", samples::unknown()).await;
     let output = records(&fixture, "resolve --scope acc-1 --as failed --yes --json").await;
     assert_eq!(output.json(), expected_json(1, unknown, RETRY_HINT));
@@ -76,7 +76,7 @@ async fn resolve_by_filter_only_changes_unknown_records() {
 async fn purge_skips_running_operations() {
     let fixture = fixture();
     let running = fixture.claimed("acc-1", "k-0").await.identity.id();
-    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     let output = records(&fixture, "purge --scope acc-1 --yes").await;
     assert_eq!(output.stdout, format!("{old}\n"));
     assert_eq!(
@@ -96,9 +96,9 @@ async fn purge_skips_running_operations() {
 #[tokio::test]
 async fn older_than_uses_claim_time() {
     let fixture = fixture();
-    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     fixture.clock.advance(Duration::from_mins(10));
-    let recent = insert_record(&fixture, "acc-1", "k-2", samples::completed("made")).await;
+    let recent = insert_record(&fixture, "acc-1", "k-2", samples::completed("created")).await;
     records(&fixture, "purge --older-than 5m --yes").await;
     assert_eq!((state(&fixture, old).await, state(&fixture, recent).await), (None, Some(State::Completed)));
 }
@@ -173,8 +173,8 @@ async fn store_failure_reports_partial_progress() {
         ids.push(insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::unknown()).await);
     }
     // The purge runs in batches of 100, newest first, which leaves the oldest record for the second
-    // batch. Each batch consumes the next injected fault. The first is a pause that is already
-    // released, so the first batch succeeds and only the second fails.
+    // batch. Each batch consumes one queued fault. An open gate lets the first batch succeed, so only
+    // the second fails.
     store.hold_after(Op::Purge).open();
     store.fail_next(Op::Purge, Fault::NotApplied);
     let output = try_records(&fixture, "purge --all --yes", None).await;

@@ -39,7 +39,7 @@ async fn store_errors_map_to_exit_statuses() {
 async fn sweep_processes_all_batches() {
     let fixture = fixture();
     for number in 0..2500 {
-        insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::completed("made")).await;
+        insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::completed("created")).await;
     }
     fixture.clock.advance(Duration::from_hours(48));
     let owner = fixture.owner().await;
@@ -56,7 +56,7 @@ async fn sweep_processes_all_batches() {
 #[tokio::test]
 async fn stats_match_admin_api_format() {
     let fixture = fixture();
-    insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     let bytes = fixture.admin().stats().await.unwrap().bytes;
     let output = JSON.run(async |console| stats(fixture.admin(), &[], console).await).await.success();
     let expected = json!({

@@ -15,7 +15,7 @@ use crate::operator::list;
 #[tokio::test]
 async fn list_prints_newest_claim_first() {
     let fixture = fixture();
-    let first = insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    let first = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     let second = fixture.claimed("acc-22", "key-2").await.identity.id();
     let output = records(&fixture, "list").await;
     let expected = format!(
@@ -127,7 +127,7 @@ async fn expired_record_is_not_shown() {
 #[tokio::test]
 async fn list_stops_quietly_on_closed_pipe() {
     let fixture = fixture();
-    insert_record(&fixture, "acc-1", "k-1", samples::completed("made")).await;
+    insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     let (_, mut closed_pipe) = std::io::pipe().unwrap();
     let mut stderr = Vec::new();
     let mut console = Console { stdout: &mut closed_pipe, stderr: &mut stderr, stdin: None, json: false };

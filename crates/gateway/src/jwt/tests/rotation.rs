@@ -67,23 +67,35 @@ async fn failed_refresh_keeps_current_keys() {
     let server = JwksServer::start(&[old.public()]).await;
     let (verifier, mut refresher) = start(&server.config(), clock(), Duration::ZERO).await.expect("valid key set");
     let (old_token, new_token) = (old.sign(&claims()), new.sign(&claims()));
-    let accepted = || [&old_token, &new_token].map(|token| verifier.verify(token.as_bytes()).is_ok());
+    let accepts = |token: &str| verifier.verify(token.as_bytes()).is_ok();
+    let assert_only_old_key = |case: &str| assert!(accepts(&old_token) && !accepts(&new_token), "{case}");
     assert_eq!(refresher.refresh().await, RefreshResult::Unchanged);
-    server.publish(500, key_set(&[new.public()]));
-    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]));
-    for invalid in ["", "<html>", "{\"keys\":[]}"] {
-        server.publish(200, invalid);
-        assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "{invalid}");
+
+    let oversized = [key_set(&[new.public()]), vec![b' '; 1024 * 1024]].concat();
+    for (case, status, body) in [
+        ("server error", 500, key_set(&[new.public()])),
+        ("empty body", 200, Vec::new()),
+        ("not JSON", 200, b"<html>".to_vec()),
+        ("no keys", 200, key_set(&[])),
+        ("too large", 200, oversized),
+    ] {
+        server.publish(status, body);
+        assert_eq!(refresher.refresh().await, RefreshResult::Failed, "{case}");
+        assert_only_old_key(case);
     }
-    server.publish(200, [key_set(&[new.public()]), vec![b' '; 1024 * 1024]].concat());
-    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "too large");
+
     let address = server.address;
     drop(server);
-    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Failed, [true, false]), "server is down");
+    assert_eq!(refresher.refresh().await, RefreshResult::Failed);
+    assert_only_old_key("server is down");
+
+    // The server comes back, adds the new key and then removes the old one.
     let server = JwksServer::bind(address, &[old.public(), new.public()]).await;
-    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Changed, [true, true]));
+    assert_eq!(refresher.refresh().await, RefreshResult::Changed);
+    assert!(accepts(&old_token) && accepts(&new_token));
     server.publish(200, key_set(&[new.public()]));
-    assert_eq!((refresher.refresh().await, accepted()), (RefreshResult::Changed, [false, true]), "rotated out");
+    assert_eq!(refresher.refresh().await, RefreshResult::Changed);
+    assert!(!accepts(&old_token) && accepts(&new_token));
 }
 
 #[tokio::test]
@@ -133,26 +145,25 @@ async fn changed_file_is_reloaded() {
 #[tokio::test(start_paused = true)]
 async fn unknown_key_triggers_rate_limited_refresh() {
     let (old, new) = (Issuer::new(Algorithm::ES256, Some("old")), Issuer::new(Algorithm::ES256, Some("new")));
-    // The number of fetches so far, and the key set to return.
-    let published = Arc::new(Mutex::new((0, key_set(&[old.public()]))));
+    let published = Arc::new(Mutex::new(key_set(&[old.public()])));
+    let fetch_count = Arc::new(Mutex::new(0));
     let fetch = {
-        let published = Arc::clone(&published);
+        let (published, fetch_count) = (Arc::clone(&published), Arc::clone(&fetch_count));
         Fetcher::Test(Box::new(move || {
-            let mut published = published.lock();
-            published.0 += 1;
-            Ok(published.1.clone())
+            *fetch_count.lock() += 1;
+            Ok(published.lock().clone())
         }))
     };
     let verifier = Arc::new(JwtVerifier::new(&config(), KeySet::parse(&key_set(&[old.public()])).unwrap(), clock()));
     let mut tasks = JoinSet::new();
     tasks.spawn(Refresher::new(&verifier, fetch, key_set(&[old.public()])).run());
-    let fetches = || published.lock().0;
+    let fetches = || *fetch_count.lock();
     let unknown = new.sign(&claims());
     advance_time(Duration::from_mins(4)).await;
     assert_eq!(fetches(), 0, "not yet due");
 
     // After a rotation, the first token is rejected and triggers a refresh.
-    published.lock().1 = key_set(&[old.public(), new.public()]);
+    *published.lock() = key_set(&[old.public(), new.public()]);
     assert!(verifier.verify(unknown.as_bytes()).is_err());
     advance_time(Duration::from_secs(2)).await;
     assert!(verifier.verify(unknown.as_bytes()).is_ok());

@@ -10,7 +10,7 @@ use oncekey_tower::InvalidScope;
 use super::super::verify::JwtError;
 use super::*;
 
-const ALL: [Algorithm; 12] = [
+const ALGORITHMS: [Algorithm; 12] = [
     Algorithm::HS256,
     Algorithm::HS384,
     Algorithm::HS512,
@@ -37,17 +37,20 @@ fn verify_error(verifier: &JwtVerifier, token: &str) -> JwtError {
 
 #[test]
 fn token_verifies_only_with_matching_key() {
-    let issuers = ALL.map(|algorithm| Issuer::new(algorithm, None));
-    for (index, issuer) in issuers.iter().enumerate() {
+    let issuers = ALGORITHMS.map(|algorithm| Issuer::new(algorithm, None));
+    for issuer in &issuers {
         let (verifier, _) = new_verifier(&[issuer.public()]);
         let decoded = verifier.verify(issuer.sign(&claims()).as_bytes()).expect("matching key");
         assert_eq!(decoded["sub"], "acc-1", "{:?}", issuer.algorithm);
         // The HMAC issuers share a secret, but each key only accepts its own `alg`.
-        for other in issuers.iter().enumerate().filter(|(other, _)| *other != index).map(|(_, other)| other) {
+        for other in issuers.iter().filter(|other| other.algorithm != issuer.algorithm) {
             assert_eq!(verify_error(&verifier, &other.sign(&claims())), JwtError::Signature, "{:?}", other.algorithm);
         }
-        let (all, _) = new_verifier(&issuers.iter().map(Issuer::public).collect::<Vec<_>>());
-        assert!(all.verify(issuer.sign(&claims()).as_bytes()).is_ok(), "key is found among several without IDs");
+        let (with_all_keys, _) = new_verifier(&issuers.iter().map(Issuer::public).collect::<Vec<_>>());
+        assert!(
+            with_all_keys.verify(issuer.sign(&claims()).as_bytes()).is_ok(),
+            "key is found among several without IDs"
+        );
     }
 }
 
@@ -81,7 +84,7 @@ fn unsigned_and_tampered_tokens_are_rejected() {
     let (verifier, _) = new_verifier(&[issuer.public()]);
     let signed = issuer.sign(&claims());
     let (message, signature) = signed.rsplit_once('.').unwrap();
-    let payload = message.split_once('.').unwrap().1;
+    let (header, payload) = message.split_once('.').unwrap();
     for header in [json!({ "alg": "none" }), json!({ "alg": "NONE" }), json!({ "alg": "XS256" }), json!({})] {
         let header = URL_SAFE_NO_PAD.encode(header.to_string());
         for signature in ["", signature] {
@@ -93,7 +96,6 @@ fn unsigned_and_tampered_tokens_are_rejected() {
     }
     assert_eq!(verify_error(&verifier, &format!("{message}.")), JwtError::Signature);
     let forged = URL_SAFE_NO_PAD.encode(json!({ "sub": "acc-2", "exp": now() + 9 }).to_string());
-    let header = message.split_once('.').unwrap().0;
     assert_eq!(verify_error(&verifier, &format!("{header}.{forged}.{signature}")), JwtError::Signature);
 }
 

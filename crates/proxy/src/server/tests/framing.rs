@@ -2,7 +2,7 @@
 //!
 //! The helpers are in the parent module. `Gateway::echo` responds with `METHOD HOST TARGET BODY` and
 //! also sends that text to the `received` channel. `GET` is a valid request for `/next` on
-//! `shop.example`. `last_message` reads a response and asserts that the connection then closes.
+//! `shop.example`. `read_last_response` reads a response and asserts that the connection then closes.
 //! Received heads are lowercased.
 
 use super::*;
@@ -14,7 +14,7 @@ async fn assert_rejected(requests: &[&str]) {
         let mut client = gateway.send(request).await;
         // A lenient server would go on to serve this request.
         client.try_send(GET).await;
-        let response = last_message(&mut client).await;
+        let response = read_last_response(&mut client).await;
         assert!(response.start_line().ends_with(" 400 bad request"), "{request:?}: {}", response.start_line());
         assert!(received.try_recv().is_err(), "{request:?} was served");
     }
@@ -106,7 +106,7 @@ async fn rejects_malformed_chunks() {
         let mut client = gateway
             .send(format!("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}{GET}"))
             .await;
-        let response = last_message(&mut client).await;
+        let response = read_last_response(&mut client).await;
         assert_eq!(response.start_line(), "http/1.1 400 bad request", "{chunks:?}");
         assert_eq!(response.header("oncekey-problem"), Some("request-invalid"));
         assert_eq!(response.header("connection"), Some("close"));
@@ -134,7 +134,7 @@ async fn chunked_overrides_content_length_and_closes_connection() {
         let mut client = gateway
             .send(format!("POST /first HTTP/1.1\r\nHost: a\r\n{framings}\r\n\r\n5\r\nhello\r\n0\r\n\r\n{GET}"))
             .await;
-        let response = last_message(&mut client).await;
+        let response = read_last_response(&mut client).await;
         assert_eq!(response.start_line(), "http/1.1 200 ok");
         assert_eq!(response.header("connection"), Some("close"));
         assert_eq!(received.recv().await.unwrap(), "POST a /first hello");
@@ -153,9 +153,9 @@ async fn accepts_duplicate_equal_content_lengths() {
 async fn pipelined_responses_keep_order() {
     let (gateway, _received) = Gateway::echo().await;
     let mut client = gateway.send(format!("POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n1{GET}{GET}")).await;
-    assert_eq!(client.message().await.body, b"POST h /a 1");
-    assert_eq!(client.message().await.body, b"GET shop.example /next ");
-    assert_eq!(client.message().await.body, b"GET shop.example /next ");
+    assert_eq!(client.read_message().await.body, b"POST h /a 1");
+    assert_eq!(client.read_message().await.body, b"GET shop.example /next ");
+    assert_eq!(client.read_message().await.body, b"GET shop.example /next ");
 }
 
 #[tokio::test]
@@ -179,7 +179,7 @@ async fn rejects_oversized_head() {
     let (gateway, _received) = Gateway::echo().await;
     let mut client = gateway.client().await;
     client.try_send(format!("GET / HTTP/1.1\r\nHost: a\r\nX-Long: {}\r\n\r\n", "x".repeat(200_000))).await;
-    assert_eq!(last_message(&mut client).await.start_line(), "http/1.1 431 request header fields too large");
+    assert_eq!(read_last_response(&mut client).await.start_line(), "http/1.1 431 request header fields too large");
 }
 
 #[tokio::test]
@@ -191,6 +191,6 @@ async fn head_and_idle_timeouts_close_connection() {
     let mut slow = gateway.send("GET / HTTP/1.1\r\nHo").await;
     assert_eq!(slow.read_to_end().await.unwrap(), b"");
     let mut idle = gateway.send(GET).await;
-    idle.message().await;
+    idle.read_message().await;
     assert_eq!(idle.read_to_end().await.unwrap(), b"");
 }

@@ -7,7 +7,7 @@ use super::*;
 #[tokio::test]
 async fn forwards_trailers_both_ways() {
     let gateway = Gateway::proxy_to_script(|mut peer| async move {
-        let request = peer.message().await;
+        let request = peer.read_message().await;
         assert_eq!((request.header("te"), &request.trailers[..]), (Some("trailers"), "x-in: 1"));
         peer.send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX-Out: 2\r\n\r\n").await;
     })
@@ -63,5 +63,5 @@ async fn preface_detection_does_not_block_http1() {
     for byte in GET.bytes() {
         client.send([byte]).await;
     }
-    assert_eq!(client.message().await.start_line(), "http/1.1 200 ok");
+    assert_eq!(client.read_message().await.start_line(), "http/1.1 200 ok");
 }

@@ -17,7 +17,7 @@ fn spawn_drain(drain: &Drain, delay: Duration, limit: Duration) -> tokio::task::
     })
 }
 
-const LONG: Duration = Duration::from_mins(1);
+const LONG_WAIT: Duration = Duration::from_mins(1);
 
 #[tokio::test]
 async fn drain_finishes_requests_and_closes_idle_connections() {
@@ -34,18 +34,18 @@ async fn drain_finishes_requests_and_closes_idle_connections() {
         }
     });
     let gateway = Gateway::start(service).await;
-    let (mut idle, mut fresh, mut running) = (gateway.client().await, gateway.client().await, gateway.client().await);
+    let (mut idle, mut unused, mut running) = (gateway.client().await, gateway.client().await, gateway.client().await);
     idle.send(GET).await;
-    idle.message().await;
+    idle.read_message().await;
     running.send("GET /slow HTTP/1.1\r\nHost: a\r\n\r\n").await;
     with_timeout(arrivals.recv()).await.unwrap();
 
-    let drained = spawn_drain(&gateway.drain, Duration::ZERO, LONG);
+    let drained = spawn_drain(&gateway.drain, Duration::ZERO, LONG_WAIT);
     assert_eq!(idle.read_to_end().await.unwrap(), b"");
-    assert_eq!(fresh.read_to_end().await.unwrap(), b"");
+    assert_eq!(unused.read_to_end().await.unwrap(), b"");
     assert!(TcpStream::connect(gateway.address).await.is_err(), "listener should be closed");
     finish.send(true).unwrap();
-    let response = last_message(&mut running).await;
+    let response = read_last_response(&mut running).await;
     assert_eq!((response.header("connection"), &response.body[..]), (Some("close"), &b"done"[..]));
     assert_eq!(with_timeout(drained).await.unwrap(), 0);
 }
@@ -53,7 +53,7 @@ async fn drain_finishes_requests_and_closes_idle_connections() {
 #[tokio::test]
 async fn drain_timeout_aborts_streams_and_tunnels() {
     let gateway = Gateway::proxy_to_script(|mut peer| async move {
-        let request = peer.message().await;
+        let request = peer.read_message().await;
         if request.header("upgrade").is_some() {
             peer.send("HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n").await;
         } else {
@@ -64,9 +64,9 @@ async fn drain_timeout_aborts_streams_and_tunnels() {
     .await;
     let (mut stream, mut tunnel) = (gateway.client().await, gateway.client().await);
     stream.send(GET).await;
-    stream.head().await.unwrap();
+    stream.read_head().await.unwrap();
     tunnel.send("GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n").await;
-    tunnel.head().await.unwrap();
+    tunnel.read_head().await.unwrap();
     let drained = spawn_drain(&gateway.drain, Duration::ZERO, Duration::from_millis(50));
     assert_eq!(with_timeout(drained).await.unwrap(), 2);
     let truncated = stream.read_to_end().await.unwrap_or_default();
@@ -79,7 +79,7 @@ async fn http2_client_is_not_reset_after_goaway() {
     let (gateway, _received) = Gateway::echo().await;
     let mut client = Http2Peer::connect(gateway.client().await).await;
     client.next_any().await.expect("settings");
-    let drained = spawn_drain(&gateway.drain, Duration::ZERO, LONG);
+    let drained = spawn_drain(&gateway.drain, Duration::ZERO, LONG_WAIT);
     let mut goaways = 0;
     while let Some(frame) = client.next().await {
         goaways += usize::from(frame.kind == GOAWAY);
@@ -88,7 +88,7 @@ async fn http2_client_is_not_reset_after_goaway() {
     // A closed socket would reset on the first write, and the next write would fail.
     let mut peer = client.into_peer();
     for _ in 0..3 {
-        assert!(peer.try_send("farewell").await, "connection was reset");
+        assert!(peer.try_send("late data").await, "connection was reset");
     }
     drop(peer);
     assert_eq!(with_timeout(drained).await.unwrap(), 0);
@@ -97,7 +97,7 @@ async fn http2_client_is_not_reset_after_goaway() {
 #[tokio::test]
 async fn accepts_during_drain_delay() {
     let (gateway, _received) = Gateway::echo().await;
-    let drained = spawn_drain(&gateway.drain, LONG, LONG);
+    let drained = spawn_drain(&gateway.drain, LONG_WAIT, LONG_WAIT);
     tokio::task::yield_now().await;
     assert_eq!(gateway.request(GET).await.start_line(), "http/1.1 200 ok");
     drained.abort();

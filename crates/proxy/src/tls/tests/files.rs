@@ -76,7 +76,8 @@ fn rejects_misordered_chain() {
         "tls.cert: server.pem: certificates are out of order; put the leaf first, then its issuer"
     );
     files.write("server.pem", leaf + &files.authority.pem());
-    assert_eq!(ListenerTls::load(&files.listener()).unwrap().1, []);
+    let (_, warnings) = ListenerTls::load(&files.listener()).unwrap();
+    assert_eq!(warnings, []);
 }
 
 #[test]

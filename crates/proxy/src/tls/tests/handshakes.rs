@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 
-async fn pair() -> (TcpStream, TcpStream) {
+async fn connected_sockets() -> (TcpStream, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (client, accepted) = tokio::join!(TcpStream::connect(listener.local_addr().unwrap()), listener.accept());
     (client.unwrap(), accepted.unwrap().0)
@@ -32,12 +32,13 @@ async fn configurations_need_no_default_provider() {
         for upstream in [files.upstream(), mtls_upstream.clone()] {
             let (listener, _) = ListenerTls::load(&listener).unwrap();
             let (upstream, _) = UpstreamTls::load(&upstream).unwrap();
-            let (client, server) = pair().await;
+            let (client, server) = connected_sockets().await;
             let (client, server) =
                 tokio::join!(upstream.connect(client, "localhost", &[b"http/1.1"]), listener.accept(server));
             let (client, server) = (client.unwrap(), server.unwrap());
-            assert_eq!(client.get_ref().1.protocol_version(), Some(ProtocolVersion::TLSv1_3));
-            assert_eq!(server.get_ref().1.alpn_protocol(), Some(&b"http/1.1"[..]));
+            let ((_, client_tls), (_, server_tls)) = (client.get_ref(), server.get_ref());
+            assert_eq!(client_tls.protocol_version(), Some(ProtocolVersion::TLSv1_3));
+            assert_eq!(server_tls.alpn_protocol(), Some(&b"http/1.1"[..]));
         }
     }
     // Without a custom CA the system roots apply, and this machine may have none.
@@ -54,7 +55,7 @@ async fn unsupported_alpn_fails_handshake() {
     let files = TlsFiles::new();
     let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
     let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
-    let (client, server) = pair().await;
+    let (client, server) = connected_sockets().await;
     let (client, server) = tokio::join!(upstream.connect(client, "localhost", &[b"spdy/3"]), listener.accept(server));
     assert!(client.is_err() && server.is_err());
 }
@@ -63,7 +64,7 @@ async fn unsupported_alpn_fails_handshake() {
 async fn handshake_times_out() {
     let files = TlsFiles::new();
     let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
-    let (_silent, server) = pair().await;
+    let (_silent, server) = connected_sockets().await;
     let error = listener.accept(server).await.unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::TimedOut);
 }
@@ -71,14 +72,14 @@ async fn handshake_times_out() {
 /// Resumption would skip verification of the client certificate.
 #[tokio::test]
 async fn client_auth_disables_session_resumption() {
-    for (mtls, resumed) in [(false, true), (true, false)] {
+    for (client_auth, expect_resumed) in [(false, true), (true, false)] {
         let files = TlsFiles::new();
-        let client_ca = mtls.then(|| files.path("ca.pem"));
+        let client_ca = client_auth.then(|| files.path("ca.pem"));
         let (listener, _) = ListenerTls::load(&ListenerTlsOptions { client_ca, ..files.listener() }).unwrap();
         let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
         let mut kinds = Vec::new();
         for _ in 0..2 {
-            let (client, server) = pair().await;
+            let (client, server) = connected_sockets().await;
             let (client, server) =
                 tokio::join!(upstream.connect(client, "localhost", &[b"http/1.1"]), listener.accept(server));
             let (mut client, mut server) = (client.unwrap(), server.unwrap());
@@ -86,9 +87,10 @@ async fn client_auth_disables_session_resumption() {
             server.write_all(b"x").await.unwrap();
             server.flush().await.unwrap();
             client.read_exact(&mut [0]).await.unwrap();
-            kinds.push(server.get_ref().1.handshake_kind());
+            let (_, server_tls) = server.get_ref();
+            kinds.push(server_tls.handshake_kind());
         }
-        assert_eq!(kinds[1] == Some(rustls::HandshakeKind::Resumed), resumed, "{kinds:?}");
+        assert_eq!(kinds[1] == Some(rustls::HandshakeKind::Resumed), expect_resumed, "{kinds:?}");
     }
 }
 

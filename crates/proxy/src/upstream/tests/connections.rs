@@ -1,9 +1,8 @@
 //! HTTP/1 connection failures, reuse and retries.
 //!
-//! The helpers are in the parent module. Those with `post` in their name send a *keyed* request: a POST
-//! with the body `an order` that runs under a claim. `is_not_sent` means that the request was provably
-//! not executed. `is_interrupted` means that the outcome is unknown. `free_address` returns an address
-//! that refuses connections.
+//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
+//! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
+//! means that the outcome is unknown. `free_address` returns an address that refuses connections.
 
 use oncekey_engine::NotExecuted;
 use oncekey_testkit::free_address;
@@ -15,13 +14,13 @@ const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
 #[tokio::test]
 async fn refused_connection_is_not_executed() {
-    let error = Fixture::new(free_address().unwrap()).post().await.err().unwrap();
+    let error = Fixture::new(free_address().unwrap()).send_keyed().await.err().unwrap();
     assert!(NotExecuted::find(&error).is_some(), "{error:?}");
 }
 
 #[tokio::test]
 async fn dns_failure_is_not_executed() {
-    assert!(is_not_sent(Fixture::from_authority("no-such-host.invalid:80").post().await));
+    assert!(is_not_sent(Fixture::from_authority("no-such-host.invalid:80").send_keyed().await));
 }
 
 #[tokio::test]
@@ -35,12 +34,12 @@ async fn connect_timeout_is_not_executed() {
     while let Ok(stream) = tokio::time::timeout(Duration::from_millis(100), TcpStream::connect(address)).await {
         queued.push(stream.unwrap());
     }
-    assert!(is_not_sent(Fixture::new(address).post_with_short_timeout().await));
+    assert!(is_not_sent(Fixture::new(address).send_keyed_with_short_timeout().await));
 
     // With a second, working address, the client must give up on the hanging one early enough to send
     // the request within the same connect timeout.
     let fixture = Fixture::with_replicas(&[address, spawn_upstream(|peer| peer.respond_to_all(OK)).await]);
-    let request = keyed(start_execution_with(Duration::from_secs(4)).await.attempt);
+    let request = keyed_request(start_execution_with(Duration::from_secs(4)).await.attempt);
     assert_eq!(body_of(fixture.send(request)).await.unwrap(), "ok");
 }
 
@@ -48,20 +47,20 @@ async fn connect_timeout_is_not_executed() {
 async fn tries_every_resolved_address() {
     // `localhost` is ::1 and 127.0.0.1 on most machines; this server listens only on 127.0.0.1.
     let address = spawn_upstream(|peer| peer.respond_to_all(OK)).await;
-    let response = Fixture::from_authority(&format!("localhost:{}", address.port())).post().await.unwrap();
+    let response = Fixture::from_authority(&format!("localhost:{}", address.port())).send_keyed().await.unwrap();
     assert_eq!(read_body(response).await.unwrap(), "ok");
 }
 
 #[tokio::test]
 async fn immediate_reset_is_retried_at_most_once() {
     let (address, connections) = count_connections(|peer| async move { peer.reset() }).await;
-    assert!(Fixture::new(address).post().await.is_err());
+    assert!(Fixture::new(address).send_keyed().await.is_err());
     assert!(connections.load(Ordering::Relaxed) <= 2);
 }
 
 #[tokio::test]
 async fn reset_after_request_is_unknown() {
-    let (peer, pending) = post_over_http1().await;
+    let (peer, pending) = start_keyed_over_http1().await;
     peer.reset();
     assert!(is_interrupted(pending.await));
 }
@@ -71,7 +70,7 @@ async fn close_without_response_is_unknown() {
     for sent in
         ["", "HTTP/1.1 201 Created\r\nContent-Le", "HTTP/1.1 100 Continue\r\n\r\n", "220 mail.example ESMTP\r\n"]
     {
-        let (mut peer, pending) = post_over_http1().await;
+        let (mut peer, pending) = start_keyed_over_http1().await;
         peer.send(sent).await;
         drop(peer);
         assert!(is_interrupted(pending.await), "{sent:?}");
@@ -83,7 +82,7 @@ async fn unprotected_request_times_out() {
     let address = spawn_upstream(|mut peer| async move { drop(peer.read_to_end().await) }).await;
     let fixture =
         Fixture::with_options(&address.to_string(), |options| options.head_timeout = Duration::from_millis(50));
-    assert!(is_interrupted(fixture.send(bodyless(Method::GET)).await));
+    assert!(is_interrupted(fixture.send(bodyless_request(Method::GET)).await));
 }
 
 #[tokio::test]
@@ -91,7 +90,7 @@ async fn reuses_connection_after_body_is_read() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(OK)).await;
     let fixture = Fixture::new(address);
     for _ in 0..5 {
-        body_of(fixture.post()).await.unwrap();
+        body_of(fixture.send_keyed()).await.unwrap();
     }
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
@@ -101,7 +100,7 @@ async fn bodyless_response_releases_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all("HTTP/1.1 204 No Content\r\n\r\n")).await;
     let fixture = Fixture::new(address);
     for _ in 0..3 {
-        drop(fixture.post().await.unwrap());
+        drop(fixture.send_keyed().await.unwrap());
     }
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
@@ -114,7 +113,7 @@ async fn status_204_with_declared_body_closes_connection() {
         let (address, connections) = count_connections(move |peer| peer.respond_to_all(response)).await;
         let fixture = Fixture::new(address);
         for _ in 0..3 {
-            drop(fixture.post().await.unwrap());
+            drop(fixture.send_keyed().await.unwrap());
         }
         assert_eq!(connections.load(Ordering::Relaxed), 3, "{framing}");
     }
@@ -124,18 +123,18 @@ async fn status_204_with_declared_body_closes_connection() {
 async fn expired_idle_connection_is_not_reused() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(OK)).await;
     let fixture = Fixture::new(address);
-    // Each pair is the idle time in milliseconds and the total number of connections after the next
-    // request. The idle timeout is one second.
-    for (idle, opened) in [(0, 1), (999, 1), (1000, 2), (5000, 3)] {
-        fixture.clock.advance(Duration::from_millis(idle));
-        body_of(fixture.post()).await.unwrap();
-        assert_eq!(connections.load(Ordering::Relaxed), opened, "after {idle} ms");
+    // The idle timeout is one second.
+    for (idle_ms, total_connections) in [(0, 1), (999, 1), (1000, 2), (5000, 3)] {
+        fixture.clock.advance(Duration::from_millis(idle_ms));
+        body_of(fixture.send_keyed()).await.unwrap();
+        assert_eq!(connections.load(Ordering::Relaxed), total_connections, "after {idle_ms} ms");
     }
 }
 
 #[tokio::test]
 async fn closed_idle_connection_is_not_reused() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
+    // `open_connection` fails unless each request arrives on a new connection.
     for _ in 0..50 {
         drop(open_connection(&fixture, &listener).await);
         wait_for(|| fixture.transport().pool.all_closed()).await;
@@ -145,9 +144,9 @@ async fn closed_idle_connection_is_not_reused() {
 #[tokio::test]
 async fn dropping_body_closes_connection() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
-    let pending = fixture.start_post().await;
+    let pending = fixture.start_keyed().await;
     let mut peer = listener.accept().await;
-    peer.message().await;
+    peer.read_message().await;
     peer.send("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf").await;
     drop(pending.await.unwrap());
     assert_eq!(peer.read_to_end().await.unwrap(), b"");
@@ -156,9 +155,9 @@ async fn dropping_body_closes_connection() {
 #[tokio::test]
 async fn cancelling_request_closes_connection() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
-    let pending = fixture.start_post().await;
+    let pending = fixture.start_keyed().await;
     let mut peer = listener.accept().await;
-    peer.message().await;
+    peer.read_message().await;
     drop(pending);
     assert_eq!(peer.read_to_end().await.unwrap(), b"");
 }
@@ -167,16 +166,16 @@ async fn cancelling_request_closes_connection() {
 async fn uploading_connection_is_not_reused() {
     let (address, connections) = count_connections(|mut peer| async move {
         // Respond before reading the body.
-        peer.head().await;
+        peer.read_head().await;
         peer.send(OK).await;
         let _ = peer.read_to_end().await;
     })
     .await;
     let fixture = Fixture::new(address);
     let (unfinished, body) = channel_body();
-    let upload = fixture.send(unprotected(Method::POST, body)).await.unwrap();
+    let upload = fixture.send(unprotected_request(Method::POST, body)).await.unwrap();
     read_body(upload).await.unwrap();
-    body_of(fixture.post()).await.unwrap();
+    body_of(fixture.send_keyed()).await.unwrap();
     assert_eq!(connections.load(Ordering::Relaxed), 2);
     drop(unfinished);
 }
@@ -185,18 +184,18 @@ async fn uploading_connection_is_not_reused() {
 async fn lost_claim_sends_nothing_and_keeps_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(OK)).await;
     let fixture = Fixture::new(address);
-    body_of(fixture.post()).await.unwrap();
+    body_of(fixture.send_keyed()).await.unwrap();
     let expired = start_execution().await;
     expired.lose_claim().await;
-    assert!(is_not_sent(fixture.send(keyed(expired.attempt)).await));
-    body_of(fixture.post()).await.unwrap();
+    assert!(is_not_sent(fixture.send(keyed_request(expired.attempt)).await));
+    body_of(fixture.send_keyed()).await.unwrap();
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
 async fn unsent_request_retries_on_new_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(OK)).await;
-    let sent = Fixture::new(address).post_on(closed_connection().await).await;
+    let sent = Fixture::new(address).send_keyed_on(closed_connection().await).await;
     assert!(matches!(sent, Ok(RawResponse::Http1(response, _)) if response.status() == 200));
     assert_eq!(connections.load(Ordering::Relaxed), 1);
 }
@@ -204,20 +203,20 @@ async fn unsent_request_retries_on_new_connection() {
 #[tokio::test]
 async fn unsent_request_with_failed_reconnect_is_not_executed() {
     let fixture = Fixture::new(free_address().unwrap());
-    assert!(is_not_sent(fixture.post_on(closed_connection().await).await));
+    assert!(is_not_sent(fixture.send_keyed_on(closed_connection().await).await));
 }
 
 #[tokio::test]
-async fn close_that_the_runtime_has_not_seen_loses_no_request() {
+async fn just_closed_connection_is_replaced_before_sending() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
     let peer = open_connection(&fixture, &listener).await;
-    let request = keyed(start_execution().await.attempt);
+    let request = keyed_request(start_execution().await.attempt);
     // There is no `await` between the close and the request, so Tokio still considers the pooled
     // connection open. The client must detect the close itself and use a new connection.
     drop(peer);
     let pending = fixture.start(request);
     let mut peer = listener.accept().await;
-    peer.message().await;
+    peer.read_message().await;
     peer.send(OK).await;
     assert_eq!(body_of(pending).await.unwrap(), "ok");
 }
@@ -229,7 +228,7 @@ async fn busy_connection_is_replaced_after_ten_seconds() {
     // The requests span 15 seconds, and no pause reaches the idle timeout of one second. Only the
     // connection's age can therefore cause the second connection.
     for _ in 0..30 {
-        body_of(fixture.post()).await.unwrap();
+        body_of(fixture.send_keyed()).await.unwrap();
         fixture.clock.advance(Duration::from_millis(500));
     }
     assert_eq!(connections.load(Ordering::Relaxed), 2);
@@ -240,8 +239,8 @@ async fn early_response_survives_failed_upload() {
     // Without `Content-Length`, only a clean close ends the body, so the reset makes it incomplete.
     for (framing, is_complete) in [("Content-Length: 2\r\n", true), ("", false)] {
         let (chunks, body) = channel_body();
-        let (mut peer, pending) = start_exchange(HttpVersion::Auto, unprotected(Method::POST, body)).await;
-        peer.head().await;
+        let (mut peer, pending) = start_exchange(HttpVersion::Auto, unprotected_request(Method::POST, body)).await;
+        peer.read_head().await;
         // The client writes the next chunk before the runtime tells it about the response.
         peer.send(format!("HTTP/1.1 401 Unauthorized\r\n{framing}\r\nno")).await;
         peer.reset();
@@ -254,9 +253,9 @@ async fn early_response_survives_failed_upload() {
 
 /// Completes a request on a new connection, which the client then pools.
 async fn open_connection(fixture: &Fixture, listener: &Listener) -> Peer {
-    let pending = fixture.start_post().await;
+    let pending = fixture.start_keyed().await;
     let mut peer = listener.accept().await;
-    peer.message().await;
+    peer.read_message().await;
     peer.send(OK).await;
     assert_eq!(body_of(pending).await.unwrap(), "ok");
     peer

@@ -1,13 +1,8 @@
 //! Classification of HTTP/2 errors as "not executed" or "outcome unknown".
 //!
-//! The helpers are in the parent module. Those with `post` in their name send a *keyed* request: a POST
-//! with the body `an order` that runs under a claim. `is_not_sent` means that the request was provably
-//! not executed. `is_interrupted` means that the outcome is unknown.
-//!
-//! `frames` is the upstream's end of the connection. The last argument of `frames.head` and
-//! `frames.data` sets `END_STREAM`. The first argument of `frames.go_away` is the last stream that the
-//! upstream accepted: 0 excludes every stream, 1 is the first request, and `u32::MAX >> 1` includes
-//! every stream.
+//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
+//! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
+//! means that the outcome is unknown.
 
 use h2::Reason;
 use oncekey_engine::NotExecuted;
@@ -16,16 +11,22 @@ use oncekey_testkit::CloseMode;
 use super::*;
 use crate::scripted::frames::GOAWAY;
 
-fn close(frames: Http2Peer, mode: CloseMode) {
+// Values for the last stream ID in a GOAWAY frame. The upstream may have processed every stream up to it.
+const NO_STREAM: u32 = 0;
+const FIRST_STREAM: u32 = 1;
+const MAX_STREAM: u32 = u32::MAX >> 1;
+
+/// Closes the connection. Dropping it sends a FIN.
+fn close(peer: Http2Peer, mode: CloseMode) {
     if mode == CloseMode::Rst {
-        frames.into_peer().reset();
+        peer.into_peer().reset();
     }
 }
 
 #[tokio::test]
 async fn refused_stream_is_not_executed() {
-    let (mut frames, stream, pending) = post_over_http2().await;
-    frames.reset(stream, Reason::REFUSED_STREAM).await;
+    let (mut peer, stream, pending) = start_keyed_over_http2().await;
+    peer.send_reset(stream, Reason::REFUSED_STREAM).await;
     let error = pending.await.err().unwrap();
     assert!(NotExecuted::find(&error).is_some(), "{error:?}");
 }
@@ -34,8 +35,8 @@ async fn refused_stream_is_not_executed() {
 async fn other_reset_codes_are_unknown() {
     // RFC 9113 defines the error codes 0 to 13.
     for code in (0..=13).map(Reason::from).filter(|code| *code != Reason::REFUSED_STREAM) {
-        let (mut frames, stream, pending) = post_over_http2().await;
-        frames.reset(stream, code).await;
+        let (mut peer, stream, pending) = start_keyed_over_http2().await;
+        peer.send_reset(stream, code).await;
         assert!(is_interrupted(pending.await), "{code:?}");
     }
 }
@@ -43,9 +44,9 @@ async fn other_reset_codes_are_unknown() {
 #[tokio::test]
 async fn refused_stream_after_informational_response_is_unknown() {
     for status in ["100", "103"] {
-        let (mut frames, stream, pending) = post_over_http2().await;
-        frames.head(stream, &[(":status", status)], false).await;
-        frames.reset(stream, Reason::REFUSED_STREAM).await;
+        let (mut peer, stream, pending) = start_keyed_over_http2().await;
+        peer.send_headers(stream, &[(":status", status)]).await;
+        peer.send_reset(stream, Reason::REFUSED_STREAM).await;
         assert!(is_interrupted(pending.await), "{status}");
     }
 }
@@ -53,13 +54,13 @@ async fn refused_stream_after_informational_response_is_unknown() {
 #[tokio::test]
 async fn refused_stream_after_response_head_is_unknown() {
     for go_away in [false, true] {
-        let (mut frames, stream, pending) = post_over_http2().await;
-        frames.head(stream, &[(":status", "201")], false).await;
+        let (mut peer, stream, pending) = start_keyed_over_http2().await;
+        peer.send_headers(stream, &[(":status", "201")]).await;
         let response = pending.await.unwrap();
         if go_away {
-            frames.go_away(0, Reason::NO_ERROR).await;
+            peer.send_goaway(NO_STREAM, Reason::NO_ERROR).await;
         } else {
-            frames.reset(stream, Reason::REFUSED_STREAM).await;
+            peer.send_reset(stream, Reason::REFUSED_STREAM).await;
         }
         assert!(is_interrupted(read_body(response).await), "go away: {go_away}");
     }
@@ -68,8 +69,8 @@ async fn refused_stream_after_response_head_is_unknown() {
 #[tokio::test]
 async fn stream_excluded_by_goaway_is_not_executed() {
     for code in [Reason::NO_ERROR, Reason::ENHANCE_YOUR_CALM, Reason::INTERNAL_ERROR] {
-        let (mut frames, _, pending) = post_over_http2().await;
-        frames.go_away(0, code).await;
+        let (mut peer, _, pending) = start_keyed_over_http2().await;
+        peer.send_goaway(NO_STREAM, code).await;
         assert!(is_not_sent(pending.await), "{code:?}");
     }
 }
@@ -77,19 +78,21 @@ async fn stream_excluded_by_goaway_is_not_executed() {
 /// A graceful shutdown sends two GOAWAY frames. Only the second has the real last stream ID.
 #[tokio::test]
 async fn last_goaway_takes_precedence() {
-    let (mut frames, _, pending) = post_over_http2().await;
-    frames.go_away(u32::MAX >> 1, Reason::NO_ERROR).await;
-    frames.go_away(0, Reason::NO_ERROR).await;
+    let (mut peer, _, pending) = start_keyed_over_http2().await;
+    peer.send_goaway(MAX_STREAM, Reason::NO_ERROR).await;
+    peer.send_goaway(NO_STREAM, Reason::NO_ERROR).await;
     assert!(is_not_sent(pending.await));
 }
 
 #[tokio::test]
-async fn close_after_goaway_including_stream_is_unknown() {
-    for (last, code) in [(1, Reason::NO_ERROR), (1, Reason::INTERNAL_ERROR), (u32::MAX >> 1, Reason::NO_ERROR)] {
+async fn close_is_unknown_if_goaway_includes_stream() {
+    for (last, code) in
+        [(FIRST_STREAM, Reason::NO_ERROR), (FIRST_STREAM, Reason::INTERNAL_ERROR), (MAX_STREAM, Reason::NO_ERROR)]
+    {
         for mode in [CloseMode::Fin, CloseMode::Rst] {
-            let (mut frames, _, pending) = post_over_http2().await;
-            frames.go_away(last, code).await;
-            close(frames, mode);
+            let (mut peer, _, pending) = start_keyed_over_http2().await;
+            peer.send_goaway(last, code).await;
+            close(peer, mode);
             assert!(is_interrupted(pending.await), "{last} {code:?} {mode:?}");
         }
     }
@@ -97,9 +100,9 @@ async fn close_after_goaway_including_stream_is_unknown() {
 
 #[tokio::test]
 async fn stream_included_in_goaway_gets_response() {
-    let (mut frames, stream, pending) = post_over_http2().await;
-    frames.go_away(stream, Reason::NO_ERROR).await;
-    frames.ok(stream).await;
+    let (mut peer, stream, pending) = start_keyed_over_http2().await;
+    peer.send_goaway(stream, Reason::NO_ERROR).await;
+    peer.send_ok(stream).await;
     assert_eq!(body_of(pending).await.unwrap(), "ok");
 }
 
@@ -107,13 +110,13 @@ async fn stream_included_in_goaway_gets_response() {
 #[tokio::test]
 async fn goaway_classifies_each_stream() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
-    let first = fixture.start_post().await;
-    let mut frames = listener.accept_http2().await;
-    let (stream, _) = frames.request().await;
-    let second = fixture.start_post().await;
-    frames.request().await;
-    frames.go_away(stream, Reason::NO_ERROR).await;
-    drop(frames);
+    let first = fixture.start_keyed().await;
+    let mut peer = listener.accept_http2().await;
+    let (stream, _) = peer.read_request().await;
+    let second = fixture.start_keyed().await;
+    peer.read_request().await;
+    peer.send_goaway(stream, Reason::NO_ERROR).await;
+    drop(peer);
     assert!(is_interrupted(first.await));
     assert!(is_not_sent(second.await));
 }
@@ -121,8 +124,8 @@ async fn goaway_classifies_each_stream() {
 #[tokio::test]
 async fn close_without_goaway_is_unknown() {
     for mode in [CloseMode::Fin, CloseMode::Rst] {
-        let (frames, _, pending) = post_over_http2().await;
-        close(frames, mode);
+        let (peer, _, pending) = start_keyed_over_http2().await;
+        close(peer, mode);
         assert!(is_interrupted(pending.await), "{mode:?}");
     }
 }
@@ -136,15 +139,15 @@ async fn protocol_violation_is_unknown() {
         &[(":status", "101")],
         &[(":status", "200"), ("content-length", "2"), ("content-length", "3")],
     ] {
-        let (mut frames, stream, pending) = post_over_http2().await;
-        frames.head(stream, headers, true).await;
+        let (mut peer, stream, pending) = start_keyed_over_http2().await;
+        peer.send_final_headers(stream, headers).await;
         assert!(is_interrupted(pending.await), "{headers:?}");
     }
-    let (mut frames, stream, pending) = post_over_http2().await;
-    frames.data(stream, b"no head yet", true).await;
+    let (mut peer, stream, pending) = start_keyed_over_http2().await;
+    peer.send_final_data(stream, b"no head yet").await;
     assert!(is_interrupted(pending.await));
-    let (mut frames, stream, pending) = post_over_http2().await;
-    frames.head(stream + 20, &[(":status", "200")], false).await;
+    let (mut peer, stream, pending) = start_keyed_over_http2().await;
+    peer.send_headers(stream + 20, &[(":status", "200")]).await;
     assert!(is_interrupted(pending.await), "HEADERS on an unopened stream");
 }
 
@@ -158,7 +161,7 @@ async fn non_http2_upstream_receives_no_request() {
         "",
     ] {
         let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
-        let pending = fixture.start_post().await;
+        let pending = fixture.start_keyed().await;
         let mut peer = listener.accept().await;
         peer.send(reply).await;
         if reply.is_empty() {
@@ -173,18 +176,18 @@ async fn non_http2_upstream_receives_no_request() {
 #[tokio::test]
 async fn silent_upstream_receives_no_request() {
     let address = spawn_upstream(|mut peer| async move { drop(peer.read_to_end().await) }).await;
-    assert!(is_not_sent(Fixture::http2(address).post_with_short_timeout().await));
+    assert!(is_not_sent(Fixture::http2(address).send_keyed_with_short_timeout().await));
 }
 
 #[tokio::test]
 async fn immediate_goaway_prevents_request() {
     let address = spawn_upstream(|peer| async move {
-        let mut frames = Http2Peer::accept(peer, &[]).await;
-        frames.go_away(0, Reason::NO_ERROR).await;
-        while let Some(frame) = frames.next().await {
+        let mut peer = Http2Peer::accept(peer, &[]).await;
+        peer.send_goaway(NO_STREAM, Reason::NO_ERROR).await;
+        while let Some(frame) = peer.next().await {
             assert_eq!(frame.kind, GOAWAY, "request must not be sent");
         }
     })
     .await;
-    assert!(is_not_sent(Fixture::http2(address).post().await));
+    assert!(is_not_sent(Fixture::http2(address).send_keyed().await));
 }

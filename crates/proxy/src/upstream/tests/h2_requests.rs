@@ -1,13 +1,12 @@
 //! Requests as an HTTP/2 upstream receives them.
 //!
-//! The parent module builds requests for `/orders?a=1` on `shop.example`. `keyed` is a POST that runs
-//! under a claim and has the 8-byte body `an order`. `unprotected` and `bodyless` requests have no
-//! claim.
+//! The parent module builds requests for `/orders?a=1` on `shop.example`. `keyed_request` is a POST
+//! that runs under a claim and has the 8-byte body `an order`. The other requests have no claim.
 
 use http::{HeaderMap, HeaderValue};
 
 use super::*;
-use crate::scripted::frames::{RST_STREAM, WINDOW, WINDOW_UPDATE};
+use crate::scripted::frames::{INITIAL_WINDOW_SIZE, RST_STREAM, WINDOW_UPDATE};
 
 struct ReceivedRequest {
     head: http::request::Parts,
@@ -36,7 +35,7 @@ async fn forward(request: Request<RequestBody>) -> ReceivedRequest {
 #[tokio::test]
 async fn converts_keyed_request_to_http2() {
     let request = with_headers(
-        keyed(start_execution().await.attempt),
+        keyed_request(start_execution().await.attempt),
         &[
             ("connection", "keep-alive, x-hop"),
             ("x-hop", "1"),
@@ -68,7 +67,7 @@ async fn forwards_streaming_body_with_trailers() {
     let trailers = [("x-sum".parse().unwrap(), "9".parse().unwrap())].into_iter().collect();
     chunks.send(Ok(Frame::trailers(trailers))).await.unwrap();
     drop(chunks);
-    let received = forward(with_headers(unprotected(Method::POST, body), &[("trailer", "x-sum")])).await;
+    let received = forward(with_headers(unprotected_request(Method::POST, body), &[("trailer", "x-sum")])).await;
     assert!(!received.head.headers.contains_key("content-length"));
     assert!(!received.head.headers.contains_key("te"), "client did not request trailers");
     assert_eq!(received.body, b"streamed");
@@ -78,7 +77,7 @@ async fn forwards_streaming_body_with_trailers() {
 #[tokio::test]
 async fn empty_body_has_content_length_only_for_post() {
     for method in [Method::GET, Method::DELETE, Method::POST] {
-        let received = forward(bodyless(method.clone())).await;
+        let received = forward(bodyless_request(method.clone())).await;
         assert_eq!(received.head.method, method);
         assert_eq!(received.head.headers.contains_key("content-length"), method == Method::POST);
         assert!(received.body.is_empty());
@@ -87,14 +86,14 @@ async fn empty_body_has_content_length_only_for_post() {
 
 #[tokio::test]
 async fn forwards_options_asterisk() {
-    let mut request = bodyless(Method::OPTIONS);
+    let mut request = bodyless_request(Method::OPTIONS);
     *request.uri_mut() = "*".parse().unwrap();
     assert_eq!(forward(request).await.head.uri.path(), "*");
 }
 
 #[tokio::test]
 async fn missing_host_defaults_to_upstream() {
-    let mut request = bodyless(Method::GET);
+    let mut request = bodyless_request(Method::GET);
     request.headers_mut().remove("host");
     *request.version_mut() = http::Version::HTTP_10;
     let received = forward(request).await;
@@ -106,14 +105,14 @@ async fn missing_host_defaults_to_upstream() {
 async fn unrepresentable_request_is_not_sent() {
     let is_rejected = |request| async move {
         let address = spawn_upstream(|peer| async move {
-            assert!(Http2Peer::accept(peer, &[]).await.try_request().await.is_none(), "request must not be sent");
+            assert!(Http2Peer::accept(peer, &[]).await.try_read_request().await.is_none(), "request must not be sent");
         })
         .await;
         is_not_sent(Fixture::http2(address).send(request).await)
     };
-    let connect = bodyless(Method::CONNECT);
+    let connect = bodyless_request(Method::CONNECT);
     assert!(is_rejected(connect).await);
-    let mut host = bodyless(Method::GET);
+    let mut host = bodyless_request(Method::GET);
     host.headers_mut().insert("host", HeaderValue::from_static("a b"));
     assert!(is_rejected(host).await);
 }
@@ -121,17 +120,17 @@ async fn unrepresentable_request_is_not_sent() {
 #[tokio::test]
 async fn upload_respects_flow_control() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
-    let pending = fixture.start_post().await;
+    let pending = fixture.start_keyed().await;
     // The upstream allows three bytes at a time.
-    let mut frames = Http2Peer::accept(listener.accept().await, &[(WINDOW, 3)]).await;
-    let stream = frames.next().await.unwrap().stream;
+    let mut peer = Http2Peer::accept(listener.accept().await, &[(INITIAL_WINDOW_SIZE, 3)]).await;
+    let stream = peer.next().await.unwrap().stream;
     for chunk in ["an ", "ord", "er"] {
-        let frame = frames.next().await.unwrap();
+        let frame = peer.next().await.unwrap();
         assert_eq!(frame.payload, chunk.as_bytes());
         assert_eq!(frame.is_end_stream(), chunk == "er");
-        frames.send(WINDOW_UPDATE, 0, stream, &3_u32.to_be_bytes()).await;
+        peer.send(WINDOW_UPDATE, 0, stream, &3_u32.to_be_bytes()).await;
     }
-    frames.ok(stream).await;
+    peer.send_ok(stream).await;
     assert_eq!(body_of(pending).await.unwrap(), "ok");
 }
 
@@ -139,14 +138,14 @@ async fn upload_respects_flow_control() {
 async fn body_error_resets_stream() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
     let (chunks, body) = channel_body();
-    let pending = fixture.start(unprotected(Method::POST, body));
+    let pending = fixture.start(unprotected_request(Method::POST, body));
     chunks.send(Ok(Frame::data(Bytes::from_static(b"half")))).await.unwrap();
     chunks.send(Err(std::io::Error::other("the client hung up"))).await.unwrap();
-    let mut frames = listener.accept_http2().await;
-    let mut frame = frames.next().await.unwrap();
+    let mut peer = listener.accept_http2().await;
+    let mut frame = peer.next().await.unwrap();
     while frame.kind != RST_STREAM {
         assert!(!frame.is_end_stream(), "truncated body must not have END_STREAM");
-        frame = frames.next().await.unwrap();
+        frame = peer.next().await.unwrap();
     }
     assert_eq!(frame.error_code(), u32::from(h2::Reason::CANCEL));
     assert!(is_interrupted(pending.await));

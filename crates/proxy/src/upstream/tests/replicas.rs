@@ -1,9 +1,8 @@
 //! Balancing, failover and the `Host` header.
 //!
-//! The helpers are in the parent module. Those with `post` in their name send a *keyed* request: a POST
-//! with the body `an order` that runs under a claim. `is_not_sent` means that the request was provably
-//! not executed. `is_interrupted` means that the outcome is unknown. `free_address` returns an address
-//! that refuses connections.
+//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
+//! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
+//! means that the outcome is unknown. `free_address` returns an address that refuses connections.
 
 use oncekey_testkit::free_address;
 use tokio::net::TcpListener;
@@ -11,7 +10,7 @@ use tokio::net::TcpListener;
 use super::*;
 
 /// Starts an upstream that responds with its one-letter name.
-async fn replica(name: char) -> SocketAddr {
+async fn spawn_replica(name: char) -> SocketAddr {
     let response: &str = format!("HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n{name}").leak();
     spawn_upstream(move |peer| peer.respond_to_all(response)).await
 }
@@ -20,7 +19,7 @@ async fn replica(name: char) -> SocketAddr {
 async fn served_by(fixture: &Fixture) -> String {
     let mut names = Vec::new();
     for _ in 0..6 {
-        names.extend(body_of(fixture.post()).await.unwrap());
+        names.extend(body_of(fixture.send_keyed()).await.unwrap());
     }
     names.sort_unstable();
     String::from_utf8(names).unwrap()
@@ -29,7 +28,7 @@ async fn served_by(fixture: &Fixture) -> String {
 #[tokio::test]
 async fn requests_are_spread_evenly_across_reachable_replicas() {
     let stopped = free_address().unwrap();
-    let fixture = Fixture::with_replicas(&[stopped, replica('b').await, replica('c').await]);
+    let fixture = Fixture::with_replicas(&[stopped, spawn_replica('b').await, spawn_replica('c').await]);
     assert_eq!(served_by(&fixture).await, "bbbccc");
 
     let listener = TcpListener::bind(stopped).await.unwrap();
@@ -46,19 +45,19 @@ async fn requests_are_spread_evenly_across_reachable_replicas() {
 async fn avoided_replica_is_tried_if_no_other_is_reachable() {
     let addresses = [free_address().unwrap(), free_address().unwrap()];
     let fixture = Fixture::with_replicas(&addresses);
-    assert!(is_not_sent(fixture.post().await));
+    assert!(is_not_sent(fixture.send_keyed().await));
     let listener = TcpListener::bind(addresses[1]).await.unwrap();
-    let _pending = fixture.start_post().await;
+    let _pending = fixture.start_keyed().await;
     let mut peer = Peer::new(with_timeout(listener.accept()).await.unwrap().0);
-    assert_eq!(peer.message().await.body, b"an order");
+    assert_eq!(peer.read_message().await.body, b"an order");
 }
 
 #[tokio::test]
 async fn sent_request_never_moves_to_another_replica() {
     let (first, unused) = (Listener::bind(), Listener::bind());
-    let pending = Fixture::with_replicas(&[first.address(), unused.address()]).start_post().await;
+    let pending = Fixture::with_replicas(&[first.address(), unused.address()]).start_keyed().await;
     let mut peer = first.accept().await;
-    peer.head().await;
+    peer.read_head().await;
     peer.reset();
     assert!(is_interrupted(pending.await));
 }
@@ -76,8 +75,8 @@ async fn host_header_follows_the_setting_after_failover() {
             options.endpoints.insert(0, Endpoint::Unix("/no/such/socket".into()));
             options.host = host;
         });
-        let _pending = fixture.start_post().await;
-        let request = listener.accept().await.message().await;
+        let _pending = fixture.start_keyed().await;
+        let request = listener.accept().await.read_message().await;
         assert_eq!(
             (request.header("host"), request.header("x-forwarded-host")),
             (Some(expected), Some("shop.example"))

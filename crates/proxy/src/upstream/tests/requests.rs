@@ -1,8 +1,7 @@
 //! Requests as an HTTP/1 upstream receives them.
 //!
-//! The parent module builds requests for `/orders?a=1` on `shop.example`. `keyed` is a POST that runs
-//! under a claim and has the 8-byte body `an order`. `unprotected` and `bodyless` requests have no
-//! claim.
+//! The parent module builds requests for `/orders?a=1` on `shop.example`. `keyed_request` is a POST
+//! that runs under a claim and has the 8-byte body `an order`. The other requests have no claim.
 
 use super::*;
 use crate::scripted::Message;
@@ -10,7 +9,7 @@ use crate::scripted::Message;
 /// Sends a request and returns it as the upstream received it.
 async fn forward(request: Request<RequestBody>) -> Message {
     let (mut peer, pending) = start_exchange(HttpVersion::Auto, request).await;
-    let message = peer.message().await;
+    let message = peer.read_message().await;
     peer.send("HTTP/1.1 204 No Content\r\n\r\n").await;
     pending.await.unwrap();
     message
@@ -18,7 +17,7 @@ async fn forward(request: Request<RequestBody>) -> Message {
 
 #[tokio::test]
 async fn keyed_body_always_uses_content_length() {
-    let request = keyed(start_execution().await.attempt);
+    let request = keyed_request(start_execution().await.attempt);
     let request = with_headers(request, &[("transfer-encoding", "chunked"), ("expect", "100-continue")]);
     let message = forward(request).await;
     assert_eq!(message.start_line(), "post /orders?a=1 http/1.1");
@@ -31,10 +30,10 @@ async fn keyed_body_always_uses_content_length() {
 #[tokio::test]
 async fn empty_body_has_content_length_when_expected() {
     for (method, length) in [(Method::POST, Some("0")), (Method::PUT, Some("0")), (Method::GET, None)] {
-        let message = forward(bodyless(method)).await;
+        let message = forward(bodyless_request(method)).await;
         assert_eq!(message.header("content-length"), length, "{}", message.start_line());
     }
-    let explicit = with_headers(bodyless(Method::DELETE), &[("content-length", "0")]);
+    let explicit = with_headers(bodyless_request(Method::DELETE), &[("content-length", "0")]);
     assert_eq!(forward(explicit).await.header("content-length"), Some("0"));
 }
 
@@ -44,7 +43,7 @@ async fn unknown_length_body_is_chunked_for_any_method() {
         let (chunks, body) = channel_body();
         chunks.send(Ok(Frame::data(Bytes::from_static(b"streamed")))).await.unwrap();
         drop(chunks);
-        let message = forward(unprotected(method, body)).await;
+        let message = forward(unprotected_request(method, body)).await;
         assert_eq!(message.header("transfer-encoding"), Some("chunked"));
         assert_eq!(message.body, b"streamed", "{}", message.start_line());
     }
@@ -59,7 +58,8 @@ async fn forwards_trailers() {
         .await
         .unwrap();
     drop(chunks);
-    let request = with_headers(unprotected(Method::POST, body), &[("trailer", "x-sum"), ("te", "gzip, trailers")]);
+    let request =
+        with_headers(unprotected_request(Method::POST, body), &[("trailer", "x-sum"), ("te", "gzip, trailers")]);
     let message = forward(request).await;
     assert_eq!(message.trailers, "x-sum: 9");
     assert_eq!((message.header("te"), message.header("connection")), (Some("trailers"), Some("te")));
@@ -68,16 +68,16 @@ async fn forwards_trailers() {
 /// The record must not depend on the capabilities of the first client.
 #[tokio::test]
 async fn only_keyed_requests_always_accept_trailers() {
-    let message = forward(keyed(start_execution().await.attempt)).await;
+    let message = forward(keyed_request(start_execution().await.attempt)).await;
     assert_eq!((message.header("te"), message.header("connection")), (Some("trailers"), Some("te")));
-    let message = forward(bodyless(Method::POST)).await;
+    let message = forward(bodyless_request(Method::POST)).await;
     assert_eq!((message.header("te"), message.header("connection")), (None, None));
 }
 
 #[tokio::test]
 async fn connection_header_cannot_strip_protected_headers() {
     let request = with_headers(
-        keyed(start_execution().await.attempt),
+        keyed_request(start_execution().await.attempt),
         &[
             ("connection", "X-Account-Id, idempotency-key, close, host"),
             ("connection", "x-hop, authorization, content-type, oncekey-attempt, content-length, x-forwarded-for"),
@@ -107,13 +107,13 @@ async fn connection_header_cannot_strip_protected_headers() {
 
 #[tokio::test]
 async fn adds_forwarding_headers() {
-    let message = forward(bodyless(Method::GET)).await;
+    let message = forward(bodyless_request(Method::GET)).await;
     assert_eq!(message.header("host"), Some("shop.example"));
     assert_eq!(message.header("x-forwarded-host"), Some("shop.example"));
     assert_eq!(message.header("x-forwarded-proto"), Some("http"));
     assert_eq!(message.header("via"), Some("1.1 oncekey"));
     let existing = [("x-forwarded-proto", "https"), ("x-forwarded-host", "outer"), ("via", "1.0 a"), ("via", "1.1 b")];
-    let message = forward(with_headers(bodyless(Method::GET), &existing)).await;
+    let message = forward(with_headers(bodyless_request(Method::GET), &existing)).await;
     assert_eq!(message.header("x-forwarded-proto"), Some("https"));
     assert_eq!(message.header("x-forwarded-host"), Some("outer"));
     assert_eq!(message.header("via"), Some("1.0 a, 1.1 b, 1.1 oncekey"));
@@ -121,7 +121,7 @@ async fn adds_forwarding_headers() {
 
 #[tokio::test]
 async fn missing_host_defaults_to_upstream() {
-    let mut request = bodyless(Method::GET);
+    let mut request = bodyless_request(Method::GET);
     request.headers_mut().remove("host");
     *request.version_mut() = http::Version::HTTP_10;
     let message = forward(request).await;

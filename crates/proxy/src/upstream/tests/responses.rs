@@ -1,13 +1,12 @@
 //! HTTP/1 response framing and headers.
 //!
-//! The helpers are in the parent module. Those with `post` in their name send a *keyed* request: a POST
-//! with the body `an order` that runs under a claim. `is_interrupted` means that the outcome is
-//! unknown.
+//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
+//! under a claim. `is_interrupted` means that the outcome is unknown.
 
 use super::*;
 
 async fn respond_and_close(raw: &str) -> SendResult {
-    let (mut peer, pending) = post_over_http1().await;
+    let (mut peer, pending) = start_keyed_over_http1().await;
     // The client closes early if it rejects the head.
     peer.try_send(raw).await;
     drop(peer);
@@ -39,7 +38,7 @@ async fn close_delimited_body_is_complete() {
 
 #[tokio::test]
 async fn reset_during_body_is_error() {
-    let (mut peer, pending) = post_over_http1().await;
+    let (mut peer, pending) = start_keyed_over_http1().await;
     peer.send("HTTP/1.1 201 Created\r\n\r\nhalf").await;
     let mut body = pending.await.unwrap().into_body();
     assert_eq!(with_timeout(body.frame()).await.unwrap().unwrap().into_data().unwrap(), "half");
@@ -87,7 +86,7 @@ async fn chunked_overrides_content_length_and_closes_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(raw)).await;
     let fixture = Fixture::new(address);
     for _ in 0..2 {
-        let response = fixture.post().await.unwrap();
+        let response = fixture.send_keyed().await.unwrap();
         assert!(!response.headers().contains_key("content-length"));
         assert_eq!(read_body(response).await.unwrap(), "ok");
     }
@@ -110,7 +109,7 @@ async fn http10_response_becomes_http11_and_closes_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(raw)).await;
     let fixture = Fixture::new(address);
     for _ in 0..2 {
-        let response = fixture.post().await.unwrap();
+        let response = fixture.send_keyed().await.unwrap();
         assert_eq!(response.version(), http::Version::HTTP_11);
         assert_eq!(response.headers()["via"], "1.0 oncekey");
         read_body(response).await.unwrap();
@@ -134,7 +133,7 @@ async fn trailers_release_connection() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(raw)).await;
     let fixture = Fixture::new(address);
     for _ in 0..2 {
-        let response = fixture.post().await.unwrap();
+        let response = fixture.send_keyed().await.unwrap();
         assert_eq!(response.headers()["trailer"], "X-Sum");
         let collected = with_timeout(response.into_body().collect()).await.unwrap();
         assert_eq!(collected.trailers().unwrap()["x-sum"], "9");

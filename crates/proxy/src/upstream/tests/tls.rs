@@ -1,8 +1,7 @@
 //! Upstream TLS: error classification, connection reuse and ALPN.
 //!
-//! The helpers are in the parent module. Those with `post` in their name send a *keyed* request: a POST
-//! with the body `an order` that runs under a claim. `is_not_sent` means that the request was provably
-//! not executed.
+//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
+//! under a claim. `is_not_sent` means that the request was provably not executed.
 //!
 //! In TLS 1.3, the client finishes its handshake before the server checks the client certificate. A
 //! rejection can therefore arrive either before or after the request is sent.
@@ -55,13 +54,16 @@ impl TlsFixture {
 async fn start_handshake(stream: &mut TcpStream, config: ServerConfig) -> ServerConnection {
     let mut tls = ServerConnection::new(Arc::new(config)).unwrap();
     while tls.is_handshaking() && !tls.wants_write() {
-        read(stream, &mut tls).await.unwrap();
+        read_tls_records(stream, &mut tls).await.unwrap();
     }
-    write(stream, &mut tls).await;
+    write_tls_records(stream, &mut tls).await;
     tls
 }
 
-async fn read(stream: &mut TcpStream, tls: &mut ServerConnection) -> Result<(), oncekey_testkit::tls::rustls::Error> {
+async fn read_tls_records(
+    stream: &mut TcpStream,
+    tls: &mut ServerConnection,
+) -> Result<(), oncekey_testkit::tls::rustls::Error> {
     let mut buffer = vec![0; 4096];
     let length = stream.read(&mut buffer).await.unwrap();
     assert!(length > 0, "client closed during the handshake");
@@ -73,7 +75,7 @@ async fn read(stream: &mut TcpStream, tls: &mut ServerConnection) -> Result<(), 
     Ok(())
 }
 
-async fn write(stream: &mut TcpStream, tls: &mut ServerConnection) {
+async fn write_tls_records(stream: &mut TcpStream, tls: &mut ServerConnection) {
     let mut bytes = Vec::new();
     while tls.wants_write() {
         tls.write_tls(&mut bytes).unwrap();
@@ -83,8 +85,8 @@ async fn write(stream: &mut TcpStream, tls: &mut ServerConnection) {
 
 /// Continues the handshake until it fails for lack of a client certificate, then sends the alert.
 async fn reject_client(mut stream: TcpStream, mut tls: ServerConnection) {
-    while read(&mut stream, &mut tls).await.is_ok() {}
-    write(&mut stream, &mut tls).await;
+    while read_tls_records(&mut stream, &mut tls).await.is_ok() {}
+    write_tls_records(&mut stream, &mut tls).await;
     stream.shutdown().await.unwrap();
 }
 
@@ -111,7 +113,7 @@ async fn client_auth_failure_after_sending_is_unknown() {
         wait_for_bytes(&stream, REQUEST_SIZE).await;
         reject_client(stream, tls).await;
     };
-    let mut request = unprotected(Method::POST, RequestBody::whole(vec![b'x'; REQUEST_SIZE].into()));
+    let mut request = unprotected_request(Method::POST, RequestBody::whole(vec![b'x'; REQUEST_SIZE].into()));
     request.extensions_mut().insert(start_execution().await.attempt);
     let (sent, ()) = tokio::join!(fixture.send(request), with_timeout(server));
     let error = sent.err().unwrap();
@@ -138,21 +140,21 @@ async fn client_auth_failure_before_sending_is_not_executed() {
     let connection = connection.expect("client handshake should complete");
     let ReadyConnection::Http1(sender) = &connection else { panic!("expected an HTTP/1.1 connection") };
     wait_for(|| sender.is_closed()).await;
-    assert!(is_not_sent(fixture.post_on(connection).await));
+    assert!(is_not_sent(fixture.send_keyed_on(connection).await));
 }
 
 #[tokio::test]
 async fn connection_is_not_reused_after_close_notify() {
     let tls_fixture = TlsFixture::new();
     let (plain, opened) = count_connections(|mut peer| async move {
-        peer.message().await;
+        peer.read_message().await;
         peer.send("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await;
     })
     .await;
     let proxy = TlsProxy::start(plain, tls_fixture.server(&[])).await;
     let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for number in 1..=20 {
-        read_body(fixture.post().await.expect("request should succeed")).await.unwrap();
+        read_body(fixture.send_keyed().await.expect("request should succeed")).await.unwrap();
         wait_for(|| fixture.transport().pool.all_closed()).await;
         assert_eq!(opened.load(Ordering::Relaxed), number);
     }
@@ -164,14 +166,14 @@ async fn reuses_connections_and_resumes_sessions() {
     let http1_upstream = CountingUpstream::start().await;
     let proxy = TlsProxy::start(http1_upstream.address(), tls_fixture.server(&[b"http/1.1"])).await;
     let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
-    // Each pair is the idle time in milliseconds and the total number of connections after the next
-    // request. The idle timeout is one second.
-    for (idle, established) in [(0, 1), (999, 1), (1000, 2)] {
-        fixture.clock.advance(Duration::from_millis(idle));
-        body_of(fixture.post()).await.unwrap();
-        assert_eq!(proxy.handshakes(), established);
+    // The idle timeout is one second.
+    for (idle_ms, total_handshakes) in [(0, 1), (999, 1), (1000, 2)] {
+        fixture.clock.advance(Duration::from_millis(idle_ms));
+        body_of(fixture.send_keyed()).await.unwrap();
+        assert_eq!(proxy.handshakes(), total_handshakes);
     }
-    assert_eq!((proxy.resumed(), http1_upstream.total()), (1, 3));
+    assert_eq!(proxy.resumed(), 1, "the second connection resumes the session");
+    assert_eq!(http1_upstream.total(), 3);
 }
 
 #[tokio::test]
@@ -187,14 +189,14 @@ async fn alpn_selects_version_unless_configured() {
     ] {
         let backend = if expected == Some("h2") { &http2_upstream } else { &http1_upstream };
         let proxy = TlsProxy::start(backend.address(), tls_fixture.server(supported)).await;
-        let response = tls_fixture.client(proxy.address().port(), setting).post().await.unwrap();
+        let response = tls_fixture.client(proxy.address().port(), setting).send_keyed().await.unwrap();
         assert_eq!(response.status(), 201, "{supported:?} {setting:?}");
         assert_eq!(proxy.last_alpn().as_deref(), expected.map(str::as_bytes), "{supported:?} {setting:?}");
     }
     // If the required version is unsupported, the request is not sent.
     for supported in [&[&b"http/1.1"[..]][..], &[]] {
         let proxy = TlsProxy::start(http1_upstream.address(), tls_fixture.server(supported)).await;
-        assert!(is_not_sent(tls_fixture.client(proxy.address().port(), HttpVersion::Http2).post().await));
+        assert!(is_not_sent(tls_fixture.client(proxy.address().port(), HttpVersion::Http2).send_keyed().await));
     }
     assert_eq!((http1_upstream.total(), http2_upstream.total()), (3, 2));
 }
