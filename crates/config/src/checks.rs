@@ -352,8 +352,8 @@ impl RouteValidator<'_> {
     /// Also warns if the route runs unprotected during a store outage.
     fn check_guarantee(&mut self) {
         if self.route.on_store_error.value == OnStoreError::Open {
-            let message = "with `open`, requests are executed without a record while the store is unavailable, so every \
-                 retry executes again";
+            let message = "with `open`, requests are executed without a record while the store is unavailable, so \
+                 every retry executes again";
             self.warn("on_store_error", message);
         }
         let Some(required) = self.route.require.map(|level| level.value) else { return };
