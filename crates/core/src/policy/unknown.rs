@@ -48,15 +48,15 @@ impl Policy {
     /// `trust_clock` is false, no execution is allowed on the basis of time. Retrying a record that
     /// is stored as `unknown` does not depend on the clock.
     pub fn recovery_action(&self, record: &Record, now: Timestamp, trust_clock: bool) -> RecoveryAction {
-        let has_attempts = record.attempts < self.max_attempts;
+        let has_attempts_left = record.attempts < self.max_attempts;
         match self.on_unknown {
-            OnUnknown::Retry if has_attempts && (trust_clock || record.state == State::Unknown) => {
+            OnUnknown::Retry if has_attempts_left && (trust_clock || record.state == State::Unknown) => {
                 RecoveryAction::Execute
             }
-            OnUnknown::Retry if has_attempts => RecoveryAction::Wait,
+            OnUnknown::Retry if has_attempts_left => RecoveryAction::Wait,
             OnUnknown::Hold | OnUnknown::Retry => RecoveryAction::Hold,
             OnUnknown::Probe { settle } => RecoveryAction::Probe {
-                may_execute: has_attempts && trust_clock && now >= record.times.started.after(settle),
+                may_execute: has_attempts_left && trust_clock && now >= record.times.started.after(settle),
             },
         }
     }
@@ -76,29 +76,34 @@ impl Policy {
         if self.transactional {
             return Vec::new();
         }
-        let limit = |level, setting| GuaranteeLimit { level, setting };
-        let on_unknown = match self.on_unknown {
-            OnUnknown::Hold => None,
-            OnUnknown::Retry => Some(limit(GuaranteeLevel::BestEffort, "on_unknown = \"retry\"")),
-            OnUnknown::Probe { .. } => Some(limit(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\"")),
+        let mut limits = Vec::new();
+        let mut add = |level, setting| limits.push(GuaranteeLimit { level, setting });
+        match self.on_unknown {
+            OnUnknown::Hold => {}
+            OnUnknown::Retry => add(GuaranteeLevel::BestEffort, "on_unknown = \"retry\""),
+            OnUnknown::Probe { .. } => add(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\""),
+        }
+        if self.on_store_error == OnStoreError::Open {
+            add(GuaranteeLevel::BestEffort, "on_store_error = \"open\"");
+        }
+        let is_listed_as = |class, code: u16| {
+            StatusCode::from_u16(code).is_ok_and(|status| self.recording.listed_class(status) == Some(class))
         };
-        let fails_open = self.on_store_error == OnStoreError::Open;
-        let on_store_error = fails_open.then(|| limit(GuaranteeLevel::BestEffort, "on_store_error = \"open\""));
-        // These statuses allow a second execution although the first may have taken effect. An
-        // intermediary sends 502 and 504 without knowing whether the request was executed.
-        let successes: Vec<u16> = (200..300).collect();
-        let risky_statuses = [
-            (&[502, 504][..], ResponseClass::Failed, "502 or 504 in retry_status"),
-            (&[502, 504], ResponseClass::Released, "502 or 504 in release_status"),
-            (&successes, ResponseClass::Failed, "a 2xx status in retry_status"),
-            (&successes, ResponseClass::Released, "a 2xx status in release_status"),
-        ];
-        let listed_class = |code: u16| self.recording.listed_class(StatusCode::from_u16(code).ok()?);
-        let statuses = risky_statuses
-            .into_iter()
-            .filter(|(codes, class, _)| codes.iter().any(|code| listed_class(*code) == Some(*class)))
-            .map(|(_, _, setting)| limit(GuaranteeLevel::BestEffort, setting));
-        on_unknown.into_iter().chain(on_store_error).chain(statuses).collect()
+        // An intermediary sends these statuses without knowing whether the request was executed.
+        let gateway_errors = [502, 504];
+        if gateway_errors.iter().any(|code| is_listed_as(ResponseClass::Failed, *code)) {
+            add(GuaranteeLevel::BestEffort, "502 or 504 in retry_status");
+        }
+        if gateway_errors.iter().any(|code| is_listed_as(ResponseClass::Released, *code)) {
+            add(GuaranteeLevel::BestEffort, "502 or 504 in release_status");
+        }
+        if (200..300).any(|code| is_listed_as(ResponseClass::Failed, code)) {
+            add(GuaranteeLevel::BestEffort, "a 2xx status in retry_status");
+        }
+        if (200..300).any(|code| is_listed_as(ResponseClass::Released, code)) {
+            add(GuaranteeLevel::BestEffort, "a 2xx status in release_status");
+        }
+        limits
     }
 }
 
