@@ -55,7 +55,7 @@ impl Fingerprint {
     /// Wraps the ciphertext of a digest and recipe. The result must be decrypted before it can be
     /// compared with a request.
     pub fn encrypted(bytes: &[u8]) -> Self {
-        Self { digest: [0; 32], recipe: Recipe { encoding: Encoding::Encrypted(bytes.into()), ..Recipe::default() } }
+        Self { digest: [0; 32], recipe: Recipe::encrypted(bytes) }
     }
 
     /// Returns the ciphertext if the fingerprint is encrypted.

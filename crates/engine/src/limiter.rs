@@ -3,12 +3,13 @@
 //! Capacity is counted in *units*. A unit is one execution in the engine, and one byte in the HTTP
 //! layer's memory budget.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use foldhash::HashMap;
 use metrics::Gauge;
 use oncekey_core::Scope;
 use parking_lot::Mutex;
@@ -77,7 +78,7 @@ impl FairLimiter {
     /// Creates a limiter. `scope_limit` computes from the capacity how many units one scope may
     /// hold, and `gauge` tracks the units in use.
     pub fn new(capacity: u64, scope_limit: fn(u64) -> u64, gauge: Gauge) -> Self {
-        let (used_by_scope, queues) = (HashMap::new(), HashMap::new());
+        let (used_by_scope, queues) = (HashMap::default(), HashMap::default());
         let state = State { capacity, scope_limit, used: 0, used_by_scope, queues, sequence: 0, gauge };
         Self(Arc::new(Shared { state: Mutex::new(state), closed: ShutdownSignal::default() }))
     }

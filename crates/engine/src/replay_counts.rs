@@ -1,7 +1,6 @@
 //! Counts replays in memory and flushes them in batches, so that a replay needs no store write.
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use oncekey_core::RecordId;
 use parking_lot::Mutex;
 

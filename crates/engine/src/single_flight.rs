@@ -1,11 +1,12 @@
 //! Coalesces concurrent calls for one record into a flight. One call leads, and the others wait
 //! without holding a store connection or a thread (protocol rules W1, W3).
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use foldhash::HashMap;
 use oncekey_core::{Fingerprint, RecordId};
 use oncekey_store::fault;
 use parking_lot::Mutex;

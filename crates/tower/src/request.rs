@@ -23,7 +23,7 @@ use crate::body::budget::{MemoryBudget, MemoryPermit};
 use crate::body::buffer::BufferedBody;
 use crate::request::deferred::DeferredResponse;
 use crate::request::uri::{method_override, original_uri};
-use crate::response::{OPERATION_ID, clone_with_room, grpc, header_value};
+use crate::response::{OPERATION_ID, grpc, header_value};
 use crate::route::Route;
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
@@ -117,12 +117,9 @@ impl KeyedRequest {
 
     /// Clones the head, with room for the headers that the layer and the gateway add.
     fn clone_head(&self) -> request::Parts {
-        let (mut head, ()) = Request::new(()).into_parts();
-        head.method.clone_from(&self.head.method);
-        head.uri.clone_from(&self.head.uri);
-        head.version = self.head.version;
-        head.headers = clone_with_room(&self.head.headers, ADDED_HEADERS);
-        head.extensions.clone_from(&self.head.extensions);
+        let mut head = request::Parts::clone(&self.head);
+        // This fails only if the map is close to its maximum size.
+        let _ = head.headers.try_reserve(ADDED_HEADERS);
         head
     }
 

@@ -63,15 +63,6 @@ pub(crate) fn add_identity_headers(headers: &mut HeaderMap, sent: &SentKey, id: 
     headers.insert(OPERATION_ID, id.into());
 }
 
-/// Clones `headers` into a map that need not grow when `additional` more are inserted.
-pub(crate) fn clone_with_room(headers: &HeaderMap, additional: usize) -> HeaderMap {
-    let Ok(mut clone) = HeaderMap::try_with_capacity(headers.keys_len() + additional) else { return headers.clone() };
-    for (name, value) in headers {
-        clone.append(name, value.clone());
-    }
-    clone
-}
-
 pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
     HeaderValue::try_from(text.to_string()).expect("IDs, numbers and URIs are valid header values")
 }
@@ -108,7 +99,7 @@ pub(crate) fn replay_response(
         .map_err(|BudgetExceeded| Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL))?;
     let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
-    *response.headers_mut() = clone_with_room(&recorded.headers, 3);
+    *response.headers_mut() = recorded.headers.clone();
     match sent {
         Some(sent) => add_identity_headers(response.headers_mut(), sent, id),
         None => _ = response.headers_mut().insert(OPERATION_ID, id.into()),

@@ -126,7 +126,12 @@ impl<'a> CanonicalRequest<'a> {
             query,
             media_type,
             content,
-            headers: recipe.headers.iter().chain(overrides).map(|name| (name, header_values(request, name))).collect(),
+            headers: recipe
+                .headers()
+                .iter()
+                .chain(overrides)
+                .map(|name| (name, header_values(request, name)))
+                .collect(),
             legacy_digest,
         }
     }
@@ -178,7 +183,7 @@ fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe
         });
     };
     let parsed = if media_type.is_json() {
-        Document::parse(body, &recipe.ignored_pointers).map(Content::Json)
+        Document::parse(body, recipe.ignored_pointers()).map(Content::Json)
     } else if media_type.is("application/x-www-form-urlencoded") {
         Some(Content::Form(Pairs::parse(body, by_list).without(|name| recipe.ignores_form_field(name))))
     } else if media_type.is("multipart/form-data") {

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write};
 use std::str::FromStr;
+use std::sync::Arc;
 
 use http::HeaderName;
 
@@ -14,13 +15,24 @@ use super::pointer::Pointer;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Recipe {
     pub(super) encoding: Encoding,
-    /// The headers to include, sorted and deduplicated.
-    pub(super) headers: Box<[HeaderName]>,
-    /// The ignored JSON values, sorted and deduplicated.
-    pub(super) ignored_pointers: Box<[Pointer]>,
-    /// The ignored form fields and query parameters, sorted and deduplicated.
-    pub(super) ignored_fields: Box<[Field]>,
+    /// `None` if all settings are empty, as they are on most routes. Every fingerprint holds a recipe,
+    /// so it must be small and cheap to clone.
+    settings: Option<Arc<Settings>>,
 }
+
+/// The `fingerprint.*` settings of a route. Each list is sorted and has no duplicates.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Settings {
+    /// The headers to include.
+    headers: Vec<HeaderName>,
+    /// The ignored JSON values.
+    ignored_pointers: Vec<Pointer>,
+    /// The ignored form fields and query parameters.
+    ignored_fields: Vec<Field>,
+}
+
+static NO_SETTINGS: Settings =
+    Settings { headers: Vec::new(), ignored_pointers: Vec::new(), ignored_fields: Vec::new() };
 
 /// The encoding version. Existing versions must not change. New fingerprints use the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -37,7 +49,7 @@ pub(super) enum Encoding {
     /// The digest of a record imported from an application's own table; see [`legacy`](super::legacy).
     /// The table does not say how the application hashed its requests, so a retry is hashed in each
     /// known way and compared with this digest.
-    Legacy([u8; 32]),
+    Legacy(Box<[u8; 32]>),
     /// The ciphertext of a digest and recipe.
     Encrypted(Box<[u8]>),
 }
@@ -63,7 +75,7 @@ impl Recipe {
         let mut headers = headers.to_vec();
         headers.sort_by(|a, b| a.as_str().cmp(b.as_str()));
         headers.dedup();
-        Ok(Self { headers: headers.into(), ..Self::default() })
+        Ok(Self::default().with_settings(Settings { headers, ..Settings::default() }))
     }
 
     /// Sets the values to exclude (the `fingerprint.ignore` setting), given in any order.
@@ -78,7 +90,8 @@ impl Recipe {
                 Field::Form(_) | Field::Query(_) => named.push(field),
             }
         }
-        Self { ignored_pointers: pointers.into(), ignored_fields: named.into(), ..self }
+        let headers = self.headers().to_vec();
+        self.with_settings(Settings { headers, ignored_pointers: pointers, ignored_fields: named })
     }
 
     /// Excludes the query, media type and body, and normalizes the path. This suits webhooks, whose
@@ -88,12 +101,39 @@ impl Recipe {
         Self { encoding: Encoding::WithoutPayload, ..self }
     }
 
+    /// Creates the recipe of a fingerprint that is still encrypted.
+    pub(super) fn encrypted(ciphertext: &[u8]) -> Self {
+        Self { encoding: Encoding::Encrypted(ciphertext.into()), settings: None }
+    }
+
+    fn with_settings(self, settings: Settings) -> Self {
+        Self { settings: (settings != NO_SETTINGS).then(|| Arc::new(settings)), ..self }
+    }
+
+    fn settings(&self) -> &Settings {
+        self.settings.as_deref().unwrap_or(&NO_SETTINGS)
+    }
+
+    pub(super) fn headers(&self) -> &[HeaderName] {
+        &self.settings().headers
+    }
+
+    pub(super) fn ignored_pointers(&self) -> &[Pointer] {
+        &self.settings().ignored_pointers
+    }
+
     pub(super) fn ignores_form_field(&self, name: &[u8]) -> bool {
-        self.ignored_fields.iter().any(|field| matches!(field, Field::Form(ignored) if ignored.as_bytes() == name))
+        self.settings()
+            .ignored_fields
+            .iter()
+            .any(|field| matches!(field, Field::Form(ignored) if ignored.as_bytes() == name))
     }
 
     pub(super) fn ignores_query_parameter(&self, name: &[u8]) -> bool {
-        self.ignored_fields.iter().any(|field| matches!(field, Field::Query(ignored) if ignored.as_bytes() == name))
+        self.settings()
+            .ignored_fields
+            .iter()
+            .any(|field| matches!(field, Field::Query(ignored) if ignored.as_bytes() == name))
     }
 }
 
@@ -116,7 +156,7 @@ impl fmt::Display for Recipe {
                 bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
             }
         }
-        for (index, name) in self.headers.iter().enumerate() {
+        for (index, name) in self.headers().iter().enumerate() {
             f.write_str(if index == 0 { " headers=" } else { "," })?;
             f.write_str(name.as_str())?;
         }
@@ -124,7 +164,7 @@ impl fmt::Display for Recipe {
             .ignored_pointers
             .iter()
             .map(Pointer::to_string)
-            .chain(self.ignored_fields.iter().map(Field::to_string));
+            .chain(self.settings().ignored_fields.iter().map(Field::to_string));
         for (index, field) in ignored.enumerate() {
             f.write_str(if index == 0 { " ignore=" } else { "," })?;
             write_percent_encoded(&field, f)?;

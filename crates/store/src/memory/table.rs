@@ -1,9 +1,10 @@
 //! The records and indexes of the memory store.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use foldhash::HashMap;
 use oncekey_core::{Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp};
 
 use super::audit_log::AuditLog;
@@ -194,7 +195,7 @@ impl Table {
     pub(super) fn count_scope(&mut self, namespace: &Namespace, scope: &Scope) -> u64 {
         let records = &self.records;
         let counts = self.indexes.by_scope.get_or_insert_with(|| {
-            let mut counts: HashMap<_, u64> = HashMap::new();
+            let mut counts: HashMap<_, u64> = HashMap::default();
             for entry in records.values() {
                 *counts.entry(scope_of(&entry.record)).or_default() += 1;
             }

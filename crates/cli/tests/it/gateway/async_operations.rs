@@ -79,6 +79,7 @@ async fn queued_operation_executes_once_and_serves_response() {
     let replay = gateway.send(&async_order("k")).await;
     assert_eq!((response.status.as_u16(), replay.status.as_u16(), replay.is_replay()), (201, 201, true));
     assert_eq!((response.header("x-serial"), &response.body), (Some("1"), &replay.body));
+    assert_eq!((response.header("cache-control"), replay.header("cache-control")), (Some("private, no-cache"), None));
 
     let arrivals = upstream.requests();
     let sent = &arrivals[0].headers;
