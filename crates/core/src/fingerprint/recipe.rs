@@ -161,7 +161,7 @@ impl fmt::Display for Recipe {
             f.write_str(name.as_str())?;
         }
         let ignored = self
-            .ignored_pointers
+            .ignored_pointers()
             .iter()
             .map(Pointer::to_string)
             .chain(self.settings().ignored_fields.iter().map(Field::to_string));
