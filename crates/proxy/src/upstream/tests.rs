@@ -116,7 +116,7 @@ impl Fixture {
         let transport = &shared.balancer.replicas().await.transports[0];
         let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
         let request = keyed_request(attempt.clone());
-        let response = transport.send(Some(connection), request, Some(&attempt), shared.http, deadline);
+        let response = transport.send(Some(connection), Box::new(request), Some(&attempt), shared.http, deadline);
         Ok(with_timeout(response).await?)
     }
 
