@@ -3,23 +3,33 @@
 // `handler(request, client)` returns `{ status, json, headers }`. An exception or a status of 400 or
 // above rolls its writes back. Send every query to `client`: `pool.query` runs outside the transaction.
 exports.exactlyOnce = (pool, handler) => async (request, response, next) => {
-  let client, failure;
-  const onError = (error) => (failure = error); // Without a listener, a lost connection ends the process.
+  let client;
+  let failure;
+  // Without an error listener, a lost connection would end the process.
+  const onError = (error) => {
+    failure = error;
+  };
   try {
-    client = (await pool.connect()).on("error", onError);
+    client = await pool.connect();
+    client.on("error", onError);
     await client.query("BEGIN");
-    const { status, json, headers: extra } = await handler(request, client);
-    const headers = { "content-type": "application/json; charset=utf-8", ...extra };
+    const { status, json, headers: extraHeaders } = await handler(request, client);
+    const headers = { "content-type": "application/json; charset=utf-8", ...extraHeaders };
     const body = Buffer.from(JSON.stringify(json) ?? "");
     if (status < 400) {
-      await client.query("SELECT oncekey_complete($1, $2, $3, $4)", [request.get("Oncekey-Claim"), status, headers, body]);
+      const claim = request.get("Oncekey-Claim");
+      await client.query("SELECT oncekey_complete($1, $2, $3, $4)", [claim, status, headers, body]);
+      await client.query("COMMIT");
+    } else {
+      await client.query("ROLLBACK");
     }
-    await client.query(status < 400 ? "COMMIT" : "ROLLBACK");
     response.status(status).set(headers).end(body);
   } catch (error) {
     failure = error;
     next(error);
   } finally {
-    client?.off("error", onError).release(failure); // A failure closes the connection, which rolls back.
+    client?.off("error", onError);
+    // Releasing a client with an error closes its connection, which rolls the transaction back.
+    client?.release(failure);
   }
 };

@@ -83,9 +83,10 @@ impl NodeHttp2Upstream {
 }
 
 impl AppUpstream {
+    /// Takes the address from the `line` in which the application announced its URL.
     fn new(process: Process, line: &str) -> io::Result<Self> {
-        let after = line.split_once("http://").map_or("", |(_, rest)| rest);
-        let address = after.split_whitespace().next().and_then(|text| text.parse().ok());
+        let after_scheme = line.split_once("http://").map_or("", |(_, rest)| rest);
+        let address = after_scheme.split_whitespace().next().and_then(|text| text.parse().ok());
         let address = address.ok_or_else(|| io::Error::other(format!("no address in {line:?}")))?;
         Ok(Self { _process: process, address })
     }

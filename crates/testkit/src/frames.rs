@@ -30,6 +30,16 @@ pub mod flag {
     pub const END_HEADERS: u8 = 4;
 }
 
+/// Error codes (RFC 9113, section 7).
+#[expect(missing_docs, reason = "named as in RFC 9113")]
+pub mod error_code {
+    pub const NO_ERROR: u32 = 0;
+    pub const PROTOCOL_ERROR: u32 = 1;
+    pub const INTERNAL_ERROR: u32 = 2;
+    pub const REFUSED_STREAM: u32 = 7;
+    pub const CANCEL: u32 = 8;
+}
+
 /// The bytes that a client sends first.
 pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -54,8 +64,28 @@ impl Frame {
 
     /// Returns the error code of a reset or GOAWAY frame, or `u32::MAX` if the frame is too short.
     pub fn error_code(&self) -> u32 {
+        // In a GOAWAY frame, the code follows a four-byte stream ID.
         let offset = if self.kind == kind::GOAWAY { 4 } else { 0 };
-        self.payload.get(offset..).and_then(<[u8]>::first_chunk).map_or(u32::MAX, |code| u32::from_be_bytes(*code))
+        let code = self.payload.get(offset..).and_then(|rest| rest.first_chunk());
+        code.map_or(u32::MAX, |code| u32::from_be_bytes(*code))
+    }
+}
+
+/// Whether a frame is the last one of its request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EndStream {
+    /// The request is complete.
+    Yes,
+    /// More frames may follow.
+    No,
+}
+
+impl EndStream {
+    fn flag(self) -> u8 {
+        match self {
+            Self::Yes => flag::END_STREAM,
+            Self::No => 0,
+        }
     }
 }
 
@@ -135,19 +165,18 @@ impl FrameClient {
     }
 
     /// Sends a complete header block in one HEADERS frame.
-    pub async fn head(&mut self, stream: u32, block: impl AsRef<[u8]>, end_stream: bool) -> io::Result<()> {
-        let flags = flag::END_HEADERS | if end_stream { flag::END_STREAM } else { 0 };
-        self.send(kind::HEADERS, flags, stream, block).await
+    pub async fn head(&mut self, stream: u32, block: impl AsRef<[u8]>, end_stream: EndStream) -> io::Result<()> {
+        self.send(kind::HEADERS, flag::END_HEADERS | end_stream.flag(), stream, block).await
     }
 
     /// Sends a DATA frame.
-    pub async fn data(&mut self, stream: u32, data: impl AsRef<[u8]>, end_stream: bool) -> io::Result<()> {
-        self.send(kind::DATA, u8::from(end_stream), stream, data).await
+    pub async fn data(&mut self, stream: u32, data: impl AsRef<[u8]>, end_stream: EndStream) -> io::Result<()> {
+        self.send(kind::DATA, end_stream.flag(), stream, data).await
     }
 
     /// Resets a stream with CANCEL.
     pub async fn reset(&mut self, stream: u32) -> io::Result<()> {
-        self.send(kind::RST_STREAM, 0, stream, 8_u32.to_be_bytes()).await
+        self.send(kind::RST_STREAM, 0, stream, error_code::CANCEL.to_be_bytes()).await
     }
 
     /// Reads the next frame, acknowledging SETTINGS and PING. Returns `None` on EOF or reset.
@@ -159,12 +188,12 @@ impl FrameClient {
             Err(_) => return Ok(None),
         }
         // A frame header is a three-byte length, the type, the flags and a four-byte stream ID.
-        let [a, b, c, kind, flags, s1, s2, s3, s4] = head;
-        let mut payload = vec![0; u32::from_be_bytes([0, a, b, c]) as usize];
+        let [len_high, len_middle, len_low, kind, flags, stream @ ..] = head;
+        let mut payload = vec![0; u32::from_be_bytes([0, len_high, len_middle, len_low]) as usize];
         if with_timeout(self.stream.read_exact(&mut payload)).await.is_err() {
             return Ok(None);
         }
-        let frame = Frame { kind, flags, stream: u32::from_be_bytes([s1, s2, s3, s4]), payload };
+        let frame = Frame { kind, flags, stream: u32::from_be_bytes(stream), payload };
         if [kind::SETTINGS, kind::PING].contains(&kind) && flags & flag::ACK == 0 {
             let echo = if kind == kind::PING { &frame.payload[..] } else { &[] };
             // If the server has disconnected, the next read reports it.
@@ -182,10 +211,11 @@ impl FrameClient {
     /// # Panics
     /// If the PING is not acknowledged.
     pub async fn ping(&mut self) {
-        self.send(kind::PING, 0, 0, [7; 8]).await.expect("write should succeed");
+        const PAYLOAD: [u8; 8] = [7; 8];
+        self.send(kind::PING, 0, 0, PAYLOAD).await.expect("write should succeed");
         loop {
             let frame = self.read().await.expect("read should succeed").expect("connection should stay open");
-            if frame.kind == kind::PING && frame.flags & flag::ACK != 0 && frame.payload == [7; 8] {
+            if frame.kind == kind::PING && frame.flags & flag::ACK != 0 && frame.payload == PAYLOAD {
                 return;
             }
         }
@@ -239,36 +269,44 @@ pub fn encode_frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8>
 /// Decodes `:status`, the first header of a response. It is a static table index or a literal,
 /// optionally Huffman-coded.
 fn decode_status(block: &[u8]) -> io::Result<u16> {
+    const HIGH_BIT: u8 = 0b1000_0000;
     let invalid = || io::Error::new(io::ErrorKind::InvalidData, format!("no status in {block:02x?}"));
-    // Skip dynamic table size updates.
-    let at = block.iter().position(|byte| byte & 0xe0 != 0x20).ok_or_else(invalid)?;
-    let block = &block[at..];
-    let first = *block.first().ok_or_else(invalid)?;
-    if first & 0x80 != 0 {
+    let is_table_size_update = |byte: u8| byte >> 5 == 0b001;
+    let start = block.iter().position(|byte| !is_table_size_update(*byte)).ok_or_else(invalid)?;
+    match &block[start..] {
         // The high bit marks an index. These statuses are entries 8 to 14 of HPACK's static table.
-        let static_table = [200, 204, 206, 304, 400, 404, 500];
-        return static_table.get(usize::from(first & 0x7f).wrapping_sub(8)).copied().ok_or_else(invalid);
+        [first, ..] if first & HIGH_BIT != 0 => {
+            let static_table = [200, 204, 206, 304, 400, 404, 500];
+            let index = usize::from(first & !HIGH_BIT).checked_sub(8).ok_or_else(invalid)?;
+            static_table.get(index).copied().ok_or_else(invalid)
+        }
+        // The second byte of a literal holds the Huffman flag in its high bit and the length in the rest.
+        [_name, prefix, rest @ ..] => {
+            let value = rest.get(..usize::from(prefix & !HIGH_BIT)).ok_or_else(invalid)?;
+            let digits = if prefix & HIGH_BIT == 0 { value.to_vec() } else { huffman_digits(value) };
+            String::from_utf8(digits).ok().and_then(|digits| digits.parse().ok()).ok_or_else(invalid)
+        }
+        _ => Err(invalid()),
     }
-    // This byte holds the Huffman flag in its high bit and the value's length in the rest.
-    let text = block.get(1).ok_or_else(invalid)?;
-    let bytes = block.get(2..2 + usize::from(text & 0x7f)).ok_or_else(invalid)?;
-    let digits = if text & 0x80 == 0 { bytes.to_vec() } else { huffman_digits(bytes) };
-    String::from_utf8(digits).ok().and_then(|digits| digits.parse().ok()).ok_or_else(invalid)
 }
 
-/// Decodes Huffman-coded digits (RFC 7541, appendix B). Digits 0 to 2 use five bits, and the rest use six.
+/// Decodes up to three Huffman-coded digits (RFC 7541, appendix B).
+///
+/// The digits 0 to 2 have the five-bit codes 0 to 2. The others have consecutive six-bit codes.
 fn huffman_digits(bytes: &[u8]) -> Vec<u8> {
-    let bits: Vec<u8> = bytes.iter().flat_map(|byte| (0..8).rev().map(move |at| byte >> at & 1)).collect();
+    const CODE_OF_THREE: u8 = 0b01_1001;
+    let bits: Vec<u8> = bytes.iter().flat_map(|byte| (0..8).rev().map(move |shift| (byte >> shift) & 1)).collect();
+    let to_number = |bits: &[u8]| bits.iter().fold(0, |number, bit| (number << 1) | bit);
     let mut rest = &bits[..];
     let mut digits = Vec::new();
-    let number = |bits: &[u8]| bits.iter().fold(0, |number, bit| number << 1 | bit);
     while rest.len() >= 5 && digits.len() < 3 {
-        let five = number(&rest[..5]);
-        if five < 3 {
-            digits.push(b'0' + five);
+        let short_code = to_number(&rest[..5]);
+        if short_code <= 2 {
+            digits.push(b'0' + short_code);
             rest = &rest[5..];
         } else if rest.len() >= 6 {
-            digits.push(number(&rest[..6]).wrapping_sub(0x19).wrapping_add(b'3'));
+            let long_code = to_number(&rest[..6]);
+            digits.push(b'3'.wrapping_add(long_code.wrapping_sub(CODE_OF_THREE)));
             rest = &rest[6..];
         } else {
             break;
@@ -283,12 +321,11 @@ mod tests {
 
     #[test]
     fn decodes_every_status_encoding() {
-        assert_eq!(decode_status(&[0x88]).unwrap(), 200);
-        assert_eq!(decode_status(&[0x20, 0x8c]).unwrap(), 400);
-        assert_eq!(decode_status(&[0x48, 3, b'4', b'3', b'1']).unwrap(), 431);
-        // RFC 7541, C.6.1: 302.
-        assert_eq!(decode_status(&[0x48, 0x82, 0x64, 0x02]).unwrap(), 302);
-        assert!(decode_status(&[0x41, 0]).is_err());
+        assert_eq!(decode_status(&[0x88]).unwrap(), 200, "index");
+        assert_eq!(decode_status(&[0x20, 0x8c]).unwrap(), 400, "index after a table size update");
+        assert_eq!(decode_status(&[0x48, 3, b'4', b'3', b'1']).unwrap(), 431, "plain literal");
+        assert_eq!(decode_status(&[0x48, 0x82, 0x64, 0x02]).unwrap(), 302, "Huffman literal from RFC 7541, C.6.1");
+        assert!(decode_status(&[0x41, 0]).is_err(), "empty literal");
     }
 
     #[test]

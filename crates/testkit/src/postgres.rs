@@ -220,10 +220,10 @@ impl PostgresServer {
     /// Pauses or resumes all server processes to simulate a hung host.
     pub fn pause(&self, paused: bool) -> io::Result<()> {
         let signal = if paused { Signal::STOP } else { Signal::CONT };
-        let server = self.pid()?;
+        let postmaster = self.pid()?;
         // Signal the postmaster first so that it cannot fork more children.
-        kill_process(server, signal)?;
-        for process in usage::children(server.as_raw_nonzero().get())? {
+        kill_process(postmaster, signal)?;
+        for process in usage::children(postmaster.as_raw_nonzero().get())? {
             match kill_process(process, signal) {
                 // The process may have exited since it was listed.
                 Ok(()) | Err(rustix::io::Errno::SRCH) => {}

@@ -56,8 +56,8 @@ enum Mode {
     Forward,
     Hold,
     HoldResponses,
-    /// Holds the connections whose number, counted from 1, is at most this.
-    HoldUpTo(u32),
+    /// Holds the first N connections that the proxy accepted.
+    HoldFirst(u32),
     Blackhole,
 }
 
@@ -113,7 +113,7 @@ impl FaultProxy {
 
     /// Holds only the existing connections, so that traffic on new ones overtakes theirs.
     pub fn hold_existing(&self) {
-        self.shared.mode.send_replace(Mode::HoldUpTo(self.connections()));
+        self.shared.mode.send_replace(Mode::HoldFirst(self.connections()));
     }
 
     /// Holds traffic from the target only. Requests are still forwarded.
@@ -167,6 +167,7 @@ impl Shared {
     }
 }
 
+/// Serves one client. Connections are numbered from 1 in the order in which they were accepted.
 async fn connect(mut client: TcpStream, number: u32, shared: Arc<Shared>, mut cuts: watch::Receiver<CloseMode>) {
     let Ok(mut target) = TcpStream::connect(shared.target).await else {
         // A reset is the closest equivalent of "connection refused" after accepting.
@@ -177,7 +178,7 @@ async fn connect(mut client: TcpStream, number: u32, shared: Arc<Shared>, mut cu
         let _ = stream.set_nodelay(true);
     }
     let close_mode = tokio::select! {
-        result = relay(&mut client, &mut target, number, &shared) => if result.is_ok() { None } else { Some(CloseMode::Rst) },
+        result = relay(&mut client, &mut target, number, &shared) => result.is_err().then_some(CloseMode::Rst),
         Ok(()) = cuts.changed() => Some(*cuts.borrow()),
     };
     match close_mode {
@@ -225,7 +226,7 @@ async fn relay_one_way(
     let mut hold_counted = false;
     loop {
         let current = match *mode.borrow_and_update() {
-            Mode::HoldUpTo(last) if number <= last => Mode::Hold,
+            Mode::HoldFirst(count) if number <= count => Mode::Hold,
             other => other,
         };
         if current == Mode::Hold || (current == Mode::HoldResponses && direction == Direction::Down) {

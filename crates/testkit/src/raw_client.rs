@@ -153,6 +153,7 @@ impl RawClient {
             if let Some(at) = memchr::memmem::find(&self.unread[searched..], delimiter) {
                 return self.take(searched + at + delimiter.len()).await;
             }
+            // The delimiter may begin in the last bytes and end in the next read.
             searched = (self.unread.len() + 1).saturating_sub(delimiter.len());
             self.fill_or_fail().await?;
         }

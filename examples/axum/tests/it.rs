@@ -24,7 +24,9 @@ async fn order_is_placed_once_across_restart() {
     assert!(first.body.starts_with(b"order 1 placed by attempt 1 of "), "{first:?}");
     assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
     let retry = client.post("/orders", "acc-1", "order-7", "tea").await.unwrap();
-    assert_eq!((retry.status, retry.is_replay(), &retry.body), (first.status, true, &first.body));
+    assert_eq!(retry.status, first.status);
+    assert!(retry.is_replay());
+    assert_eq!(retry.body, first.body);
     let other = client.post("/orders", "acc-1", "order-7", "coffee").await.unwrap();
     assert_eq!((other.status.as_u16(), other.problem()), (409, Some("key-reused")));
     let keyless = client.call(&TestRequest::post("/orders")).await.unwrap();

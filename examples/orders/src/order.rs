@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use oncekey::{Oncekey, State};
 use serde::{Deserialize, Serialize};
@@ -39,12 +39,9 @@ pub(crate) struct PlacedOrder {
 impl Order {
     /// Returns why the order is invalid, if it is. oncekey records and replays the resulting 422.
     pub(crate) fn validation_error(&self) -> Option<&'static str> {
-        let amount = self.amount.get().trim_matches('"');
-        let (whole, cents) = amount.split_once('.').unwrap_or((amount, "0"));
-        let digits = |text: &str| (1..=15).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
         if self.items.is_empty() || self.items.iter().any(|item| item.sku.is_empty() || item.qty == 0) {
             Some("an order must have items, each with a sku and a qty of at least 1")
-        } else if !digits(whole) || !digits(cents) || amount.bytes().all(|byte| matches!(byte, b'0' | b'.')) {
+        } else if !is_positive_decimal(self.amount.get().trim_matches('"')) {
             Some("the amount must be a positive decimal number, like 12.50")
         } else if self.currency.len() != 3 || !self.currency.bytes().all(|byte| byte.is_ascii_uppercase()) {
             Some("the currency must be three capital letters, like EUR")
@@ -59,6 +56,14 @@ impl Order {
             tokio::time::sleep(Duration::from_secs(2)).await;
         }
     }
+}
+
+/// Accepts up to 15 digits on each side of an optional decimal point, unless all are zero.
+fn is_positive_decimal(text: &str) -> bool {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
+    let is_digits = |part: &str| (1..=15).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
+    let is_zero = text.bytes().all(|byte| matches!(byte, b'0' | b'.'));
+    is_digits(whole) && is_digits(fraction) && !is_zero
 }
 
 impl PlacedOrder {
@@ -96,5 +101,5 @@ pub(crate) async fn pending_or_not_found(oncekey: &Oncekey, request: &Parts, ord
 /// Returns the caller's account. A real API would take it from a session or token. Without the
 /// header, lookups find nothing and oncekey rejects new orders.
 pub(crate) fn account(headers: &HeaderMap) -> String {
-    headers.get("x-account-id").map(HeaderValue::as_bytes).map(String::from_utf8_lossy).unwrap_or_default().into_owned()
+    headers.get("x-account-id").map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()).unwrap_or_default()
 }

@@ -22,9 +22,13 @@ async fn order_and_response_commit_atomically() {
     let url = server.url(&database);
     let (mut process, client) = start(&url).await;
     let first = client.post("/orders", "acc-1", "order-1", "tea").await.unwrap();
-    assert_eq!((first.status.as_u16(), first.is_replay(), &first.body[..]), (201, false, &b"order 1: tea\n"[..]));
+    assert_eq!(first.status, 201);
+    assert!(!first.is_replay());
+    assert_eq!(first.body, "order 1: tea\n");
     let retry = client.post("/orders", "acc-1", "order-1", "tea").await.unwrap();
-    assert_eq!((retry.status, retry.is_replay(), &retry.body), (first.status, true, &first.body));
+    assert_eq!(retry.status, first.status);
+    assert!(retry.is_replay());
+    assert_eq!(retry.body, first.body);
     client.post("/orders", "acc-1", "order-2", "tea").await.unwrap();
     let rejected = client.post("/orders", "acc-1", "order-3", "tea").await.unwrap();
     assert_eq!((rejected.status.as_u16(), rejected.is_replay()), (409, false));

@@ -1,13 +1,16 @@
-// Serves the `createOrder` function in the first argument over HTTP, so that a test can call it. With
-// the further argument `browser`, the function runs in Chromium, in a page of the call's origin.
+// Usage: node driver.cjs SOURCE [browser]
+//
+// SOURCE is JavaScript that defines `createOrder`. This program calls that function for each HTTP
+// request from the test, and responds with JSON in the shape of a Rust `Result`. With `browser`, the
+// function runs in Chromium, in a page loaded from the request's `origin`.
 
 const { createServer } = require("node:http");
 const { json } = require("node:stream/consumers");
 
-const [example, mode] = process.argv.slice(2);
+const [source, mode] = process.argv.slice(2);
 
 function inNode() {
-  const createOrder = new Function("require", `${example}; return createOrder;`)(require);
+  const createOrder = new Function("require", `${source}; return createOrder;`)(require);
   return (origin, parameters) => createOrder(...parameters);
 }
 
@@ -17,7 +20,7 @@ async function inBrowser() {
   const page = await browser.newPage();
   return async (origin, parameters) => {
     if (page.url() !== `${origin}/`) await page.goto(origin);
-    return page.evaluate(`(${example})(...${JSON.stringify(parameters)})`);
+    return page.evaluate(`(${source})(...${JSON.stringify(parameters)})`);
   };
 }
 

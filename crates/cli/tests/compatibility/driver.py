@@ -12,9 +12,11 @@ create_order = example["create_order"]
 
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
-        call = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        order = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        # The test deserializes the response as a Rust `Result`.
         try:
-            result = {"Ok": create_order(*(call[name] for name in inspect.signature(create_order).parameters))}
+            arguments = [order[name] for name in inspect.signature(create_order).parameters]
+            result = {"Ok": create_order(*arguments)}
         except Exception as error:
             result = {"Err": f"{type(error).__name__}: {error}"}
         self.send_response(200)

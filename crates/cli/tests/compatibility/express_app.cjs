@@ -73,12 +73,12 @@ app.post("/sign/:sender", (request, response) => {
 });
 
 // The first genuine delivery from each sender fails.
-const seen = new Set();
+const sendersThatFailed = new Set();
 app.post("/webhooks/:sender", async (request, response) => {
   const { sender } = request.params;
   if (!senders[sender].verify(request.body, request.get(senders[sender].header))) return response.sendStatus(400);
-  const status = seen.has(sender) ? 200 : 500;
-  seen.add(sender);
+  const status = sendersThatFailed.has(sender) ? 200 : 500;
+  sendersThatFailed.add(sender);
   response.status(status).json({ id: await execute(`slow-${sender}`) });
 });
 

@@ -4,6 +4,12 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+/// The exit code for invalid arguments or configuration.
+pub(crate) const EXIT_USAGE: i32 = 64;
+
+/// The exit code for a store, upstream or other service that is unavailable.
+pub(crate) const EXIT_UNAVAILABLE: i32 = 69;
+
 /// Returns a command for the `oncekey` binary with an empty environment.
 pub(crate) fn oncekey() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_oncekey"));
@@ -26,7 +32,8 @@ pub(crate) fn guide_block(page: &str, heading: &str, language: &str) -> String {
     let page = std::fs::read_to_string(format!("{}/../../docs/{page}", env!("CARGO_MANIFEST_DIR"))).expect(page);
     let (_, section) = page.split_once(&format!("# {heading}\n")).expect(heading);
     let (_, block) = section.split_once(&format!("```{language}\n")).expect(language);
-    block.split_once("```").expect("closing fence").0.to_owned()
+    let (code, _) = block.split_once("```").expect("closing fence");
+    code.to_owned()
 }
 
 /// Runs the shell commands after a heading of `docs/PAGE`, asserts that all succeed and returns their output.

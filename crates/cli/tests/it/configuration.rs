@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Output;
 
-use crate::command::{oncekey, run, run_with_env, stderr, stdout};
+use crate::command::{EXIT_USAGE, oncekey, run, run_with_env, stderr, stdout};
 
-fn write(directory: &Path, name: &str, text: &str) -> String {
+fn write_file(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
     std::fs::write(&path, text).expect("write file");
     path.display().to_string()
@@ -22,7 +22,7 @@ fn help_and_version_print_to_stdout() {
 }
 
 #[test]
-fn usage_errors_exit_64() {
+fn invalid_arguments_are_usage_errors() {
     for arguments in [
         &[][..],
         &["serv"],
@@ -38,23 +38,24 @@ fn usage_errors_exit_64() {
         &["--log-format", "xml", "check-config"],
     ] {
         let output = run(arguments);
-        assert_eq!(output.status.code(), Some(64), "{arguments:?}");
+        assert_eq!(output.status.code(), Some(EXIT_USAGE), "{arguments:?}");
         assert!(output.stdout.is_empty() && !output.stderr.is_empty(), "{arguments:?}");
     }
-    assert_eq!(run_with_env(&["check-config"], &[("RUST_LOG", "oncekey=loud")]).status.code(), Some(64));
+    assert_eq!(run_with_env(&["check-config"], &[("RUST_LOG", "oncekey=loud")]).status.code(), Some(EXIT_USAGE));
 }
 
 #[test]
 fn check_config_output_round_trips() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write(directory.path(), "oncekey.toml", "listen = \"0.0.0.0:8080\"\n[[route]]\npath = \"/orders\"\n");
+    let file =
+        write_file(directory.path(), "oncekey.toml", "listen = \"0.0.0.0:8080\"\n[[route]]\npath = \"/orders\"\n");
     let first = run_with_env(&["check-config", &file], &[("ONCEKEY_WAIT", "3s"), ("ONCEKEY_SCOPE", "header:X-A")]);
     assert_eq!(first.status.code(), Some(0), "{}", stderr(&first));
     assert!(stderr(&first).starts_with("warning: environment ONCEKEY_SCOPE: defaults.scope: "), "{}", stderr(&first));
     assert!(stdout(&first).contains(&format!("# file {file}:1\n")), "{}", stdout(&first));
     assert!(stdout(&first).contains("# environment ONCEKEY_WAIT\n"));
 
-    let printed = write(directory.path(), "printed.toml", stdout(&first));
+    let printed = write_file(directory.path(), "printed.toml", stdout(&first));
     let second = run(&["check-config", &printed]);
     let strip_comments = |output: &Output| -> Vec<String> {
         stdout(output).lines().map(|line| line.split("  # ").next().unwrap_or(line).trim_end().to_owned()).collect()
@@ -63,9 +64,9 @@ fn check_config_output_round_trips() {
 }
 
 #[test]
-fn invalid_config_exits_64_and_lists_errors() {
+fn invalid_config_is_rejected_with_all_errors() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write(directory.path(), "oncekey.toml", "listn = 1\nlease = \"1ms\"\n");
+    let file = write_file(directory.path(), "oncekey.toml", "listn = 1\nlease = \"1ms\"\n");
     for arguments in [
         &["check-config", &file][..],
         &["serve", "--config", &file],
@@ -75,7 +76,7 @@ fn invalid_config_exits_64_and_lists_errors() {
         &["stats", "--config", &file],
     ] {
         let output = run(arguments);
-        assert_eq!(output.status.code(), Some(64), "{arguments:?}");
+        assert_eq!(output.status.code(), Some(EXIT_USAGE), "{arguments:?}");
         assert!(output.stdout.is_empty());
         let expected = format!(
             "{file}:1:1: listn: no such setting; did you mean `listen`?\n\
@@ -90,22 +91,22 @@ fn missing_or_binary_file_is_rejected() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let absent = directory.path().join("absent.toml").display().to_string();
     let output = run(&["serve", "--config", &absent]);
-    assert_eq!(output.status.code(), Some(64));
+    assert_eq!(output.status.code(), Some(EXIT_USAGE));
     assert!(stderr(&output).starts_with(&format!("{absent}: cannot read file: ")), "{}", stderr(&output));
     let binary = directory.path().join("binary.toml");
     std::fs::write(&binary, [0xff, 0xfe]).expect("write file");
     let output = run(&["check-config", &binary.display().to_string()]);
-    assert_eq!(output.status.code(), Some(64));
+    assert_eq!(output.status.code(), Some(EXIT_USAGE));
 }
 
 #[test]
 fn errors_name_variable_or_flag() {
     let invalid = [("ONCEKEY_STORE", "mysql:x")];
     let output = run_with_env(&["stats"], &invalid);
-    assert_eq!(output.status.code(), Some(64));
+    assert_eq!(output.status.code(), Some(EXIT_USAGE));
     assert!(stderr(&output).starts_with("environment ONCEKEY_STORE: store: "), "{}", stderr(&output));
     let output = run(&["serve", "--upstream", "ftp://api"]);
-    assert_eq!(output.status.code(), Some(64));
+    assert_eq!(output.status.code(), Some(EXIT_USAGE));
     assert!(stderr(&output).starts_with("flag --upstream: upstream: unsupported URL scheme"));
 }
 
@@ -121,13 +122,13 @@ fn secrets_are_never_printed() {
 #[test]
 fn missing_secret_warns_in_check_config_and_fails_serve() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n");
+    let file = write_file(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n");
     let expected = format!("{file}:2:9: admin.token: ONCEKEY_ADMIN_TOKEN is not set");
     let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
     assert_eq!(stderr(&checked), format!("warning: {expected}; `serve` needs it\n"));
     let served = run(&["serve", "--config", &file]);
-    assert_eq!(served.status.code(), Some(64));
+    assert_eq!(served.status.code(), Some(EXIT_USAGE));
     assert_eq!(stderr(&served), format!("{expected}\n"));
 }
 
@@ -136,7 +137,7 @@ fn missing_probe_secret_warns_in_check_config() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let probe = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
                  probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
-    let file = write(directory.path(), "oncekey.toml", probe);
+    let file = write_file(directory.path(), "oncekey.toml", probe);
     let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
     let warning = stderr(&checked);
@@ -151,19 +152,19 @@ fn check_config_validates_jwks_file() {
     let keys = directory.path().join("keys.json").display().to_string();
     let jwt =
         format!("[jwt]\njwks = \"file:{keys}\"\nissuer = \"i\"\naudience = \"a\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
-    let file = write(directory.path(), "oncekey.toml", &jwt);
+    let file = write_file(directory.path(), "oncekey.toml", &jwt);
     let absent = run(&["check-config", &file]);
     assert_eq!(absent.status.code(), Some(0));
     let expected = format!("warning: {file}:2:8: jwt.jwks: file:{keys}: cannot read file: ");
     assert!(stderr(&absent).starts_with(&expected) && stderr(&absent).ends_with("; `serve` needs it\n"), "{absent:?}");
 
-    write(directory.path(), "keys.json", "{\"keys\":[]}");
+    write_file(directory.path(), "keys.json", "{\"keys\":[]}");
     let invalid = run(&["check-config", &file]);
-    assert_eq!(invalid.status.code(), Some(64));
+    assert_eq!(invalid.status.code(), Some(EXIT_USAGE));
     let expected = format!("{file}:2:8: jwt.jwks: file:{keys}: the key set has no usable verification key\n");
     assert_eq!((stderr(&invalid), stdout(&invalid)), (expected.as_str(), ""));
 
-    write(
+    write_file(
         directory.path(),
         "keys.json",
         "{\"keys\":[{\"kty\":\"oct\",\"k\":\"c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2Vj\"}]}",
@@ -174,7 +175,7 @@ fn check_config_validates_jwks_file() {
 #[test]
 fn config_file_is_not_loaded_implicitly() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    write(directory.path(), "oncekey.toml", "nonsense");
+    write_file(directory.path(), "oncekey.toml", "nonsense");
     let output = oncekey().arg("check-config").current_dir(directory.path()).output().expect("run oncekey");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
 }

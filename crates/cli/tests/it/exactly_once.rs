@@ -85,7 +85,8 @@ impl Sql {
 
     /// Runs `SELECT count(*) FROM {rows}`. `rows` is a table name with an optional `WHERE` clause.
     async fn count(&self, rows: &str) -> i64 {
-        self.client.query_typed(&format!("SELECT count(*) FROM {rows}"), &[]).await.expect(rows)[0].get(0)
+        let result = self.client.query_typed(&format!("SELECT count(*) FROM {rows}"), &[]).await.expect(rows);
+        result[0].get(0)
     }
 
     async fn wait_for_any(&self, rows: &str) {

@@ -9,7 +9,7 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::command::{oncekey, stdout};
+use crate::command::{EXIT_USAGE, oncekey, stdout};
 
 const ORDER: &str = "POST /orders?b=2&a=1 HTTP/1.1\nHost: api\nIdempotency-Key: \"k-1\"\nX-Account-Id: acc-1\n\
                      Content-Type: application/json\n\n{\"amount\": 1200.0, \"at\": \"10:00\"}\n";
@@ -17,7 +17,7 @@ const ORDER: &str = "POST /orders?b=2&a=1 HTTP/1.1\nHost: api\nIdempotency-Key: 
 /// Writes the requests to `1.http`, `2.http`, … and runs `oncekey explain` on them.
 fn explain(requests: &[&str], arguments: &[&str]) -> Output {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let mut command = command(directory.path());
+    let mut command = explain_command(directory.path());
     for (index, request) in requests.iter().enumerate() {
         let name = format!("{}.http", index + 1);
         std::fs::write(directory.path().join(&name), request).expect("write file");
@@ -26,7 +26,7 @@ fn explain(requests: &[&str], arguments: &[&str]) -> Output {
     command.args(arguments).output().expect("run oncekey")
 }
 
-fn command(directory: &Path) -> Command {
+fn explain_command(directory: &Path) -> Command {
     let mut command = oncekey();
     command.arg("explain").current_dir(directory);
     command
@@ -52,7 +52,8 @@ fn prints_identity_and_fingerprint() {
         assert!(text.contains(line), "{line}\n{text}");
     }
     let json = stdout_json(&explain(&[ORDER], &["--json"]));
-    assert_eq!((&json["same"], &json["differences"]), (&Value::Null, &Value::Null));
+    assert_eq!(json["same"], Value::Null);
+    assert_eq!(json["differences"], Value::Null);
     let request = &json["requests"][0];
     for (name, value) in [
         ("key", "k-1"),
@@ -73,7 +74,7 @@ fn prints_identity_and_fingerprint() {
 fn reads_request_from_stdin() {
     let directory = tempfile::tempdir().expect("create temp dir");
     for arguments in [&[][..], &["-"], &["--request", "-"]] {
-        let mut child = command(directory.path())
+        let mut child = explain_command(directory.path())
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -115,7 +116,8 @@ fn different_key_or_scope_is_not_retry() {
         assert_eq!(output.status.code(), Some(1));
         let json = stdout_json(&output);
         assert_eq!(json["differences"].as_array().expect("value should be an array").len(), 1);
-        assert_eq!((&json["differences"][0]["part"], &json["same"]), (&part.into(), &false.into()));
+        assert_eq!(json["differences"][0]["part"], part);
+        assert_eq!(json["same"], false);
         assert_eq!(json["requests"][0]["fingerprint"], json["requests"][1]["fingerprint"]);
     }
 }
@@ -135,7 +137,8 @@ fn requests_without_record_are_not_retries() {
             stdout(&output)
         );
         let json = stdout_json(&explain(&[&request, &request], &["--json"]));
-        assert_eq!((&json["same"], &json["differences"]), (&json!(false), &json!([])));
+        assert_eq!(json["same"], false);
+        assert_eq!(json["differences"], json!([]));
     }
 }
 
@@ -152,8 +155,10 @@ fn reports_same_problems_as_gateway() {
         let output = explain(&[&request], &["--json"]);
         assert_eq!(output.status.code(), Some(1), "{code}");
         let problem = &stdout_json(&output)["requests"][0]["problem"];
-        assert_eq!((&problem["status"], &problem["code"]), (&status.into(), &code.into()));
-        assert_eq!((&problem["body"]["code"], &problem["body"]["status"]), (&code.into(), &status.into()));
+        assert_eq!(problem["status"], status);
+        assert_eq!(problem["code"], code);
+        assert_eq!(problem["body"]["code"], code);
+        assert_eq!(problem["body"]["status"], status);
         let text = explain(&[&request], &[]);
         assert!(stdout(&text).contains(&format!("rejected     {status} {code}: ")), "{}", stdout(&text));
     }
@@ -172,10 +177,8 @@ fn uses_configured_route_and_recipe() {
 
     let later = ORDER.replace("10:00", "10:05");
     let json = stdout_json(&with_config(&[ORDER, &later]));
-    assert_eq!(
-        (&json["same"], &json["requests"][1]["recipe"]),
-        (&true.into(), &"v3 headers=x-region ignore=/at".into())
-    );
+    assert_eq!(json["same"], true);
+    assert_eq!(json["requests"][1]["recipe"], "v3 headers=x-region ignore=/at");
     let json = stdout_json(&with_config(&[ORDER, &later.replace("Host", "X-Region: eu\nHost")]));
     assert_eq!(json["differences"], json!([{"part": "header", "name": "x-region", "values": [null, "eu"]}]));
 
@@ -183,7 +186,8 @@ fn uses_configured_route_and_recipe() {
     assert_eq!(json["requests"][0]["problem"]["code"], "key-missing");
     let unprotected = with_config(&[&ORDER.replace("/orders", "/else")]);
     let request = &stdout_json(&unprotected)["requests"][0];
-    assert_eq!((&request["route"], &request["passes"]), (&Value::Null, &true.into()));
+    assert_eq!(request["route"], Value::Null);
+    assert_eq!(request["passes"], true);
     assert_eq!(unprotected.status.code(), Some(0));
 }
 
@@ -195,7 +199,7 @@ fn client_input_is_escaped() {
 }
 
 #[test]
-fn unreadable_input_exits_64() {
+fn unreadable_input_is_usage_error() {
     for (requests, arguments) in [
         (&["no request"][..], &[][..]),
         (&[], &["--request", "absent.http"]),
@@ -206,7 +210,7 @@ fn unreadable_input_exits_64() {
         (&[], &["file.http"]),
     ] {
         let output = explain(requests, arguments);
-        assert_eq!(output.status.code(), Some(64), "{requests:?} {arguments:?}");
+        assert_eq!(output.status.code(), Some(EXIT_USAGE), "{requests:?} {arguments:?}");
         assert!(output.stdout.is_empty() && !output.stderr.is_empty());
     }
 }

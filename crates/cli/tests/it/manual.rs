@@ -14,7 +14,7 @@ fn stdout_of(arguments: &[&str]) -> String {
 }
 
 /// Returns the subcommands listed by `--help`.
-fn commands() -> Vec<String> {
+fn subcommands() -> Vec<String> {
     let help = stdout_of(&["--help"]);
     let (_, rest) = help.split_once("Commands:\n").expect("a list of commands");
     // Skip the continuation lines of descriptions, which are indented further.
@@ -25,10 +25,10 @@ fn commands() -> Vec<String> {
 
 #[test]
 fn completions_include_commands_and_flags() {
-    assert!(commands().contains(&"serve".to_owned()));
+    assert!(subcommands().contains(&"serve".to_owned()));
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         let script = stdout_of(&["completions", shell]);
-        for word in commands().iter().map(String::as_str).chain(["upstream", "profile", "log-format", "resolve"]) {
+        for word in subcommands().iter().map(String::as_str).chain(["upstream", "profile", "log-format", "resolve"]) {
             assert!(script.contains(word), "{shell}: {word}");
         }
     }
@@ -50,7 +50,7 @@ fn man_prints_main_page() {
     for section in [".SH NAME", ".SH SYNOPSIS", ".SH SUBCOMMANDS", ".SH \"EXIT STATUS\"", ".SH SIGNALS"] {
         assert!(page.contains(section), "{section}");
     }
-    for command in commands() {
+    for command in subcommands() {
         assert!(page.contains(&format!("oncekey\\-{}(1)", command.replace('-', "\\-"))), "{command}");
     }
 }
@@ -64,7 +64,7 @@ fn man_writes_page_per_command() {
         .expect("list directory")
         .map(|file| file.expect("directory entry").file_name().into_string().expect("UTF-8"));
     let files: BTreeSet<String> = files.collect();
-    for command in commands() {
+    for command in subcommands() {
         assert!(files.contains(&format!("oncekey-{command}.1")), "{command}: {files:?}");
     }
     for page in ["oncekey.1", "oncekey-serve.1", "oncekey-records-resolve.1"] {
@@ -79,7 +79,7 @@ fn man_writes_page_per_command() {
 }
 
 #[test]
-fn unwritable_directory_exits_1() {
+fn man_fails_if_directory_is_unwritable() {
     let file = tempfile::NamedTempFile::new().expect("create file");
     let output = run(&["man", "--out", &file.path().display().to_string()]);
     assert_eq!(output.status.code(), Some(1));

@@ -1,16 +1,13 @@
 //! Runs a workload with injected faults on each durable store and compares the metrics with an
 //! independent count.
 //!
-//! The third argument of `Fixture::send` tells the upstream what to do: `answer` responds with 201,
-//! `busy` with 429 and `gateway` with 502. `cut` fails after the request may have run, `refuse` fails
-//! before it runs, and `gate` waits for `open_gate`. Each phase adds what it causes to
-//! `fixture.expected`.
+//! Each phase of the workload adds the counts that it should cause to `fixture.expected`.
 
 mod fixture;
 
 use std::time::Duration;
 
-use fixture::{Fixture, id, numbered_key, on_postgres, on_sqlite};
+use fixture::{Behavior, Fixture, numbered_key, on_postgres, on_sqlite, record_id};
 use oncekey_core::Token;
 use oncekey_store::{Resolution, ResolveResult, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Op, samples};
@@ -43,7 +40,7 @@ async fn check_metrics(mut fixture: Fixture) {
 
     // Negative control: a request that the test does not count still appears in the metrics.
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
-    fixture.send("/orders", "uncounted", "answer").await;
+    fixture.send("/orders", "uncounted", Behavior::Respond(201)).await;
     let actual = fixture.take_metrics();
     assert_eq!(actual.get("oncekey_store_errors_total"), Some(&1), "{actual:?}");
     assert_eq!(actual.get("oncekey_requests_total /orders store_error"), Some(&1), "{actual:?}");
@@ -51,36 +48,40 @@ async fn check_metrics(mut fixture: Fixture) {
 
 async fn executions_and_replays(fixture: &mut Fixture) {
     // (upstream behavior, expected outcome label, expected problem)
-    let scripts = [
-        ("answer", "executed", None),
-        ("answer", "executed", None),
-        ("busy", "failed", None),
-        ("gateway", "unknown", None),
-        ("cut", "unknown", Some("outcome-unknown")),
-        ("refuse", "failed", Some("upstream-unreachable")),
+    let behaviors = [
+        (Behavior::Respond(201), "executed", None),
+        (Behavior::Respond(201), "executed", None),
+        (Behavior::Respond(429), "failed", None),
+        (Behavior::Respond(502), "unknown", None),
+        (Behavior::LoseConnection, "unknown", Some("outcome-unknown")),
+        (Behavior::RefuseConnection, "failed", Some("upstream-unreachable")),
     ];
     // In the second round, completed operations replay, failed ones run again, and unknown ones stay unknown.
     for round in 0..2 {
         let mut clients = JoinSet::new();
         for n in 0..KEYS {
-            let (script, outcome, problem) = scripts[usize::try_from(n).expect("index fits in usize") % scripts.len()];
+            let (behavior, outcome, problem) =
+                behaviors[usize::try_from(n).expect("index fits in usize") % behaviors.len()];
             let (outcome, problem) = match (round, outcome) {
                 (1, "executed") => ("replayed", None),
                 (1, "unknown") => ("unknown", Some("outcome-unknown")),
                 _ => (outcome, problem),
             };
             fixture.expected.request("/orders", outcome, problem);
-            clients.spawn(fixture.send("/orders", &numbered_key(n), script));
+            clients.spawn(fixture.send("/orders", &numbered_key(n), behavior));
         }
         clients.join_all().await;
     }
-    // Two of the six scripts fail, so a third of the keys execute twice.
+    // Two of the six behaviors fail, so a third of the keys execute twice.
     fixture.expected.executions += KEYS + KEYS / 3;
     for n in 0..5 {
-        // Every sixth key used the first script and is completed.
-        assert_eq!(fixture.send_with_body("/orders", &numbered_key(n * 6), "answer", "{\"other\":1}").await, 409);
+        // Every sixth key used the first behavior and is completed.
+        assert_eq!(
+            fixture.send_with_body("/orders", &numbered_key(n * 6), Behavior::Respond(201), "{\"other\":1}").await,
+            409
+        );
         fixture.expected.request("/orders", "mismatch", Some("key-reused"));
-        assert_eq!(fixture.send("/orders", "", "answer").await, 400);
+        assert_eq!(fixture.send("/orders", "", Behavior::Respond(201)).await, 400);
         fixture.expected.rejected("/orders", "key-invalid");
     }
 }
@@ -89,14 +90,16 @@ async fn waiters(fixture: &mut Fixture) {
     for n in 0..10 {
         let mut clients = JoinSet::new();
         for _ in 0..4 {
-            clients.spawn(fixture.send("/orders", &format!("gated-{n}"), "gate"));
+            clients.spawn(fixture.send("/orders", &format!("gated-{n}"), Behavior::WaitForGate));
         }
         fixture.wait_for_execution().await;
         fixture.wait_for_waiters(3).await;
         fixture.open_gate();
         assert!(clients.join_all().await.iter().all(|status| *status == 201));
         fixture.expected.request("/orders", "executed", None);
-        (0..3).for_each(|_| fixture.expected.request("/orders", "waited", None));
+        for _ in 0..3 {
+            fixture.expected.request("/orders", "waited", None);
+        }
         fixture.expected.executions += 1;
         fixture.expected.waits += 3;
     }
@@ -106,7 +109,7 @@ async fn store_faults(fixture: &mut Fixture) {
     for (fault, code) in [(Fault::NotApplied, "store-unavailable"), (Fault::Corrupt, "record-unreadable")] {
         for n in 0..3 {
             fixture.fail(Op::Claim, fault.clone());
-            fixture.send("/orders", &format!("{code}-{n}"), "answer").await;
+            fixture.send("/orders", &format!("{code}-{n}"), Behavior::Respond(201)).await;
             fixture.expected.request("/orders", "store_error", Some(code));
         }
     }
@@ -120,7 +123,7 @@ async fn store_faults(fixture: &mut Fixture) {
     }
     let mut clients = JoinSet::new();
     for n in 0..KEYS {
-        clients.spawn(fixture.send("/orders", &format!("faulty-{n}"), "answer"));
+        clients.spawn(fixture.send("/orders", &format!("faulty-{n}"), Behavior::Respond(201)));
         fixture.expected.request("/orders", "executed", None);
     }
     assert!(clients.join_all().await.iter().all(|status| *status == 201));
@@ -130,9 +133,9 @@ async fn store_faults(fixture: &mut Fixture) {
 async fn takeovers(fixture: &mut Fixture) {
     for n in 0..8 {
         let key = format!("taken-{n}");
-        assert_eq!(fixture.send("/retried", &key, "cut").await, 504);
+        assert_eq!(fixture.send("/retried", &key, Behavior::LoseConnection).await, 504);
         fixture.expected.request("/retried", "unknown", Some("outcome-unknown"));
-        assert_eq!(fixture.send("/retried", &key, "answer").await, 201);
+        assert_eq!(fixture.send("/retried", &key, Behavior::Respond(201)).await, 201);
         fixture.expected.request("/retried", "executed", None);
         fixture.expected.takeovers += 1;
         fixture.expected.executions += 2;
@@ -145,16 +148,17 @@ async fn fenced_outcomes(fixture: &mut Fixture) {
     for n in 0..5_u8 {
         let key = format!("fenced-{n}");
         let mut client = JoinSet::new();
-        client.spawn(fixture.send("/orders", &key, "gate"));
+        client.spawn(fixture.send("/orders", &key, Behavior::WaitForGate));
         fixture.wait_for_execution().await;
-        let owner = fixture.store.get(id(&key)).await.expect("read").expect("record exists").record.owner;
+        let owner = fixture.store.get(record_id(&key)).await.expect("read").expect("record exists").record.owner;
         loop {
             // A running record can be resolved only once its owner has no lease. A heartbeat may renew
             // the lease between the two calls, so repeat until the resolution succeeds.
             fixture.store.release_lease(owner).await.expect("release lease");
             let resolution =
                 Resolution::Completed { response: samples::response("settled"), token: Token::from_bytes([n; 16]) };
-            if fixture.store.resolve(id(&key), resolution).await.expect("resolve record") == ResolveResult::Done {
+            if fixture.store.resolve(record_id(&key), resolution).await.expect("resolve record") == ResolveResult::Done
+            {
                 break;
             }
         }

@@ -86,10 +86,9 @@ fn every_alert_has_runbook_and_tests() {
         assert!(index.contains(&format!("[`{alert}`]({alert}.md)")), "{alert} is listed");
         assert!(rules.contains(&format!("runbook: docs/runbooks/{alert}.md")), "{alert} links to its runbook");
         let tests = read_file(&format!("deploy/prometheus/tests/{alert}.yml"));
-        let expected =
-            |text: &str, suffix: &str| text.contains(&format!("alertname: {alert}\n        exp_alerts:{suffix}"));
-        assert!(expected(&tests, "\n          - exp_labels:"), "{alert} fires");
-        assert!(expected(&healthy, " []"), "{alert} does not fire when healthy");
+        let expectation = format!("alertname: {alert}\n        exp_alerts:");
+        assert!(tests.contains(&format!("{expectation}\n          - exp_labels:")), "{alert} fires");
+        assert!(healthy.contains(&format!("{expectation} []")), "{alert} does not fire when healthy");
     }
     // The one extra file is `README.md` among the runbooks, and `healthy.yml` among the tests.
     let runbooks = std::fs::read_dir(repo_path("docs/runbooks")).expect("list runbooks").count();
@@ -124,17 +123,17 @@ async fn rules_and_dashboard_reference_existing_metrics() {
     let rules = read_file("deploy/prometheus/rules.yml") + &read_file("deploy/prometheus/parameters.yml");
     let recorded: BTreeSet<_> = values_after(&rules, "- record: ").into_iter().collect();
     let exists = |name: &str| exposition.has(name) || recorded.contains(name);
-    let unknown = |text: &str| -> Vec<String> {
+    let unknown_metrics = |text: &str| -> Vec<String> {
         names_in(text).into_iter().filter(|name| !exists(name)).map(str::to_owned).collect()
     };
     // Group names are not metrics.
     let rules: Vec<_> = rules.lines().filter(|line| !line.trim_start().starts_with("- name:")).collect();
-    assert_eq!(unknown(&rules.join("\n")), [""; 0]);
+    assert_eq!(unknown_metrics(&rules.join("\n")), Vec::<String>::new());
     for expression in dashboard_expressions() {
-        assert_eq!(unknown(&expression), [""; 0], "{expression}");
+        assert_eq!(unknown_metrics(&expression), Vec::<String>::new(), "{expression}");
     }
-    assert_eq!(unknown("rate(oncekey_request_total[5m])"), ["oncekey_request_total"], "typos are detected");
-    assert_eq!(unknown("oncekey:repeat:ratio5m"), ["oncekey:repeat:ratio5m"], "typos are detected");
+    assert_eq!(unknown_metrics("rate(oncekey_request_total[5m])"), ["oncekey_request_total"], "typos are detected");
+    assert_eq!(unknown_metrics("oncekey:repeat:ratio5m"), ["oncekey:repeat:ratio5m"], "typos are detected");
 }
 
 /// Lists the Markdown files in `directory` and its subdirectories.
@@ -222,10 +221,8 @@ fn dashboard_is_portable_and_expressions_parse() {
         }
         // Grafana's grid has 24 columns.
         let position = &panel["gridPos"];
-        assert!(
-            position["x"].as_u64().zip(position["w"].as_u64()).is_some_and(|(x, width)| x + width <= 24),
-            "{panel}"
-        );
+        let (x, width) = (position["x"].as_u64().expect("x"), position["w"].as_u64().expect("width"));
+        assert!(x + width <= 24, "{panel}");
     }
     let rows: Vec<_> = panels(&dashboard).iter().filter(|panel| panel["type"] == "row").collect();
     assert_eq!(rows.len(), 5);

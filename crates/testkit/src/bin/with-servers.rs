@@ -9,11 +9,14 @@ use std::process::{Command, ExitCode};
 
 use oncekey_testkit::shared;
 
+/// The exit code for invalid arguments, from `sysexits.h`.
+const EX_USAGE: u8 = 64;
+
 fn main() -> io::Result<ExitCode> {
     let args: Vec<_> = std::env::args_os().skip(1).collect();
     let [log_dir, program, args @ ..] = args.as_slice() else {
         eprintln!("usage: with-servers LOG_DIR PROGRAM [ARGS]");
-        return Ok(ExitCode::from(64));
+        return Ok(ExitCode::from(EX_USAGE));
     };
     if Command::new(program).args(args).envs(shared::start_all()).status()?.success() {
         return Ok(ExitCode::SUCCESS);

@@ -3,9 +3,8 @@
 //! It supports simple queries such as `COMMIT`, and extended-protocol statements that autocommit at
 //! `Sync`. It does not support TLS.
 //!
-//! A PostgreSQL message is a type byte, a four-byte length and a payload. The client types used here
-//! are `P` (`Parse`), `B` (`Bind`), `Q` (simple query), `S` (`Sync`) and `H` (`Flush`). The server ends
-//! its response to each `Q` or `S` with `Z` (`ReadyForQuery`).
+//! A PostgreSQL message is a type byte, a four-byte length and a payload. The server ends its response
+//! to each `Query` or `Sync` message with `ReadyForQuery`.
 
 use std::collections::HashMap;
 use std::io;
@@ -20,6 +19,17 @@ use tokio::sync::watch;
 
 use crate::loopback::Server;
 use crate::wait::wait_for_count;
+
+// Types of client messages.
+const PARSE: u8 = b'P';
+const BIND: u8 = b'B';
+const QUERY: u8 = b'Q';
+const SYNC: u8 = b'S';
+
+// Types of server messages.
+const COMMAND_COMPLETE: u8 = b'C';
+const ERROR_RESPONSE: u8 = b'E';
+const READY_FOR_QUERY: u8 = b'Z';
 
 /// When to cut a connection, relative to a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,10 +144,10 @@ async fn connect(client: TcpStream, shared: Arc<Shared>) {
             client,
             shared,
             startup_seen: false,
-            pending: 1,
+            pending_responses: 1,
             planned_cut: None,
             stop_reading: false,
-            parsed: HashMap::new(),
+            prepared: HashMap::new(),
         };
         // Both connections close afterwards. The client sees a reset if this was a cut.
         if session.relay(server).await.is_ok_and(|cut| cut) {
@@ -156,33 +166,39 @@ struct Session {
     /// Whether the startup message, which has no type byte, was received.
     startup_seen: bool,
     /// Number of outstanding `ReadyForQuery` messages, initially one for startup.
-    pending: u32,
-    /// Where to cut, and how many earlier responses to forward first.
-    planned_cut: Option<(CutPoint, u32)>,
+    pending_responses: u32,
+    planned_cut: Option<PlannedCut>,
     /// Set once the statement that triggers the cut has been fully read.
     stop_reading: bool,
     /// The SQL of each prepared statement by name. The unnamed statement has an empty name.
-    parsed: HashMap<String, String>,
+    prepared: HashMap<String, String>,
+}
+
+/// A cut that a statement has triggered.
+struct PlannedCut {
+    at: CutPoint,
+    /// The number of responses to earlier statements that must be forwarded first.
+    earlier_responses: u32,
 }
 
 impl Session {
     /// Relays messages. Returns `true` at the cut point and `false` if either side closes.
     async fn relay(&mut self, mut server: TcpStream) -> io::Result<bool> {
-        let (mut up, mut down) = (BytesMut::new(), BytesMut::new());
+        let (mut from_client, mut from_server) = (BytesMut::new(), BytesMut::new());
         loop {
             tokio::select! {
-                read = self.client.read_buf(&mut up), if !self.stop_reading => {
+                read = self.client.read_buf(&mut from_client), if !self.stop_reading => {
                     if read? == 0 {
                         return Ok(false);
                     }
-                    let forward = self.filter_client(&mut up);
+                    let forward = self.filter_client(&mut from_client);
                     server.write_all(&forward).await?;
                 }
-                read = server.read_buf(&mut down) => {
+                read = server.read_buf(&mut from_server) => {
                     if read? == 0 {
                         return Ok(false);
                     }
-                    let (forward, cut) = self.filter_server(&mut down);
+                    let (forward, cut) = self.filter_server(&mut from_server);
                     self.client.write_all(&forward).await?;
                     if cut {
                         return Ok(true);
@@ -202,32 +218,32 @@ impl Session {
         while let Some((kind, message)) = take_message(buffer, self.startup_seen) {
             self.startup_seen = true;
             let text = match kind {
-                Some(b'P') => {
-                    let [name, text] = strings(&message);
+                Some(PARSE) => {
+                    let [name, text] = first_two_strings(&message);
                     *self.shared.parsed.lock().entry(text.clone()).or_default() += 1;
-                    self.parsed.insert(name, text);
+                    self.prepared.insert(name, text);
                     None
                 }
-                Some(b'B') => {
-                    let [_portal, name] = strings(&message);
-                    self.parsed.get(&name).cloned()
+                Some(BIND) => {
+                    let [_portal, name] = first_two_strings(&message);
+                    self.prepared.get(&name).cloned()
                 }
-                Some(b'Q') => {
-                    let [text, _] = strings(&message);
+                Some(QUERY) => {
+                    let [text, _] = first_two_strings(&message);
                     Some(text)
                 }
                 _ => None,
             };
             if let Some(at) = text.and_then(|text| self.shared.on_statement(&text)) {
-                self.planned_cut = Some((at, self.pending));
+                self.planned_cut = Some(PlannedCut { at, earlier_responses: self.pending_responses });
             }
-            let commits = matches!(kind, Some(b'S' | b'Q'));
+            let commits = matches!(kind, Some(SYNC | QUERY));
             self.stop_reading = commits && self.planned_cut.is_some();
-            if self.stop_reading && matches!(self.planned_cut, Some((CutPoint::BeforeCommit, _))) {
-                forward.extend_from_slice(if kind == Some(b'Q') { NOOP_QUERY } else { FLUSH });
+            if self.stop_reading && self.planned_cut.as_ref().is_some_and(|cut| cut.at == CutPoint::BeforeCommit) {
+                forward.extend_from_slice(if kind == Some(QUERY) { NOOP_QUERY } else { FLUSH });
             } else {
                 forward.extend_from_slice(&message);
-                self.pending += u32::from(commits);
+                self.pending_responses += u32::from(commits);
             }
             if self.stop_reading {
                 break;
@@ -240,42 +256,43 @@ impl Session {
     fn filter_server(&mut self, buffer: &mut BytesMut) -> (BytesMut, bool) {
         let mut forward = BytesMut::new();
         while let Some((kind, message)) = take_message(buffer, true) {
-            match (&mut self.planned_cut, kind) {
-                // `C` is `CommandComplete`, `E` is `ErrorResponse` and `Z` is `ReadyForQuery`.
-                (Some((CutPoint::BeforeCommit, 0)), Some(b'C' | b'E'))
-                | (Some((CutPoint::AfterCommit, 0)), Some(b'Z')) => {
+            if let Some(PlannedCut { at, earlier_responses: 0 }) = self.planned_cut {
+                // This message responds to the statement being cut, so the client must not see it.
+                let reached_cut_point = match at {
+                    CutPoint::BeforeCommit => matches!(kind, Some(COMMAND_COMPLETE | ERROR_RESPONSE)),
+                    CutPoint::AfterCommit => kind == Some(READY_FOR_QUERY),
+                };
+                if reached_cut_point {
                     return (forward, true);
                 }
-                // No earlier responses remain, so this belongs to the statement being cut. Discard it.
-                (Some((_, 0)), _) => {}
-                (planned_cut, kind) => {
-                    if kind == Some(b'Z') {
-                        self.pending = self.pending.saturating_sub(1);
-                        if let Some((_, before)) = planned_cut {
-                            *before -= 1;
-                        }
-                    }
-                    forward.extend_from_slice(&message);
+                continue;
+            }
+            if kind == Some(READY_FOR_QUERY) {
+                self.pending_responses = self.pending_responses.saturating_sub(1);
+                if let Some(cut) = &mut self.planned_cut {
+                    cut.earlier_responses -= 1;
                 }
             }
+            forward.extend_from_slice(&message);
         }
         (forward, false)
     }
 }
 
-/// Removes one complete message from `buffer`. Returns its type byte, if `typed`, and all its bytes.
-fn take_message(buffer: &mut BytesMut, typed: bool) -> Option<(Option<u8>, Bytes)> {
-    let head = usize::from(typed);
-    let length = buffer.get(head..head + 4)?.get_u32() as usize;
-    if buffer.len() < head + length {
+/// Removes one complete message from `buffer`. Returns its type byte, if `has_type`, and all its bytes.
+fn take_message(buffer: &mut BytesMut, has_type: bool) -> Option<(Option<u8>, Bytes)> {
+    let type_length = usize::from(has_type);
+    let length = buffer.get(type_length..type_length + 4)?.get_u32() as usize;
+    if buffer.len() < type_length + length {
         return None;
     }
-    let message = buffer.split_to(head + length).freeze();
-    Some((typed.then(|| message[0]), message))
+    let message = buffer.split_to(type_length + length).freeze();
+    Some((has_type.then(|| message[0]), message))
 }
 
 /// Returns the first two strings: name and SQL for `Parse`, portal and statement for `Bind`.
-fn strings(message: &[u8]) -> [String; 2] {
-    let mut strings = message[5..].split(|byte| *byte == 0).map(|text| String::from_utf8_lossy(text).into_owned());
-    [(); 2].map(|()| strings.next().unwrap_or_default())
+fn first_two_strings(message: &[u8]) -> [String; 2] {
+    let payload = &message[5..];
+    let mut strings = payload.split(|byte| *byte == 0).map(|text| String::from_utf8_lossy(text).into_owned());
+    [strings.next().unwrap_or_default(), strings.next().unwrap_or_default()]
 }

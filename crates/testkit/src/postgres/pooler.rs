@@ -77,5 +77,6 @@ fn tracks_prepared_statements() -> io::Result<bool> {
     let output = Command::new(PROGRAM).arg("--version").output()?;
     let output = String::from_utf8_lossy(&output.stdout);
     let version = output.split_whitespace().nth(1).unwrap_or_default();
-    Ok(version.split('.').map_while(|part| part.parse::<u32>().ok()).ge([1, 21]))
+    let components: Vec<u32> = version.split('.').map_while(|part| part.parse().ok()).collect();
+    Ok(components >= vec![1, 21])
 }

@@ -28,20 +28,20 @@ pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
 }
 
 pub(super) fn cpu_time(pid: i32) -> io::Result<Duration> {
-    let fields = stat_fields(pid)?;
-    Ok(ticks(fields[UTIME] + fields[UTIME + 1]))
+    Ok(ticks_to_duration(Stat::read(pid)?.own_ticks))
 }
 
 /// Returns the CPU time of a process and its running and reaped children.
 pub(crate) fn cpu_time_with_children(pid: i32) -> io::Result<Duration> {
-    let mut total: u64 = stat_fields(pid)?[UTIME..].iter().sum();
+    let parent = Stat::read(pid)?;
+    let mut total = parent.own_ticks + parent.reaped_child_ticks;
     for child in children(pid)? {
         // A child that just exited is included in the parent's total on the next call.
-        if let Ok(fields) = stat_fields(child.as_raw_nonzero().get()) {
-            total += fields[UTIME] + fields[UTIME + 1];
+        if let Ok(stat) = Stat::read(child.as_raw_nonzero().get()) {
+            total += stat.own_ticks;
         }
     }
-    Ok(ticks(total))
+    Ok(ticks_to_duration(total))
 }
 
 /// Returns the current children of a process.
@@ -49,28 +49,37 @@ pub fn children(pid: i32) -> io::Result<Vec<Pid>> {
     let mut children = Vec::new();
     for process in fs::read_dir("/proc")? {
         let Some(child) = process?.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-        if stat_fields(child).is_ok_and(|fields| fields[PPID] == u64::from(pid.unsigned_abs())) {
+        if Stat::read(child).is_ok_and(|stat| stat.parent_pid == u64::from(pid.unsigned_abs())) {
             children.extend(Pid::from_raw(child));
         }
     }
     Ok(children)
 }
 
-/// Indexes into [`stat_fields`]. `utime` is followed by `stime`, `cutime` and `cstime`.
-const PPID: usize = 0;
-const UTIME: usize = 10;
-
-/// Returns the fields of `/proc/PID/stat` from `ppid` to `cstime`.
-fn stat_fields(pid: i32) -> io::Result<[u64; 14]> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    // The second field is the program's name in parentheses and may itself hold spaces and parentheses.
-    let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
-    // Some unused fields may be negative.
-    let fields = after_name.split_whitespace().skip(1).map(|field| field.parse().unwrap_or(0));
-    fields.take(14).collect::<Vec<u64>>().try_into().map_err(|_| missing("utime"))
+/// The fields of `/proc/PID/stat` that this module uses. See `proc_pid_stat(5)`.
+struct Stat {
+    parent_pid: u64,
+    /// User and system CPU time, in clock ticks.
+    own_ticks: u64,
+    /// The CPU time of the children that the process has waited for.
+    reaped_child_ticks: u64,
 }
 
-fn ticks(ticks: u64) -> Duration {
+impl Stat {
+    fn read(pid: i32) -> io::Result<Self> {
+        let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
+        // The second field is the program's name in parentheses and may itself hold spaces and parentheses.
+        let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
+        // Only fields that are skipped below can fail to parse.
+        let fields: Vec<u64> = after_name.split_whitespace().map(|field| field.parse().unwrap_or(0)).collect();
+        let Some(&[_state, parent_pid, .., user, system, child_user, child_system]) = fields.first_chunk::<15>() else {
+            return Err(missing("utime"));
+        };
+        Ok(Self { parent_pid, own_ticks: user + system, reaped_child_ticks: child_user + child_system })
+    }
+}
+
+fn ticks_to_duration(ticks: u64) -> Duration {
     Duration::from_millis(ticks * 1000 / rustix::param::clock_ticks_per_second())
 }
 

@@ -41,15 +41,20 @@ impl Redis {
 
     /// Returns the keys that match a glob pattern and their values, as text.
     pub fn dump(&self, pattern: &str) -> io::Result<String> {
-        const DUMP: &str = "local read = { string = { 'GET' }, hash = { 'HGETALL' }, zset = { 'ZRANGE', '0', '-1', 'WITHSCORES' } } \
-            local all = {} \
-            for _, key in ipairs(redis.call('KEYS', ARGV[1])) do \
-                local cmd = read[redis.call('TYPE', key).ok] \
-                local value = redis.call(cmd[1], key, unpack(cmd, 2)) \
-                if type(value) ~= 'table' then value = { value } end \
-                all[#all + 1] = key \
-                for _, part in ipairs(value) do all[#all + 1] = part end \
-            end \
+        const DUMP: &str = "
+            local read_commands = {
+                string = { 'GET' },
+                hash = { 'HGETALL' },
+                zset = { 'ZRANGE', '0', '-1', 'WITHSCORES' },
+            }
+            local all = {}
+            for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
+                local command = read_commands[redis.call('TYPE', key).ok]
+                local value = redis.call(command[1], key, unpack(command, 2))
+                if type(value) ~= 'table' then value = { value } end
+                all[#all + 1] = key
+                for _, part in ipairs(value) do all[#all + 1] = part end
+            end
             return all";
         self.command(&["EVAL", DUMP, "0", pattern])
     }
@@ -67,8 +72,9 @@ fn read_reply(reader: &mut impl BufRead) -> io::Result<String> {
         "+" | ":" => Ok(rest.to_owned()),
         "-" => Err(io::Error::other(rest.to_owned())),
         "$" => {
+            // A length of -1 means nil.
             let Ok(length) = usize::try_from(length()?) else { return Ok(String::new()) };
-            let mut bytes = vec![0; length + 2];
+            let mut bytes = vec![0; length + "\r\n".len()];
             reader.read_exact(&mut bytes)?;
             bytes.truncate(length);
             Ok(String::from_utf8_lossy(&bytes).into_owned())

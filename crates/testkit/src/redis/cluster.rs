@@ -6,7 +6,10 @@ use crate::{block_until, free_address};
 
 use super::{RedisRelease, RedisServer};
 
-const SLOTS: u16 = 16384;
+const SLOTS: usize = 16384;
+const MASTERS: usize = 3;
+/// Each master has one replica.
+const NODES: usize = 2 * MASTERS;
 
 /// `cluster-node-timeout` during startup and failover, in milliseconds.
 const SHORT_NODE_TIMEOUT: u32 = 1000;
@@ -34,27 +37,29 @@ impl RedisCluster {
             let settings = format!("{settings}\ncluster-port {}", free_address()?.port());
             RedisServer::start_with(release, &settings, &[])
         };
-        let nodes = (0..6).map(start).collect::<io::Result<Vec<_>>>()?;
-        let cluster = Self { nodes };
-        let first = cluster.nodes[0].address();
+        let cluster = Self { nodes: (0..NODES).map(start).collect::<io::Result<_>>()? };
+        let (masters, replicas) = cluster.nodes.split_at(MASTERS);
+
+        // Introduce every node to the first one, and divide the slots evenly among the masters.
+        let first_port = masters[0].address().port().to_string();
+        let first_bus_port = bus_port(&masters[0])?;
+        let slots: Vec<_> = (0..SLOTS).map(|slot| slot.to_string()).collect();
+        let mut slot_ranges = slots.chunks(SLOTS.div_ceil(MASTERS));
         for (index, node) in cluster.nodes.iter().enumerate() {
             if index > 0 {
-                let bus = bus_port(&cluster.nodes[0])?;
-                node.command(&["CLUSTER", "MEET", "127.0.0.1", &first.port().to_string(), &bus])?;
+                node.command(&["CLUSTER", "MEET", "127.0.0.1", &first_port, &first_bus_port])?;
             }
-            if index < 3 {
-                // The first three nodes are the masters. Each serves a third of the slots, rounded up.
-                let third = SLOTS / 3 + 1;
-                let from = third * u16::try_from(index).map_err(io::Error::other)?;
-                let slots: Vec<_> = (from..SLOTS.min(from + third)).map(|slot| slot.to_string()).collect();
-                let args = ["CLUSTER", "ADDSLOTS"].into_iter().chain(slots.iter().map(String::as_str));
-                node.command(&args.collect::<Vec<_>>())?;
+            if let Some(range) = slot_ranges.next() {
+                let mut args = vec!["CLUSTER", "ADDSLOTS"];
+                args.extend(range.iter().map(String::as_str));
+                node.command(&args)?;
             }
         }
-        block_until("the nodes to meet", || cluster.nodes.iter().all(|node| known_nodes(node) == 6))?;
-        for index in 3..6 {
-            let master = cluster.id(index - 3)?;
-            block_until("a replica", || cluster.nodes[index].command(&["CLUSTER", "REPLICATE", &master]).is_ok())?;
+        block_until("the nodes to meet", || cluster.nodes.iter().all(|node| known_nodes(node) == NODES))?;
+
+        for (index, replica) in replicas.iter().enumerate() {
+            let master_id = cluster.id(index)?;
+            block_until("a replica", || replica.command(&["CLUSTER", "REPLICATE", &master_id]).is_ok())?;
         }
         cluster.wait_until_healthy()?;
         cluster.set_node_timeout(LONG_NODE_TIMEOUT);
@@ -75,7 +80,7 @@ impl RedisCluster {
             is_serving(node) && (replication.contains("role:master") || replication.contains("master_link_status:up"))
         };
         block_until("the cluster", || {
-            self.nodes.iter().all(is_healthy) && self.nodes.iter().filter(|node| is_replica(node)).count() >= 3
+            self.nodes.iter().all(is_healthy) && self.nodes.iter().filter(|node| is_replica(node)).count() >= MASTERS
         })
     }
 
@@ -86,14 +91,15 @@ impl RedisCluster {
 
     /// Returns the `redis-cluster://` URL.
     pub fn url(&self) -> String {
-        let addresses: Vec<_> = self.nodes.iter().take(3).map(|node| node.address().to_string()).collect();
+        let addresses: Vec<_> = self.nodes.iter().take(MASTERS).map(|node| node.address().to_string()).collect();
         format!("redis-cluster://{}", addresses.join(","))
     }
 
     /// Blocks until a replica replaces the stopped master at `index`.
     pub fn wait_for_failover(&self, index: usize) -> io::Result<()> {
         self.set_node_timeout(SHORT_NODE_TIMEOUT);
-        block_until("the failover", || !is_replica(&self.nodes[index + 3]) && is_serving(&self.nodes[index + 3]))?;
+        let replica = &self.nodes[MASTERS + index];
+        block_until("the failover", || !is_replica(replica) && is_serving(replica))?;
         self.set_node_timeout(LONG_NODE_TIMEOUT);
         Ok(())
     }

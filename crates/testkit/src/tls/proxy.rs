@@ -91,7 +91,7 @@ impl TlsProxy {
 async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let mut client = TlsAcceptor::from(Arc::clone(&shared.config)).accept(stream).await?;
-    let tls = client.get_ref().1;
+    let (_, tls) = client.get_ref();
     if tls.handshake_kind() == Some(HandshakeKind::Resumed) {
         shared.resumed.fetch_add(1, Ordering::Relaxed);
     }
@@ -99,22 +99,22 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     shared.handshakes.fetch_add(1, Ordering::Relaxed);
     let mut target = TcpStream::connect(shared.target).await?;
     target.set_nodelay(true)?;
-    let (mut up, mut down) = (vec![0; 16 * 1024], vec![0; 16 * 1024]);
+    let (mut from_client, mut from_target) = (vec![0; 16 * 1024], vec![0; 16 * 1024]);
     let mut client_open = true;
     loop {
         tokio::select! {
-            read = client.read(&mut up), if client_open => match read? {
+            read = client.read(&mut from_client), if client_open => match read? {
                 0 => {
                     client_open = false;
                     target.shutdown().await?;
                 }
-                read => target.write_all(&up[..read]).await?,
+                read => target.write_all(&from_client[..read]).await?,
             },
-            read = target.read(&mut down) => match read {
+            read = target.read(&mut from_target) => match read {
                 Ok(0) if shared.skip_close_notify.load(Ordering::Relaxed) => return client.get_mut().0.shutdown().await,
                 Ok(0) => return client.shutdown().await,
                 Ok(read) => {
-                    client.write_all(&down[..read]).await?;
+                    client.write_all(&from_target[..read]).await?;
                     client.flush().await?;
                 }
                 Err(_) => return client.get_mut().0.set_zero_linger(),

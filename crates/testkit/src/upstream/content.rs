@@ -83,11 +83,13 @@ pub fn payload(serial: u32, length: u64) -> Bytes {
 /// Copies whole runs, because generating megabytes one byte at a time is slow in a debug build.
 #[expect(clippy::cast_possible_truncation, reason = "only the low byte is needed, and a run is at most 256 bytes")]
 fn payload_range(serial: u32, start: u64, end: u64) -> Bytes {
-    static CYCLE: LazyLock<Vec<u8>> = LazyLock::new(|| (0..=255).chain(0..=255).collect());
+    static TWO_CYCLES: LazyLock<Vec<u8>> = LazyLock::new(|| (0..=255).chain(0..=255).collect());
     let mut bytes = Vec::new();
     for offset in (start..end).step_by(256) {
         let shift = ((offset >> 8) + (offset >> 16)) as u8;
-        bytes.extend_from_slice(&CYCLE[usize::from(shift)..][..(end - offset).min(256) as usize]);
+        let run_start = usize::from(shift);
+        let run_length = (end - offset).min(256) as usize;
+        bytes.extend_from_slice(&TWO_CYCLES[run_start..run_start + run_length]);
     }
     if start == 0 {
         let length = bytes.len().min(4);

@@ -67,7 +67,10 @@ pub(super) async fn handle(connection: Arc<Connection>, mut request: Request<Inc
 async fn receive(mut body: Incoming, script: &Script, state: &State) -> io::Result<Bytes> {
     let mut echoed = Vec::new();
     while let Some(frame) = body.frame().await {
-        if let (BodyKind::Echo, Ok(data)) = (script.kind, frame.map_err(io::Error::other)?.into_data()) {
+        let frame = frame.map_err(io::Error::other)?;
+        if script.kind == BodyKind::Echo
+            && let Ok(data) = frame.into_data()
+        {
             echoed.extend_from_slice(&data);
         }
     }
@@ -102,7 +105,9 @@ fn response_body(script: Script, content: Content, state: Arc<State>) -> Body {
     let chunks = stream::unfold((content, 0), move |(content, index)| {
         let (gate, state) = (gate.clone(), Arc::clone(&state));
         async move {
-            if let (1, Some(gate)) = (index, gate) {
+            if index == 1
+                && let Some(gate) = gate
+            {
                 state.wait_for_gate(&gate).await;
             }
             let chunk = content.chunk(index)?;
@@ -110,8 +115,8 @@ fn response_body(script: Script, content: Content, state: Arc<State>) -> Body {
         }
     });
     let trailers = HeaderMap::from_iter(script.trailers);
-    let last = (!trailers.is_empty()).then(|| Ok(Frame::trailers(trailers)));
-    StreamBody::new(chunks.chain(stream::iter(last))).boxed_unsync()
+    let trailer_frame = (!trailers.is_empty()).then(|| Ok(Frame::trailers(trailers)));
+    StreamBody::new(chunks.chain(stream::iter(trailer_frame))).boxed_unsync()
 }
 
 /// Returns the response of the execution that took effect, or 404.

@@ -97,13 +97,13 @@ async fn handle(
         return inject_fault(&socket, &script, &mut respond).await;
     }
     let response = response_head(&script, &recorded, &content);
-    let bodiless = content.length() == 0 && script.trailers.is_empty() && script.http2.fault.is_none();
-    let empty = bodiless || head.method == Method::HEAD;
-    let mut stream = respond.send_response(response, empty).map_err(io::Error::other)?;
-    if empty {
+    let nothing_to_send = content.length() == 0 && script.trailers.is_empty() && script.http2.fault.is_none();
+    let end_stream = nothing_to_send || head.method == Method::HEAD;
+    let mut stream = respond.send_response(response, end_stream).map_err(io::Error::other)?;
+    if end_stream {
         return Ok(ConnectionAction::KeepOpen);
     }
-    write(&mut stream, &state, &script, &content).await.map_err(io::Error::other)?;
+    write_body(&mut stream, &state, &script, &content).await.map_err(io::Error::other)?;
     if script.http2.fault.is_some() {
         return inject_fault(&socket, &script, &mut respond).await;
     }
@@ -162,8 +162,9 @@ async fn inject_fault(
 }
 
 /// Encodes a graceful GOAWAY with the given last stream ID.
-fn go_away(last: u32) -> Vec<u8> {
-    encode_frame(kind::GOAWAY, 0, 0, &[last.to_be_bytes(), [0; 4]].concat())
+fn go_away(last_stream: u32) -> Vec<u8> {
+    let error_code = u32::from(Reason::NO_ERROR);
+    encode_frame(kind::GOAWAY, 0, 0, &[last_stream.to_be_bytes(), error_code.to_be_bytes()].concat())
 }
 
 /// Reads the full request body and returns it if the script echoes it.
@@ -181,7 +182,7 @@ async fn receive(body: &mut RecvStream, script: &Script, state: &State) -> io::R
 }
 
 /// Writes the body with flow control, up to the script's byte limit.
-async fn write(
+async fn write_body(
     stream: &mut SendStream<Bytes>,
     state: &State,
     script: &Script,
@@ -190,7 +191,9 @@ async fn write(
     let mut limit = script.http2.after.unwrap_or(u64::MAX);
     let mut index = 0;
     while let Some(mut chunk) = content.chunk(index).filter(|_| limit > 0) {
-        if let (1, Some(gate)) = (index, &script.gates.body) {
+        if index == 1
+            && let Some(gate) = &script.gates.body
+        {
             state.wait_for_gate(gate).await;
         }
         chunk.truncate(usize::try_from(limit).unwrap_or(usize::MAX));

@@ -23,12 +23,13 @@ pub(super) async fn write(
     response: &Response<()>,
     content: &Content,
 ) -> io::Result<()> {
-    let limit = match script.cut {
+    // A cut without `X-Test-Cut-After` sends nothing, not even the head.
+    let body_limit = match script.cut {
         Some(cut) => cut.after,
         None => Some(u64::MAX),
     };
-    if let Some(limit) = limit {
-        socket.write_raw(&head(script, response)).await?;
+    if let Some(limit) = body_limit {
+        socket.write_raw(&encode_head(script, response)).await?;
         write_body(socket, state, script, content, limit).await?;
     }
     if script.cut.is_some_and(|cut| cut.mode == CloseMode::Rst) {
@@ -37,7 +38,7 @@ pub(super) async fn write(
     Ok(())
 }
 
-fn head(script: &Script, response: &Response<()>) -> Vec<u8> {
+fn encode_head(script: &Script, response: &Response<()>) -> Vec<u8> {
     let mut head = format!("HTTP/1.1 {}\r\n", response.status()).into_bytes();
     for (name, value) in response.headers() {
         head.extend_from_slice(name.as_str().as_bytes());
@@ -64,7 +65,9 @@ async fn write_body(
 ) -> io::Result<()> {
     let mut index = 0;
     while let Some(mut chunk) = content.chunk(index).filter(|_| limit > 0) {
-        if let (1, Some(gate)) = (index, &script.gates.body) {
+        if index == 1
+            && let Some(gate) = &script.gates.body
+        {
             state.wait_for_gate(gate).await;
         }
         chunk.truncate(usize::try_from(limit).unwrap_or(usize::MAX));

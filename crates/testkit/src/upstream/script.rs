@@ -86,25 +86,29 @@ pub(super) struct Script {
 impl Script {
     /// Parses the script headers. The error describes the invalid header.
     pub(super) fn parse(method: &Method, headers: &HeaderMap) -> Result<Self, String> {
-        let gate = |name| value::<String>(headers, name);
+        let gate = |name| parse_header::<String>(headers, name);
         let default_status = if *method == Method::POST { StatusCode::CREATED } else { StatusCode::OK };
-        let status = value(headers, "x-test-status")?.unwrap_or(default_status);
-        let fault = stream_fault(headers)?;
+        let status = parse_header(headers, "x-test-status")?.unwrap_or(default_status);
+        let fault = parse_stream_fault(headers)?;
         Ok(Self {
             status,
-            headers: header_list(headers, "x-test-header")?,
-            trailers: header_list(headers, "x-test-trailer")?,
-            informational: value(headers, "x-test-informational")?,
-            kind: if is_bodyless(status) { BodyKind::Empty } else { kind(headers)? },
-            framing: framing(headers)?,
-            delay: Duration::from_millis(value(headers, "x-test-delay-ms")?.unwrap_or(0)),
+            headers: parse_header_list(headers, "x-test-header")?,
+            trailers: parse_header_list(headers, "x-test-trailer")?,
+            informational: parse_header(headers, "x-test-informational")?,
+            kind: if is_bodyless(status) { BodyKind::Empty } else { parse_body_kind(headers)? },
+            framing: parse_framing(headers)?,
+            delay: Duration::from_millis(parse_header(headers, "x-test-delay-ms")?.unwrap_or(0)),
             gates: Gates {
                 effect: gate("x-test-effect-gate")?,
                 response: gate("x-test-gate")?,
                 body: gate("x-test-body-gate")?,
             },
-            cut: if matches!(fault, None | Some(StreamFault::Cut(_))) { cut(headers)? } else { None },
-            http2: Http2Script { fault, after: value(headers, "x-test-cut-after")?, refusal: refusal(headers)? },
+            cut: if matches!(fault, None | Some(StreamFault::Cut(_))) { parse_cut(headers)? } else { None },
+            http2: Http2Script {
+                fault,
+                after: parse_header(headers, "x-test-cut-after")?,
+                refusal: parse_refusal(headers)?,
+            },
         })
     }
 }
@@ -114,11 +118,11 @@ pub(super) fn is_bodyless(status: StatusCode) -> bool {
     [StatusCode::NO_CONTENT, StatusCode::NOT_MODIFIED].contains(&status)
 }
 
-fn kind(headers: &HeaderMap) -> Result<BodyKind, String> {
-    if let Some(bytes) = value(headers, "x-test-body-bytes")? {
+fn parse_body_kind(headers: &HeaderMap) -> Result<BodyKind, String> {
+    if let Some(bytes) = parse_header(headers, "x-test-body-bytes")? {
         return Ok(BodyKind::Payload(bytes));
     }
-    match value::<String>(headers, "x-test-body")?.as_deref() {
+    match parse_header::<String>(headers, "x-test-body")?.as_deref() {
         None | Some("json") => Ok(BodyKind::Json),
         Some("none") => Ok(BodyKind::Empty),
         Some("echo") => Ok(BodyKind::Echo),
@@ -127,8 +131,8 @@ fn kind(headers: &HeaderMap) -> Result<BodyKind, String> {
     }
 }
 
-fn framing(headers: &HeaderMap) -> Result<Framing, String> {
-    match value::<String>(headers, "x-test-framing")?.as_deref() {
+fn parse_framing(headers: &HeaderMap) -> Result<Framing, String> {
+    match parse_header::<String>(headers, "x-test-framing")?.as_deref() {
         None | Some("length") => Ok(Framing::Length),
         Some("chunked") => Ok(Framing::Chunked),
         Some("close") => Ok(Framing::Close),
@@ -136,9 +140,9 @@ fn framing(headers: &HeaderMap) -> Result<Framing, String> {
     }
 }
 
-fn cut(headers: &HeaderMap) -> Result<Option<Truncation>, String> {
-    let after = value(headers, "x-test-cut-after")?;
-    let mode = match value::<String>(headers, "x-test-cut")?.as_deref() {
+fn parse_cut(headers: &HeaderMap) -> Result<Option<Truncation>, String> {
+    let after = parse_header(headers, "x-test-cut-after")?;
+    let mode = match parse_header::<String>(headers, "x-test-cut")?.as_deref() {
         None if after.is_some() => return Err("X-Test-Cut-After needs X-Test-Cut".to_owned()),
         None => return Ok(None),
         Some("fin") => CloseMode::Fin,
@@ -148,23 +152,23 @@ fn cut(headers: &HeaderMap) -> Result<Option<Truncation>, String> {
     Ok(Some(Truncation { mode, after }))
 }
 
-fn stream_fault(headers: &HeaderMap) -> Result<Option<StreamFault>, String> {
-    if let Some(code) = value::<String>(headers, "x-test-reset")? {
+fn parse_stream_fault(headers: &HeaderMap) -> Result<Option<StreamFault>, String> {
+    if let Some(code) = parse_header::<String>(headers, "x-test-reset")? {
         // RFC 9113 defines the error codes 0 to 13. Their `Debug` form is the name, such as `CANCEL`.
         let reason = (0..=13).map(Reason::from).find(|reason| format!("{reason:?}") == code);
         return reason
             .map(|code| Some(StreamFault::Reset(code)))
             .ok_or_else(|| format!("invalid X-Test-Reset code: {code}"));
     }
-    match value::<String>(headers, "x-test-go-away")?.as_deref() {
-        None => Ok(cut(headers)?.map(|cut| StreamFault::Cut(cut.mode))),
+    match parse_header::<String>(headers, "x-test-go-away")?.as_deref() {
+        None => Ok(parse_cut(headers)?.map(|cut| StreamFault::Cut(cut.mode))),
         Some("yes") => Ok(Some(StreamFault::GoAway)),
         Some(other) => Err(format!("invalid X-Test-Go-Away: {other}; use yes")),
     }
 }
 
-fn refusal(headers: &HeaderMap) -> Result<Option<Refusal>, String> {
-    match value::<String>(headers, "x-test-refuse")?.as_deref() {
+fn parse_refusal(headers: &HeaderMap) -> Result<Option<Refusal>, String> {
+    match parse_header::<String>(headers, "x-test-refuse")?.as_deref() {
         None => Ok(None),
         Some("stream") => Ok(Some(Refusal::Stream)),
         Some("go-away") => Ok(Some(Refusal::GoAway)),
@@ -172,20 +176,20 @@ fn refusal(headers: &HeaderMap) -> Result<Option<Refusal>, String> {
     }
 }
 
-fn value<T: FromStr>(headers: &HeaderMap, name: &str) -> Result<Option<T>, String> {
+fn parse_header<T: FromStr>(headers: &HeaderMap, name: &str) -> Result<Option<T>, String> {
     let Some(header) = headers.get(name) else { return Ok(None) };
     let parsed = header.to_str().ok().and_then(|text| text.parse().ok());
     parsed.map(Some).ok_or_else(|| format!("invalid {name}: {header:?}"))
 }
 
 /// Parses each value of the header `name` as `NAME: VALUE`. Values need not be UTF-8.
-fn header_list(headers: &HeaderMap, name: &str) -> Result<Vec<(HeaderName, HeaderValue)>, String> {
-    let line = |header: &HeaderValue| {
+fn parse_header_list(headers: &HeaderMap, name: &str) -> Result<Vec<(HeaderName, HeaderValue)>, String> {
+    let split = |header: &HeaderValue| {
         let bytes = header.as_bytes();
         let colon = bytes.iter().position(|byte| *byte == b':')?;
         let name = HeaderName::from_bytes(&bytes[..colon]).ok()?;
         Some((name, HeaderValue::from_bytes(bytes[colon + 1..].trim_ascii()).ok()?))
     };
-    let read = |header| line(header).ok_or_else(|| format!("invalid {name}: {header:?}; use NAME: VALUE"));
-    headers.get_all(name).iter().map(read).collect()
+    let parse = |header| split(header).ok_or_else(|| format!("invalid {name}: {header:?}; use NAME: VALUE"));
+    headers.get_all(name).iter().map(parse).collect()
 }

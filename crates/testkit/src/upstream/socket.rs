@@ -1,8 +1,7 @@
 //! A TCP stream shared with hyper, so that scripts can write bytes that hyper would not.
 //!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate
-//! is a named point at which a request waits until the test opens it. See `CountingUpstream` in
-//! `../upstream.rs`.
+//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. See
+//! `CountingUpstream` in `../upstream.rs`.
 
 use std::io;
 use std::pin::Pin;
@@ -18,7 +17,7 @@ pub(super) struct SharedSocket(Arc<TcpStream>);
 
 impl SharedSocket {
     pub(super) fn new(stream: TcpStream) -> Self {
-        // Nagle's algorithm would delay chunks written before a gate.
+        // Nagle's algorithm would hold back the first chunk of a response that pauses mid-body.
         let _ = stream.set_nodelay(true);
         Self(Arc::new(stream))
     }

@@ -44,7 +44,7 @@ pub(super) struct State {
     pub(super) refusal_count: watch::Sender<u32>,
     pub(super) effect_count: watch::Sender<u32>,
     /// Gated effects run as tasks so that they outlive their connections.
-    pending: Mutex<JoinSet<()>>,
+    gated_effects: Mutex<JoinSet<()>>,
     gates: Mutex<HashMap<String, watch::Sender<bool>>>,
 }
 
@@ -70,7 +70,7 @@ impl State {
         *execution += 1;
         let recorded = RecordedRequest {
             execution: *execution,
-            serial: count(history.requests.len() + 1),
+            serial: to_u32(history.requests.len() + 1),
             scope,
             key,
             method: head.method.clone(),
@@ -110,7 +110,7 @@ impl State {
         let (sender, receiver) = oneshot::channel();
         let state = Arc::clone(self);
         let request = recorded.clone();
-        self.pending.lock().spawn(async move {
+        self.gated_effects.lock().spawn(async move {
             state.wait_for_gate(&gate).await;
             let _ = sender.send(state.apply_effect(request)); // The receiver may have been dropped.
         });
@@ -138,7 +138,7 @@ impl State {
     }
 
     pub(super) fn effects(&self, scope: &str, key: &str) -> u32 {
-        self.history.lock().effects.get(&(scope.to_owned(), key.to_owned())).map_or(0, |effects| count(effects.len()))
+        self.history.lock().effects.get(&(scope.to_owned(), key.to_owned())).map_or(0, |effects| to_u32(effects.len()))
     }
 
     pub(super) fn probes(&self) -> u32 {
@@ -146,7 +146,7 @@ impl State {
     }
 
     pub(super) fn total(&self) -> u32 {
-        count(self.history.lock().requests.len())
+        to_u32(self.history.lock().requests.len())
     }
 
     pub(super) fn requests_after(&self, count: u32) -> Vec<RecordedRequest> {
@@ -180,6 +180,6 @@ fn scope_and_key(head: &Parts) -> (String, String) {
     (text("x-account-id").unwrap_or_default(), text("idempotency-key").unwrap_or_default())
 }
 
-fn count(requests: usize) -> u32 {
+fn to_u32(requests: usize) -> u32 {
     u32::try_from(requests).expect("a test sends fewer than 2^32 requests")
 }

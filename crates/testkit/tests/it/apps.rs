@@ -7,7 +7,8 @@ async fn counts_and_closes_idle_connections(app: AppUpstream) {
     for _ in 0..2 {
         let response = client.post("/orders", "acc-1", "k1", r#"{"amount":1200}"#).await.unwrap();
         assert_eq!(response.status, 201);
-        assert_eq!((&response.json()["amount"], &response.json()["account_id"]), (&1200.into(), &"acc-1".into()));
+        assert_eq!(response.json()["amount"], 1200);
+        assert_eq!(response.json()["account_id"], "acc-1");
     }
     client.post("/orders", "acc-1", "k2", "{}").await.unwrap();
     assert_eq!((app.count("k1").await.unwrap(), app.count("k2").await.unwrap()), (2, 1));

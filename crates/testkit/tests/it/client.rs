@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 /// Reads one response from a server that sends `bytes` and closes.
-async fn read(bytes: &str) -> std::io::Result<oncekey_testkit::RawResponse> {
+async fn read_response_from(bytes: &str) -> std::io::Result<oncekey_testkit::RawResponse> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut raw = RawClient::connect(listener.local_addr().unwrap()).await.unwrap();
     let (mut stream, _) = listener.accept().await.unwrap();
@@ -38,8 +38,8 @@ async fn client_never_retries() {
     let client = Client::new(upstream.address());
     client.post("/", "a", "0", "{}").await.unwrap();
     for cut in ["fin", "rst"] {
-        let call = TestRequest::post("/").scope("a").key(cut).header("x-test-cut", cut);
-        assert!(client.call(&call).await.is_err());
+        let request = TestRequest::post("/").scope("a").key(cut).header("x-test-cut", cut);
+        assert!(client.call(&request).await.is_err());
         assert_eq!(upstream.executions("a", cut), 1);
     }
 }
@@ -48,8 +48,8 @@ async fn client_never_retries() {
 async fn truncated_body_is_error() {
     let upstream = CountingUpstream::start().await;
     for framing in ["length", "chunked"] {
-        let call = TestRequest::post("/").header("x-test-cut", "fin").header("x-test-cut-after", "5");
-        assert!(Client::new(upstream.address()).call(&call.header("x-test-framing", framing)).await.is_err());
+        let request = TestRequest::post("/").header("x-test-cut", "fin").header("x-test-cut-after", "5");
+        assert!(Client::new(upstream.address()).call(&request.header("x-test-framing", framing)).await.is_err());
     }
 }
 
@@ -76,7 +76,8 @@ async fn cancelled_call_closes_connection() {
 
 #[tokio::test]
 async fn raw_client_preserves_header_case_and_order() {
-    let response = read("HTTP/1.1 200 OK\r\nX-B: 1\r\nx-A:2\r\nContent-Length: 2\r\nX-B: \r\n\r\nhi").await.unwrap();
+    let response =
+        read_response_from("HTTP/1.1 200 OK\r\nX-B: 1\r\nx-A:2\r\nContent-Length: 2\r\nX-B: \r\n\r\nhi").await.unwrap();
     let headers: Vec<_> = response.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     assert_eq!(headers, [("X-B", "1"), ("x-A", "2"), ("Content-Length", "2"), ("X-B", "")]);
     assert_eq!((response.status, response.body.as_slice()), (200, &b"hi"[..]));
@@ -91,18 +92,19 @@ async fn raw_client_rejects_ambiguous_framing() {
         "Transfer-Encoding: gzip\r\n",
         "no colon\r\n",
     ] {
-        let error = read(&format!("HTTP/1.1 200 OK\r\n{headers}\r\nhi")).await.unwrap_err();
+        let error = read_response_from(&format!("HTTP/1.1 200 OK\r\n{headers}\r\nhi")).await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::InvalidData, "{headers}");
     }
     let chunk = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhiho\r\n0\r\n\r\n";
-    assert_eq!(read(chunk).await.unwrap_err().kind(), ErrorKind::InvalidData);
-    assert_eq!(read("SSH-2.0\r\n\r\n").await.unwrap_err().kind(), ErrorKind::InvalidData);
+    assert_eq!(read_response_from(chunk).await.unwrap_err().kind(), ErrorKind::InvalidData);
+    assert_eq!(read_response_from("SSH-2.0\r\n\r\n").await.unwrap_err().kind(), ErrorKind::InvalidData);
 }
 
 #[tokio::test]
 async fn raw_client_reads_chunk_extensions_and_trailers() {
-    let response =
-        read("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;x=y\r\nhi\r\n1\r\n!\r\n0\r\nX-T: 1\r\n\r\n");
+    let response = read_response_from(
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;x=y\r\nhi\r\n1\r\n!\r\n0\r\nX-T: 1\r\n\r\n",
+    );
     let response = response.await.unwrap();
     assert_eq!(response.body, b"hi!");
     assert_eq!(response.trailers, [("X-T".to_owned(), "1".to_owned())]);

@@ -13,7 +13,7 @@ const GET: &str = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 /// The upstream does not answer this request until the test calls `open_gate("g")`.
 const GATED: &str = "GET / HTTP/1.1\r\nHost: a\r\nX-Test-Gate: g\r\n\r\n";
 
-async fn pair() -> (CountingUpstream, FaultProxy) {
+async fn start_upstream_and_proxy() -> (CountingUpstream, FaultProxy) {
     let upstream = CountingUpstream::start().await;
     let proxy = FaultProxy::start(upstream.address()).await;
     (upstream, proxy)
@@ -21,7 +21,7 @@ async fn pair() -> (CountingUpstream, FaultProxy) {
 
 #[tokio::test]
 async fn forwards_and_counts_traffic() {
-    let (upstream, proxy) = pair().await;
+    let (upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
     assert_eq!(raw.read_response().await.unwrap().status, 200);
@@ -32,15 +32,15 @@ async fn forwards_and_counts_traffic() {
 
 #[tokio::test]
 async fn forwards_large_bodies() {
-    let (_upstream, proxy) = pair().await;
+    let (_upstream, proxy) = start_upstream_and_proxy().await;
     let body: Vec<u8> = (0..5_000_000u32).map(|at| at.to_le_bytes()[1]).collect();
-    let call = TestRequest::post("/").header("x-test-body", "echo").body(body.clone());
-    assert_eq!(Client::new(proxy.address()).call(&call).await.unwrap().body, body);
+    let request = TestRequest::post("/").header("x-test-body", "echo").body(body.clone());
+    assert_eq!(Client::new(proxy.address()).call(&request).await.unwrap().body, body);
 }
 
 #[tokio::test]
 async fn forwards_fin_both_ways() {
-    let (_upstream, proxy) = pair().await;
+    let (_upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
     raw.read_response().await.unwrap();
@@ -50,7 +50,7 @@ async fn forwards_fin_both_ways() {
 
 #[tokio::test]
 async fn forwards_reset() {
-    let (_upstream, proxy) = pair().await;
+    let (_upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Cut: rst\r\n\r\n").await.unwrap();
     assert_eq!(raw.read_response().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
@@ -58,7 +58,7 @@ async fn forwards_reset() {
 
 #[tokio::test]
 async fn cut_closes_only_existing_connections() {
-    let (upstream, proxy) = pair().await;
+    let (upstream, proxy) = start_upstream_and_proxy().await;
     for (number, cut, kind) in
         [(1, CloseMode::Fin, ErrorKind::UnexpectedEof), (2, CloseMode::Rst, ErrorKind::ConnectionReset)]
     {
@@ -74,7 +74,7 @@ async fn cut_closes_only_existing_connections() {
 
 #[tokio::test]
 async fn blackhole_discards_traffic() {
-    let (upstream, proxy) = pair().await;
+    let (upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GET).await.unwrap();
     raw.read_response().await.unwrap();
@@ -91,7 +91,7 @@ async fn blackhole_discards_traffic() {
 
 #[tokio::test]
 async fn release_forwards_held_data() {
-    let (upstream, proxy) = pair().await;
+    let (upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     proxy.hold();
     raw.write(GET).await.unwrap();
@@ -104,7 +104,7 @@ async fn release_forwards_held_data() {
 
 #[tokio::test]
 async fn holds_response_after_forwarding_request() {
-    let (upstream, proxy) = pair().await;
+    let (upstream, proxy) = start_upstream_and_proxy().await;
     let mut raw = RawClient::connect(proxy.address()).await.unwrap();
     raw.write(GATED).await.unwrap();
     upstream.wait_for_requests(1).await;

@@ -21,7 +21,9 @@ async fn sends_close_notify_unless_disabled() {
         let result = client.read_to_end().await;
         assert_eq!(result.is_err(), truncated, "{result:?}");
     }
-    assert_eq!((proxy.handshakes(), proxy.resumed(), upstream.total()), (2, 1, 2));
+    assert_eq!(proxy.handshakes(), 2);
+    assert_eq!(proxy.resumed(), 1, "the second connection should resume the session");
+    assert_eq!(upstream.total(), 2);
 }
 
 #[tokio::test]
@@ -32,15 +34,19 @@ async fn verifies_client_and_server_certificates() {
     let config = TestCa::server_config(&authority.issue(&["localhost"]), Some(&clients));
     let proxy = TlsProxy::start(upstream.address(), config).await;
     let valid = clients.issue(&["a"]);
-    for (connector, accepted) in [
-        (authority.connector_with_cert(&valid, "localhost"), true),
-        (authority.connector_with_cert(&clients.issue_expired(&["a"]), "localhost"), false),
-        (authority.connector_with_cert(&TestCa::new("clients").issue(&["a"]), "localhost"), false),
-        (authority.connector("localhost"), false),
-        (authority.connector_with_cert(&valid, "other.example"), false),
-        (TestCa::new("root").connector_with_cert(&valid, "localhost"), false),
+    let get = async |connector| Client::over_tls(proxy.address(), connector).call(&TestRequest::get("/")).await;
+    get(authority.connector_with_cert(&valid, "localhost")).await.unwrap();
+
+    let expired = clients.issue_expired(&["a"]);
+    let untrusted = TestCa::new("clients").issue(&["a"]);
+    for (case, connector) in [
+        ("expired client certificate", authority.connector_with_cert(&expired, "localhost")),
+        ("untrusted client certificate", authority.connector_with_cert(&untrusted, "localhost")),
+        ("no client certificate", authority.connector("localhost")),
+        ("wrong server name", authority.connector_with_cert(&valid, "other.example")),
+        ("untrusted server certificate", TestCa::new("root").connector_with_cert(&valid, "localhost")),
     ] {
-        assert_eq!(Client::over_tls(proxy.address(), connector).call(&TestRequest::get("/")).await.is_ok(), accepted);
+        assert!(get(connector).await.is_err(), "{case}");
     }
     assert_eq!(upstream.total(), 1);
 }

@@ -56,8 +56,8 @@ async fn counts_request_before_body_arrives() {
 #[tokio::test]
 async fn records_method_target_and_headers() {
     let upstream = CountingUpstream::start().await;
-    let call = TestRequest::post("/orders?dry=1").scope("a").key("\"1\"").header("x-more", "yes");
-    Client::new(upstream.address()).call(&call).await.unwrap();
+    let request = TestRequest::post("/orders?dry=1").scope("a").key("\"1\"").header("x-more", "yes");
+    Client::new(upstream.address()).call(&request).await.unwrap();
 
     let requests = upstream.requests();
     let [recorded] = &requests[..] else { panic!("expected one request") };
@@ -70,8 +70,8 @@ async fn records_method_target_and_headers() {
 async fn gate_holds_response_until_opened() {
     let upstream = CountingUpstream::start().await;
     let client = Client::new(upstream.address());
-    let call = TestRequest::post("/").scope("a").key("1").header("x-test-gate", "g");
-    let mut response = std::pin::pin!(client.call(&call));
+    let request = TestRequest::post("/").scope("a").key("1").header("x-test-gate", "g");
+    let mut response = std::pin::pin!(client.call(&request));
     tokio::select! {
         _ = &mut response => panic!("the gate is closed"),
         () = upstream.wait_for_requests(1) => {}
@@ -84,12 +84,11 @@ async fn gate_holds_response_until_opened() {
     upstream.open_gate("g");
     assert_eq!(response.await.unwrap().status, 201);
     // An open gate stays open.
-    assert_eq!(client.call(&call).await.unwrap().status, 201);
+    assert_eq!(client.call(&request).await.unwrap().status, 201);
 }
 
-fn keyed(gate: Option<&str>) -> TestRequest {
-    let call = TestRequest::post("/orders").scope("a").key("1").json("{}");
-    gate.into_iter().fold(call, |call, gate| call.header("x-test-effect-gate", gate))
+fn order() -> TestRequest {
+    TestRequest::post("/orders").scope("a").key("1").json("{}")
 }
 
 #[tokio::test]
@@ -97,8 +96,8 @@ async fn idempotent_mode_applies_one_effect() {
     for (idempotent, effects, serials) in [(false, 2, ["1", "2"]), (true, 1, ["1", "1"])] {
         let upstream = CountingUpstream::start_with(Options { idempotent, ..Options::default() }).await.unwrap();
         let client = Client::new(upstream.address());
-        let first = client.call(&keyed(None)).await.unwrap();
-        let second = client.call(&keyed(None)).await.unwrap();
+        let first = client.call(&order()).await.unwrap();
+        let second = client.call(&order()).await.unwrap();
         assert_eq!([first.header("x-serial"), second.header("x-serial")], serials.map(Some));
         assert_eq!(first.body == second.body, idempotent);
         assert_eq!((upstream.executions("a", "1"), upstream.effects("a", "1")), (2, effects));
@@ -112,8 +111,8 @@ async fn gated_effect_survives_client_disconnect() {
     let upstream = CountingUpstream::start().await;
     let client = Client::new(upstream.address());
     {
-        let call = keyed(Some("effect"));
-        let pending = client.call(&call);
+        let request = order().header("x-test-effect-gate", "effect");
+        let pending = client.call(&request);
         tokio::select! {
             response = pending => panic!("the gate is closed: {response:?}"),
             () = upstream.wait_for_bodies(1) => {}
@@ -121,10 +120,9 @@ async fn gated_effect_survives_client_disconnect() {
     }
     let probe_client = Client::new(upstream.address());
     let probe = TestRequest::get("/effects/a/1");
-    assert_eq!(
-        (probe_client.call(&probe).await.unwrap().status, upstream.effects("a", "1")),
-        (http::StatusCode::NOT_FOUND, 0)
-    );
+    assert_eq!(probe_client.call(&probe).await.unwrap().status, 404);
+    assert_eq!(upstream.effects("a", "1"), 0);
+
     upstream.open_gate("effect");
     upstream.wait_for_effects(1).await;
     let probed = probe_client.call(&probe).await.unwrap();

@@ -17,8 +17,8 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::timeout;
 
-use crate::database::{Backend, TestDatabase};
-use crate::{id, order, send_until_final};
+use crate::database::{Backend, Counts, TestDatabase};
+use crate::{order, order_id, send_until_final};
 
 /// Clients per process.
 const CLIENTS: usize = 4;
@@ -29,7 +29,7 @@ const CRASH_INTERVAL: u32 = 8;
 /// The fault points to cycle through. `None` kills the process externally.
 type FaultPoints = &'static [Option<&'static str>];
 
-/// The last point exists only for PostgreSQL.
+/// `commit_sent` exists only for PostgreSQL.
 const FAULT_POINTS: FaultPoints = if cfg!(feature = "fault-points") {
     &[None, Some("before_claim"), Some("after_claim"), Some("before_record"), Some("before_reply"), Some("commit_sent")]
 } else {
@@ -38,11 +38,13 @@ const FAULT_POINTS: FaultPoints = if cfg!(feature = "fault-points") {
 
 /// Each key that was sent, with the order ID if the client received one.
 #[derive(Default)]
-struct ClientLog(BTreeMap<String, Option<String>>);
+struct ClientLog {
+    order_ids: BTreeMap<String, Option<String>>,
+}
 
 impl ClientLog {
     fn record(&mut self, key: String, order_id: Option<String>) {
-        let known = self.0.entry(key).or_default();
+        let known = self.order_ids.entry(key).or_default();
         assert!(
             known.is_none() || order_id.is_none() || *known == order_id,
             "two orders under one key: {known:?} and {order_id:?}"
@@ -51,14 +53,14 @@ impl ClientLog {
     }
 
     fn pending_keys(&self) -> Vec<String> {
-        self.0.iter().filter(|(_, order_id)| order_id.is_none()).map(|(key, _)| key.clone()).collect()
+        self.order_ids.iter().filter(|(_, order_id)| order_id.is_none()).map(|(key, _)| key.clone()).collect()
     }
 
     /// Counts the orders that clients received, and checks that they are distinct.
     fn confirmed_orders(&self) -> i64 {
-        let distinct: BTreeSet<_> = self.0.values().flatten().collect();
-        assert_eq!(distinct.len(), self.0.values().flatten().count(), "two keys received the same order");
-        count(distinct.len())
+        let distinct: BTreeSet<_> = self.order_ids.values().flatten().collect();
+        assert_eq!(distinct.len(), self.order_ids.values().flatten().count(), "two keys received the same order");
+        to_i64(distinct.len())
     }
 }
 
@@ -86,7 +88,7 @@ async fn run_client(
         let expected =
             [201, 202].contains(&response.status.as_u16()) || (allow_errors && response.status.is_server_error());
         assert!(expected, "{response:?}");
-        sent.push((key, (response.status == 201).then(|| id(&response))));
+        sent.push((key, (response.status == 201).then(|| order_id(&response))));
         progress.add_permits(1);
     }
 }
@@ -120,7 +122,7 @@ impl CrashTest {
     async fn run(&mut self, kills: u32) -> Result<(), String> {
         for n in 0..kills.div_ceil(2) {
             self.round(n).await;
-            let (orders, records) = self.database.committed_counts().await;
+            let Counts { orders, records } = self.database.committed_counts().await;
             let confirmed = self.sent.confirmed_orders();
             if orders != records || confirmed > orders {
                 return Err(format!("after round {n}: {orders} orders, {records} records, {confirmed} confirmed"));
@@ -129,13 +131,13 @@ impl CrashTest {
         // Retry every key. Each must return an order that matches any earlier response.
         let (_process, address) = self.database.start().await;
         let client = Client::new(address);
-        for key in self.sent.0.keys().cloned().collect::<Vec<_>>() {
+        for key in self.sent.order_ids.keys().cloned().collect::<Vec<_>>() {
             let response = send_until_final(&client, &order("acc-1", &key)).await;
-            self.sent.record(key, Some(id(&response)));
+            self.sent.record(key, Some(order_id(&response)));
         }
-        let (orders, records) = self.database.committed_counts().await;
+        let Counts { orders, records } = self.database.committed_counts().await;
         let confirmed = self.sent.confirmed_orders();
-        let keys = count(self.sent.0.len());
+        let keys = to_i64(self.sent.order_ids.len());
         if [orders, records, confirmed] == [keys; 3] {
             Ok(())
         } else {
@@ -146,34 +148,37 @@ impl CrashTest {
     /// Runs two processes under load. Kills the first at a fault point or a random time, and the
     /// second shortly after.
     async fn round(&mut self, n: u32) {
-        // These choose how many responses to wait for, which visit to the fault point is fatal, and the
-        // delay before each kill.
-        let [responses, arrival, pause] = random();
-        let point = self.fault_points[n as usize % self.fault_points.len()];
-        let fault = point.map_or_else(String::new, |point| format!("{point}@{}=kill", 1 + arrival % 16));
-        let mut variables = vec![("ONCEKEYTEST_BREAK", self.broken_rules)];
-        variables.extend(point.map(|_| ("ONCEKEYTEST_FAULT", &*fault)));
-        let ((mut first, one), (mut second, two)) =
-            tokio::join!(self.database.start_with(&variables), self.database.start_with(&variables[..1]));
+        let responses_before_kill = 1 + random_byte() % 64;
+        let fatal_visit = 1 + random_byte() % 16;
+        let delay = Duration::from_micros(40) * random_byte();
 
-        let crashed = self.server.as_ref().filter(|_| n % CRASH_INTERVAL == CRASH_INTERVAL - 1);
+        let point = self.fault_points[n as usize % self.fault_points.len()];
+        let fault = point.map(|point| format!("{point}@{fatal_visit}=kill"));
+        let second_variables = [("ONCEKEYTEST_BREAK", self.broken_rules)];
+        let mut first_variables = second_variables.to_vec();
+        if let Some(fault) = &fault {
+            first_variables.push(("ONCEKEYTEST_FAULT", fault));
+        }
+        let ((mut first, first_address), (mut second, second_address)) =
+            tokio::join!(self.database.start_with(&first_variables), self.database.start_with(&second_variables));
+
+        let server_to_crash = self.server.as_ref().filter(|_| n % CRASH_INTERVAL == CRASH_INTERVAL - 1);
         let progress = Arc::new(Semaphore::new(0));
         let pending_keys = self.sent.pending_keys();
         // Expect 5xx responses if PostgreSQL crashes, or if the deliberately broken store uses two
         // transactions and a duplicate gets between them.
-        let allow_errors = crashed.is_some() || !self.broken_rules.is_empty();
+        let allow_errors = server_to_crash.is_some() || !self.broken_rules.is_empty();
         let mut clients = JoinSet::new();
         for client in 0..2 * CLIENTS {
             // Each pending key goes to both processes.
             let retries = pending_keys.iter().skip(client / 2).step_by(CLIENTS).cloned().collect();
-            let address = [one, two][client % 2];
+            let address = [first_address, second_address][client % 2];
             clients.spawn(run_client(address, retries, self.next_key.clone(), progress.clone(), allow_errors));
         }
-        drop(timeout(TEST_TIMEOUT, progress.acquire_many(1 + u32::from(responses) % 64)).await.unwrap().unwrap());
+        drop(timeout(TEST_TIMEOUT, progress.acquire_many(responses_before_kill)).await.unwrap().unwrap());
         // Sleep so that the kill is not aligned with any event.
-        let delay = Duration::from_micros(40 * u64::from(pause));
         tokio::time::sleep(delay).await;
-        if let Some(server) = crashed {
+        if let Some(server) = server_to_crash {
             block_in_place(|| server.crash()).unwrap();
         }
         match point {
@@ -185,20 +190,19 @@ impl CrashTest {
         }
         tokio::time::sleep(delay).await;
         second.kill9().await.unwrap();
-        for (key, order_id) in clients.join_all().await.into_iter().flatten() {
-            self.sent.record(key, order_id);
+        for (key, received) in clients.join_all().await.into_iter().flatten() {
+            self.sent.record(key, received);
         }
     }
 }
 
-fn count(n: usize) -> i64 {
+fn to_i64(n: usize) -> i64 {
     i64::try_from(n).unwrap()
 }
 
-fn random() -> [u8; 3] {
-    let mut random = [0; 3];
-    getrandom::fill(&mut random).unwrap();
-    random
+/// Returns a number from 0 to 255.
+fn random_byte() -> u32 {
+    getrandom::u32().unwrap() % 256
 }
 
 /// Returns the number of kills. The default is enough for one round per fault point, and `cargo xtask
@@ -213,8 +217,10 @@ crate::database::test_all_backends! {
 }
 
 async fn orders_records_and_responses_agree_after_kills(backend: Backend) {
-    let fault_points =
-        if backend == Backend::Sqlite { &FAULT_POINTS[..FAULT_POINTS.len().min(5)] } else { FAULT_POINTS };
+    let fault_points = match backend {
+        Backend::Sqlite => FAULT_POINTS.strip_suffix(&[Some("commit_sent")]).unwrap_or(FAULT_POINTS),
+        Backend::Postgres15 | Backend::Postgres18 => FAULT_POINTS,
+    };
     assert_eq!(CrashTest::new(backend, "", fault_points).await.run(kills()).await, Ok(()));
 }
 

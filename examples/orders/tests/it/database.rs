@@ -16,7 +16,8 @@ pub(crate) enum Backend {
     Postgres18,
 }
 
-/// Generates a test for each case and backend.
+/// Generates the tests `CASE::sqlite`, `CASE::postgres_15` and `CASE::postgres_18` for each
+/// `async fn CASE(Backend)`.
 macro_rules! test_all_backends {
     ($($case:ident)+) => {
         $(mod $case {
@@ -35,6 +36,13 @@ macro_rules! test_all_backends {
     };
 }
 pub(crate) use test_all_backends;
+
+#[derive(Debug, PartialEq)]
+pub(crate) struct Counts {
+    pub(crate) orders: i64,
+    /// Completed records with status 201.
+    pub(crate) records: i64,
+}
 
 pub(crate) struct TestDatabase {
     dir: TempDir,
@@ -72,8 +80,8 @@ impl TestDatabase {
         (process, address)
     }
 
-    /// Counts orders and completed 201 records in one snapshot.
-    pub(crate) async fn committed_counts(&self) -> (i64, i64) {
+    /// Counts orders and records in one snapshot.
+    pub(crate) async fn committed_counts(&self) -> Counts {
         // `records` is `TABLE WHERE STATE_COLUMN`, because both names differ between the backends.
         let counts = |records| {
             format!(
@@ -82,13 +90,16 @@ impl TestDatabase {
         };
         let Some(url) = &self.url else {
             let connection = rusqlite::Connection::open(self.dir.path().join("orders.db")).unwrap();
-            let read = |row: &rusqlite::Row<'_>| Ok((row.get(0)?, row.get(1)?));
+            let read = |row: &rusqlite::Row<'_>| Ok(Counts { orders: row.get(0)?, records: row.get(1)? });
             return connection.query_row(&counts("records WHERE state"), [], read).unwrap();
         };
         let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
         let sql = counts("idempotency_keys WHERE status");
         tokio::select! {
-            row = client.query_one(&sql, &[]) => { let row = row.unwrap(); (row.get(0), row.get(1)) }
+            row = client.query_one(&sql, &[]) => {
+                let row = row.unwrap();
+                Counts { orders: row.get(0), records: row.get(1) }
+            }
             result = connection => panic!("the connection ended: {result:?}"),
         }
     }

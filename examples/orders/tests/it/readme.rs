@@ -1,12 +1,10 @@
 //! The scenarios from the README.
-//!
-//! `committed_counts` returns the number of orders and the number of completed records with status 201.
 
 use oncekey_testkit::{Client, TestRequest};
 use tokio::task::JoinSet;
 
-use crate::database::{Backend, TestDatabase, test_all_backends};
-use crate::{TEA, id, order, send_until_final};
+use crate::database::{Backend, Counts, TestDatabase, test_all_backends};
+use crate::{TEA_ORDER, order, order_id, send_until_final};
 
 test_all_backends! {
     order_is_placed_once_and_scoped_to_account
@@ -23,31 +21,33 @@ async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
 
     let first = send_until_final(&client, &order("acc-1", "order-7")).await;
     assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
-    let order_id = id(&first);
-    let body =
-        format!(r#"{{"order_id":"{order_id}","account_id":"acc-1",{},"status":"created"}}"#, &TEA[1..TEA.len() - 1]);
+    let id = order_id(&first);
+    let order_fields = TEA_ORDER.trim_matches(['{', '}']);
+    let body = format!(r#"{{"order_id":"{id}","account_id":"acc-1",{order_fields},"status":"created"}}"#);
     assert_eq!(String::from_utf8_lossy(&first.body), body, "the amount keeps its formatting");
-    assert_eq!(first.header("location"), Some(&*format!("/orders/{order_id}")));
+    assert_eq!(first.header("location"), Some(&*format!("/orders/{id}")));
 
     let retry = send_until_final(&client, &order("acc-1", "order-7")).await;
-    assert_eq!((retry.status, retry.is_replay(), &retry.body), (first.status, true, &first.body));
-    let other = TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA.replace('2', "3"));
+    assert_eq!(retry.status, first.status);
+    assert!(retry.is_replay());
+    assert_eq!(retry.body, first.body);
+    let other = TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA_ORDER.replace('2', "3"));
     let other = client.call(&other).await.unwrap();
     assert_eq!((other.status.as_u16(), other.problem()), (409, Some("key-reused")));
-    let keyless = client.call(&TestRequest::post("/orders").scope("acc-1").json(TEA)).await.unwrap();
+    let keyless = client.call(&TestRequest::post("/orders").scope("acc-1").json(TEA_ORDER)).await.unwrap();
     assert_eq!((keyless.status.as_u16(), keyless.problem()), (400, Some("key-missing")));
     let other_account = send_until_final(&client, &order("acc-2", "order-7")).await;
     assert_eq!((other_account.status.as_u16(), other_account.is_replay()), (201, false), "keys are scoped by account");
 
-    let path = format!("/orders/{order_id}");
+    let path = format!("/orders/{id}");
     let found = client.call(&TestRequest::get(&path).scope("acc-1")).await.unwrap();
     assert_eq!((found.status.as_u16(), &found.body), (200, &first.body));
-    for call in [
+    for request in [
         TestRequest::get(&path).scope("acc-2"),
         TestRequest::get(&path),
         TestRequest::get("/orders/none").scope("acc-1"),
     ] {
-        assert_eq!(client.call(&call).await.unwrap().status, 404, "{call:?}");
+        assert_eq!(client.call(&request).await.unwrap().status, 404, "{request:?}");
     }
 
     process.kill9().await.unwrap();
@@ -55,7 +55,7 @@ async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
     let client = Client::new(address);
     let after_restart = send_until_final(&client, &order("acc-1", "order-7")).await;
     assert_eq!((after_restart.is_replay(), &after_restart.body), (true, &first.body));
-    assert_eq!(database.committed_counts().await, (2, 2));
+    assert_eq!(database.committed_counts().await, Counts { orders: 2, records: 2 });
     process.terminate().unwrap();
     assert!(process.wait_for_exit(oncekey_testkit::TEST_TIMEOUT).await.unwrap().success());
 }
@@ -66,15 +66,17 @@ async fn queued_order_survives_kill(backend: Backend) {
     // test relies on the order's two-second delay.
     let (mut process, address) = database.start_with(&[("ONCEKEYTEST_FAULT", "before_record@1=hang")]).await;
     let client = Client::new(address);
-    let order = TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA.replace("tea", "made-to-order"));
+    let order =
+        TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA_ORDER.replace("tea", "made-to-order"));
     let order = order.header("prefer", "respond-async");
     let accepted = client.call(&order).await.unwrap();
-    assert_eq!((accepted.status.as_u16(), &accepted.json()["status"]), (202, &"processing".into()));
+    assert_eq!(accepted.status, 202);
+    assert_eq!(accepted.json()["status"], "processing");
     let path = format!("/orders/{}", accepted.json()["operation_id"].as_str().unwrap());
     let lookup = TestRequest::get(&path).scope("acc-1");
     assert_eq!(client.call(&lookup).await.unwrap().json()["status"], "processing");
     assert_eq!(client.call(&TestRequest::get(&path).scope("acc-2")).await.unwrap().status, 404);
-    assert_eq!(client.call(&order).await.unwrap().json(), accepted.json(), "the same id");
+    assert_eq!(client.call(&order).await.unwrap().json(), accepted.json(), "a retry gets the same operation ID");
 
     process.kill9().await.unwrap();
     let (_process, address) = database.start().await;
@@ -83,8 +85,10 @@ async fn queued_order_survives_kill(backend: Backend) {
     assert_eq!(client.call(&long_poll).await.unwrap().json()["status"], "completed");
     let placed = client.call(&lookup).await.unwrap().json();
     let last = client.call(&order).await.unwrap();
-    assert_eq!((last.status.as_u16(), last.is_replay(), last.json()), (201, true, placed));
-    assert_eq!(database.committed_counts().await, (1, 1));
+    assert_eq!(last.status, 201);
+    assert!(last.is_replay());
+    assert_eq!(last.json(), placed);
+    assert_eq!(database.committed_counts().await, Counts { orders: 1, records: 1 });
 }
 
 async fn validation_error_is_replayed(backend: Backend) {
@@ -107,13 +111,15 @@ async fn validation_error_is_replayed(backend: Backend) {
         (400, r#"{"items":"#),
     ];
     for (n, (status, order)) in orders.into_iter().enumerate() {
-        let call = TestRequest::post("/orders").scope("acc-1").key(&format!("order-{n}")).json(order);
-        let first = client.call(&call).await.unwrap();
+        let request = TestRequest::post("/orders").scope("acc-1").key(&format!("order-{n}")).json(order);
+        let first = client.call(&request).await.unwrap();
         assert_eq!((first.status.as_u16(), first.is_replay()), (status, false), "{order}");
-        let retry = client.call(&call).await.unwrap();
-        assert_eq!((retry.status, retry.is_replay(), retry.body), (first.status, true, first.body), "{order}");
+        let retry = client.call(&request).await.unwrap();
+        assert_eq!(retry.status, first.status, "{order}");
+        assert!(retry.is_replay(), "{order}");
+        assert_eq!(retry.body, first.body, "{order}");
     }
-    assert_eq!(database.committed_counts().await, (2, 2));
+    assert_eq!(database.committed_counts().await, Counts { orders: 2, records: 2 });
 }
 
 async fn concurrent_duplicates_place_one_order(backend: Backend) {
@@ -129,25 +135,25 @@ async fn concurrent_duplicates_place_one_order(backend: Backend) {
         "{responses:?}"
     );
     assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    assert_eq!(database.committed_counts().await, (1, 1));
+    assert_eq!(database.committed_counts().await, Counts { orders: 1, records: 1 });
 }
 
 /// Also covers two processes starting concurrently on an empty database.
 async fn duplicates_across_processes_place_one_order(backend: Backend) {
     let database = TestDatabase::new(backend).await;
-    let ((_first, one), (_second, two)) = tokio::join!(database.start(), database.start());
+    let ((_first, first_address), (_second, second_address)) = tokio::join!(database.start(), database.start());
     let mut clients = JoinSet::new();
     for n in 0..40 {
-        for address in [one, two] {
-            let call = order("acc-1", &format!("order-{n}"));
-            clients.spawn(async move { (n, send_until_final(&Client::new(address), &call).await) });
+        for address in [first_address, second_address] {
+            let request = order("acc-1", &format!("order-{n}"));
+            clients.spawn(async move { (n, send_until_final(&Client::new(address), &request).await) });
         }
     }
     let mut responses = vec![Vec::new(); 40];
     for (n, response) in clients.join_all().await {
         assert_eq!(response.status, 201, "{response:?}");
-        responses[n].push(id(&response));
+        responses[n].push(order_id(&response));
     }
     assert!(responses.iter().all(|ids| ids.len() == 2 && ids[0] == ids[1]), "{responses:?}");
-    assert_eq!(database.committed_counts().await, (40, 40));
+    assert_eq!(database.committed_counts().await, Counts { orders: 40, records: 40 });
 }

@@ -8,7 +8,7 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::extract::State;
@@ -46,7 +46,7 @@ async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order
     let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default().to_owned();
     let card = order["card"].as_str().unwrap_or_default().to_owned();
     let is_first = {
-        let mut ledger = provider.ledger.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ledger = provider.ledger();
         let calls = ledger.calls.entry(key.clone()).or_default();
         *calls += 1;
         *calls == 1
@@ -57,8 +57,7 @@ async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order
     if card == "declined" {
         return StatusCode::PAYMENT_REQUIRED.into_response();
     }
-    let response =
-        provider.ledger.lock().unwrap_or_else(PoisonError::into_inner).charge(&key, order, provider.ignores_keys);
+    let response = provider.ledger().charge(&key, order, provider.ignores_keys);
     // Delay or withhold the response after charging.
     match card.as_str() {
         "short-delay" => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -66,6 +65,12 @@ async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order
         _ => {}
     }
     (StatusCode::CREATED, Json(response)).into_response()
+}
+
+impl Provider {
+    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Ledger {
@@ -85,5 +90,5 @@ impl Ledger {
 
 /// Lists all charges.
 async fn charges(State(provider): State<Provider>) -> Json<Value> {
-    Json(json!(provider.ledger.lock().unwrap_or_else(PoisonError::into_inner).charges))
+    Json(json!(provider.ledger().charges))
 }

@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::{Fixture, pay, payment};
+use crate::{Counts, Fixture, pay, payment};
 
 /// Half of the clients start by retrying keys that got no response.
 const CLIENTS: usize = 8;
@@ -65,18 +65,23 @@ async fn run_client(
 /// Runs the example under load and kills it after a random number of payments and a random delay.
 async fn round(fixture: &Fixture, sent: &mut ClientLog, next_key: &Arc<AtomicU32>) {
     let (mut process, address) = fixture.start(LEASE).await;
-    let mut random = [0; 2];
-    getrandom::fill(&mut random).unwrap();
+    let payments_before_kill = getrandom::u32().unwrap() % 8;
+    let delay = Duration::from_micros(250) * (getrandom::u32().unwrap() % 256);
     let paid = Arc::new(Semaphore::new(0));
     let pending_keys: Vec<_> = sent.iter().filter(|(_, body)| body.is_none()).map(|(key, _)| key.clone()).collect();
     let mut clients = JoinSet::new();
     for n in 0..CLIENTS {
-        let retries = pending_keys.iter().skip(n / 2).step_by(CLIENTS / 2).filter(|_| n % 2 == 0).cloned().collect();
+        // The even-numbered clients share the pending keys among them.
+        let retries = if n % 2 == 0 {
+            pending_keys.iter().skip(n / 2).step_by(CLIENTS / 2).cloned().collect()
+        } else {
+            Vec::new()
+        };
         clients.spawn(run_client(address, retries, next_key.clone(), paid.clone()));
     }
-    let permits = timeout(TEST_TIMEOUT, paid.acquire_many(u32::from(random[0]) % 8)).await.unwrap().unwrap();
+    let permits = timeout(TEST_TIMEOUT, paid.acquire_many(payments_before_kill)).await.unwrap().unwrap();
     // Sleep so that the kill is not aligned with any event.
-    tokio::time::sleep(Duration::from_micros(250 * u64::from(random[1]))).await;
+    tokio::time::sleep(delay).await;
     process.kill9().await.unwrap();
     drop(permits);
     for (key, body) in clients.join_all().await.into_iter().flatten() {
@@ -101,10 +106,10 @@ async fn run_kills(fixture: &Fixture, kills: u32) -> Result<(), String> {
     }
     let counts = fixture.counts().await;
     let keys = sent.len();
-    if counts == [keys; 4] && fixture.charged_twice().await.is_none() {
+    if counts == Counts::all(keys) && fixture.charged_twice().await.is_none() {
         Ok(())
     } else {
-        Err(format!("{keys} keys, but [charges, payments, settled, records] = {counts:?}"))
+        Err(format!("{keys} keys, but found {counts:?}"))
     }
 }
 

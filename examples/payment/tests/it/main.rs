@@ -26,8 +26,22 @@ struct Fixture {
     proxy: FaultProxy,
 }
 
-/// The numbers of charges, payments, payments settled exactly once, and completed records.
-type Counts = [usize; 4];
+#[derive(Debug, PartialEq)]
+struct Counts {
+    charges: usize,
+    payments: usize,
+    /// Paid payments whose last step ran exactly once.
+    settled: usize,
+    /// Completed records with status 201.
+    records: usize,
+}
+
+impl Counts {
+    /// Returns the counts after `count` successful payments.
+    fn all(count: usize) -> Self {
+        Self { charges: count, payments: count, settled: count, records: count }
+    }
+}
 
 impl Fixture {
     async fn new(server: &Postgres) -> Self {
@@ -51,7 +65,7 @@ impl Fixture {
     }
 
     /// Returns the payment ID of each charge.
-    async fn charged(&self) -> Vec<i64> {
+    async fn charged_payments(&self) -> Vec<i64> {
         let response = Client::new(self.provider).call(&TestRequest::get("/charges")).await.unwrap();
         response.json().as_array().unwrap().iter().map(|charge| charge["payment"].as_i64().unwrap()).collect()
     }
@@ -62,17 +76,22 @@ impl Fixture {
                       (SELECT count(*) FROM idempotency_keys WHERE status = 'completed' AND response_status = 201)";
         let row = self.database.query_one(counts, &[]).await.unwrap();
         let count = |column: usize| usize::try_from(row.get::<_, i64>(column)).unwrap();
-        [self.charged().await.len(), count(0), count(1), count(2)]
+        Counts {
+            charges: self.charged_payments().await.len(),
+            payments: count(0),
+            settled: count(1),
+            records: count(2),
+        }
     }
 
     /// Returns a payment that was charged more than once, if any.
     async fn charged_twice(&self) -> Option<i64> {
         let mut payments = BTreeSet::new();
-        self.charged().await.into_iter().find(|payment| !payments.insert(*payment))
+        self.charged_payments().await.into_iter().find(|payment| !payments.insert(*payment))
     }
 
     async fn wait_for_charge(&self) {
-        wait_until("a charge", async || (!self.charged().await.is_empty()).then_some(())).await;
+        wait_until("a charge", async || (!self.charged_payments().await.is_empty()).then_some(())).await;
     }
 
     /// Polls until `query` returns true.
@@ -120,10 +139,13 @@ async fn payment_is_charged_once_and_replayed() {
     assert_eq!((first.status.as_u16(), &first.body[..]), (201, &br#"{"payment":1,"charge":"ch_1"}"#[..]));
     let retry = client.call(&payment("pay-1", "visa")).await.unwrap();
     assert_eq!((retry.is_replay(), &retry.body), (true, &first.body));
+
+    // A declined payment is final too.
     for replay in [false, true] {
         let declined = client.call(&payment("pay-2", "declined")).await.unwrap();
         assert_eq!((declined.status.as_u16(), declined.is_replay()), (402, replay));
     }
+
     // A provider error leaves the outcome unknown, so the retry calls the provider again.
     let failed = client.call(&payment("pay-3", "fails")).await.unwrap();
     assert_eq!(failed.status, 504);
@@ -132,5 +154,5 @@ async fn payment_is_charged_once_and_replayed() {
         client.call(&TestRequest::post("/payments").scope("acc-1").json("{}")).await.unwrap().problem(),
         Some("key-missing")
     );
-    assert_eq!(fixture.counts().await, [2, 3, 2, 2]);
+    assert_eq!(fixture.counts().await, Counts { charges: 2, payments: 3, settled: 2, records: 2 });
 }

@@ -1,15 +1,14 @@
 //! Kills or pauses the example between the steps of a payment.
 //!
 //! A payment saves three steps: `intended` inserts its row, `charged` stores the provider's answer, and
-//! `settled` updates the row. Afterwards `Fixture::counts` must be `[1; 4]`: one charge, one payment,
-//! one settled payment and one completed record.
+//! `settled` updates the row. Wherever it is interrupted, the card must be charged once.
 
 use std::time::Duration;
 
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{Client, Postgres};
 
-use crate::{Fixture, connect, pay, payment};
+use crate::{Counts, Fixture, connect, pay, payment};
 
 /// The `lock` statement blocks the example at this point, and the `reached` query detects that.
 struct KillPoint {
@@ -40,38 +39,40 @@ async fn assert_resumes(server: &Postgres, point: KillPoint) {
     let lease = Duration::from_millis(500);
     let (mut process, address) = fixture.start(lease).await;
     let client = Client::new(address);
-    let call = payment("pay-1", point.card);
-    let (holder, driver) = connect(&fixture.url).await;
-    let hold = async || holder.batch_execute(&format!("BEGIN; {}", point.lock)).await.unwrap();
+    let request = payment("pay-1", point.card);
+    let (lock_holder, driver) = connect(&fixture.url).await;
+    let take_lock = async || lock_holder.batch_execute(&format!("BEGIN; {}", point.lock)).await.unwrap();
     // A row can be locked only once it exists, so the later points delay the provider's response and
     // take their lock in the meantime.
     if point.saved == 0 {
-        hold().await;
+        take_lock().await;
     } else {
         fixture.proxy.hold_responses();
     }
     let kill = async {
         if point.saved > 0 {
             fixture.wait_for_charge().await;
-            hold().await;
+            take_lock().await;
             fixture.proxy.release();
         }
         fixture.wait_for_sql(point.reached).await;
         process.kill9().await.unwrap();
     };
-    let (response, ()) = tokio::join!(client.call(&call), kill);
+    let (response, ()) = tokio::join!(client.call(&request), kill);
     response.unwrap_err();
-    holder.batch_execute("COMMIT").await.unwrap();
-    drop((holder, driver));
+    lock_holder.batch_execute("COMMIT").await.unwrap();
+    drop((lock_holder, driver));
     // Wait for PostgreSQL to notice the dead client and end the session that was blocked.
     fixture.wait_for_sql("SELECT count(*) = 1 FROM pg_stat_activity WHERE datname = current_database()").await;
     let steps = "SELECT count(*) FROM idempotency_steps";
-    let count = async || fixture.database.query_one(steps, &[]).await.unwrap().get::<_, i64>(0);
-    assert_eq!(count().await, point.saved);
+    let saved_steps = async || fixture.database.query_one(steps, &[]).await.unwrap().get::<_, i64>(0);
+    assert_eq!(saved_steps().await, point.saved);
+
     let (_process, address) = fixture.start(lease).await;
     let response = pay(address, "pay-1", point.card).await;
     assert_eq!(response.status, 201, "{response:?}");
-    assert_eq!((fixture.counts().await, count().await), ([1; 4], 3));
+    assert_eq!(fixture.counts().await, Counts::all(1));
+    assert_eq!(saved_steps().await, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -93,7 +94,7 @@ async fn superseded_process_changes_nothing() {
     let (mut process, address) = fixture.start(lease).await;
     let (_other, other_address) = fixture.start(lease).await;
     let client = Client::new(address);
-    let call = payment("pay-1", "visa");
+    let request = payment("pay-1", "visa");
     fixture.proxy.hold_responses();
     let takeover = async {
         fixture.wait_for_charge().await;
@@ -103,11 +104,13 @@ async fn superseded_process_changes_nothing() {
         process.resume().unwrap();
         response
     };
-    let (first, second) = tokio::join!(client.call(&call), takeover);
+    let (first, second) = tokio::join!(client.call(&request), takeover);
     let first = first.unwrap();
-    assert_eq!((second.status.as_u16(), first.status.as_u16(), &first.body), (201, 201, &second.body));
+    assert_eq!(second.status, 201);
+    assert_eq!(first.status, 201);
+    assert_eq!(first.body, second.body);
     assert!(first.is_replay(), "expected a replay of the second process's response: {first:?}");
-    assert_eq!(fixture.counts().await, [1; 4]);
+    assert_eq!(fixture.counts().await, Counts::all(1));
     let charged = "SELECT count(*) = 1 AND min(attempt) = 2 FROM idempotency_steps WHERE name = 'charged'";
     fixture.wait_for_sql(charged).await;
 }

@@ -1,15 +1,14 @@
 //! Runs the code and configurations of the guides on deployment, forward authentication and scopes.
 //!
-//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise. Exit code 64 means
-//! invalid arguments or configuration.
+//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use bytes::Bytes;
 use oncekey_core::Scope;
 use oncekey_testkit::{CountingUpstream, Process, TestRequest, by_tier, free_address, node, scratch_dir};
 
 use super::docs::example;
-use crate::command::{assert_failure, run, stdout};
-use crate::gateway::harness::{Gateway, assert_problem, keyed, order, serve_in, setup};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, run, stdout};
+use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, keyed, order, serve_in, setup};
 
 /// Runs a script that defines `server`, and waits until it listens with the given arguments.
 async fn start_node(script: &str, listen: &str) -> Process {
@@ -39,31 +38,32 @@ async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
     let (mut auth, url) = start_auth("forward-auth", "Add an endpoint").await;
     let settings = example("forward-auth", "Configure the gateway", "toml").replace("http://auth.internal", &url);
     let (upstream, gateway) = setup(&format!("{settings}async = 'allowed'\n")).await;
-    let with_token = |request: TestRequest, token| gateway.send(&request.header("authorization", token));
+    let send_with_token = |request: TestRequest, token| gateway.send(&request.header("authorization", token));
 
     // Proxies remove the headers that `Connection` names. A client must not be able to remove the
     // verified account that way.
-    assert_eq!(with_token(order("k").header("connection", "x-account-id"), "ann.1").await.status, 201);
-    assert!(with_token(order("k"), "ann.2").await.is_replay());
-    for denied in [with_token(order("k"), "revoked").await, gateway.send(&order("k")).await] {
+    assert_eq!(send_with_token(order("k").header("connection", "x-account-id"), "ann.1").await.status, 201);
+    assert!(send_with_token(order("k"), "ann.2").await.is_replay());
+    for denied in [send_with_token(order("k"), "revoked").await, gateway.send(&order("k")).await] {
         assert_eq!((denied.status.as_u16(), denied.header("www-authenticate")), (401, Some("Bearer")));
         assert_eq!(denied.body, "Unauthorized");
     }
     assert_eq!((upstream.executions("ann", "k"), upstream.total()), (1, 1));
 
-    let accepted = with_token(order("queued").header("prefer", "respond-async"), "ann.2").await;
+    // Only the account that queued an operation can poll it, whatever `X-Account-Id` it sends.
+    let accepted = send_with_token(order("queued").header("prefer", "respond-async"), "ann.2").await;
     let poll = TestRequest::get(format!("{}/response", accepted.header("location").unwrap()));
     for (token, status) in [("ann.3", 201), ("bob.1", 404), ("revoked", 401)] {
-        assert_eq!(with_token(poll.clone().scope("ann").header("prefer", "wait=50"), token).await.status, status);
+        assert_eq!(send_with_token(poll.clone().scope("ann").header("prefer", "wait=50"), token).await.status, status);
     }
     assert_eq!(upstream.executions("ann", "queued"), 1);
 
     let check = || gateway.run_cli_with_env(&[], &["check", "--upstream", &upstream.url()]);
     assert!(stdout(&check()).contains("a request without credentials gets 401"));
     auth.kill9().await.unwrap();
-    // Exit code 69 means that a required service is unavailable.
-    assert_eq!(check().status.code(), Some(69));
-    assert_problem(&with_token(order("k"), "ann.3").await, 503, "auth-unavailable");
+    // `check` reports the outage, and the gateway rejects keyed requests.
+    assert_eq!(check().status.code(), Some(EXIT_UNAVAILABLE));
+    assert_problem(&send_with_token(order("k"), "ann.3").await, 503, "auth-unavailable");
     // A request without a key needs no authentication, but loses its unverified account header.
     assert_eq!(gateway.send(&TestRequest::post("/login").scope("ann")).await.status, 201);
     assert!(!upstream.requests()[2].headers.contains_key("x-account-id"));
@@ -91,7 +91,7 @@ async fn shared_gateway_balances_across_running_replicas() {
         .replace("10.0.0.1:3000", &free_address().unwrap().to_string())
         .replace("http://10.0.0.2:3000", &second.url())
         .replace("http://10.0.0.3:3000", &third.url());
-    let gateway = Gateway::start("", &settings).await;
+    let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings).await;
     for number in 0..12 {
         assert_eq!(gateway.send(&order(&number.to_string()).header("authorization", "ann.1")).await.status, 201);
     }
@@ -113,8 +113,7 @@ async fn early_rejection_of_an_upload_is_delivered_over_tcp_and_unix_sockets() {
     let settings = example("deployment", "One gateway per replica", "toml").replace("/run/shop/api.sock", &socket);
     // The body is large so that the server responds while the gateway is still sending it.
     let body = Bytes::from(vec![7; 8_000_000]);
-    // With an empty URL, the gateway uses the Unix socket from the settings.
-    for upstream in ["", &url] {
+    for upstream in [UPSTREAM_FROM_SETTINGS, &url] {
         let gateway = Gateway::start(upstream, &format!("{settings}max_request = '16MiB'\n")).await;
         let upload = |number: u32| keyed(&number.to_string()).header("authorization", "key").body(body.clone());
         for number in 0..by_tier(5, 30) {
@@ -153,7 +152,7 @@ async fn built_in_scope_warns_on_loopback_and_is_refused_elsewhere() {
 
     let public = ["--listen", "192.0.2.1:8080", "--store", "memory:", "--upstream", &upstream.url()];
     let refused = serve_in(scratch_dir().unwrap().path(), "", &public, &[]);
-    assert_failure(&refused, 64, &["--scope", "auth:HEADER", "secret-header:NAME"]);
+    assert_failure(&refused, EXIT_USAGE, &["--scope", "auth:HEADER", "secret-header:NAME"]);
     let chosen = run(&[&["check", "--scope", "header:X-Account-Id"][..], &public].concat());
     assert!(stdout(&chosen).contains("valid; 1 route"), "{}", stdout(&chosen));
 }

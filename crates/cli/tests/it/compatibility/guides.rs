@@ -12,8 +12,14 @@ use super::applications::{Application, Framework};
 use super::docs::example;
 use crate::gateway::harness::{Gateway, assert_problem, order, setup};
 
+#[derive(Clone, Copy, PartialEq)]
+enum Signature {
+    Genuine,
+    Forged,
+}
+
 /// Builds a delivery in the sender's format. Part of its body changes with each attempt.
-async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, is_genuine: bool) -> TestRequest {
+async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, signature: Signature) -> TestRequest {
     let request = TestRequest::post(format!("/webhooks/{sender}"));
     let (request, body) = match sender {
         "stripe" => (request, json!({"id": event, "object": "event", "pending_webhooks": attempt})),
@@ -23,8 +29,8 @@ async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, is
     // The whitespace shows that the signed bytes arrive unchanged.
     let body = format!("{body:#}");
     let signed = gateway.send(&TestRequest::post(format!("/sign/{sender}")).json(body.clone())).await;
-    let [header, signature]: [String; 2] = serde_json::from_value(signed.json()).expect("header and signature");
-    request.header(&header, if is_genuine { &signature } else { "forged" }).json(body)
+    let [header, genuine]: [String; 2] = serde_json::from_value(signed.json()).expect("header and signature");
+    request.header(&header, if signature == Signature::Genuine { &genuine } else { "forged" }).json(body)
 }
 
 #[tokio::test]
@@ -40,14 +46,14 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
     for sender in ["stripe", "github", "yookassa"] {
         // The application logs webhook executions under this name, and blocks them until `finish`.
         let handler = format!("slow-{sender}");
-        let forged = delivery(&gateway, sender, "first", 0, false).await;
+        let forged = delivery(&gateway, sender, "first", 0, Signature::Forged).await;
         assert_eq!(gateway.send(&forged).await.status, 400, "{sender}");
 
         // The application fails the first genuine delivery. A redelivery that waits for it then
         // executes. The peer is configured not to wait, so it responds with 503.
-        let failing = gateway.send_in_background(&delivery(&gateway, sender, "first", 1, true).await);
+        let failing = gateway.send_in_background(&delivery(&gateway, sender, "first", 1, Signature::Genuine).await);
         application.wait_for_execution(&handler).await;
-        let redelivery = delivery(&gateway, sender, "first", 2, true).await;
+        let redelivery = delivery(&gateway, sender, "first", 2, Signature::Genuine).await;
         let waiting = gateway.send_in_background(&redelivery);
         assert_problem(&peer.send(&redelivery).await, 503, "in-progress");
         application.finish(&handler);
@@ -56,11 +62,13 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         // A replay skips the application's signature check, so it must not reveal the body.
         for request in [&redelivery, &forged] {
             let replay = peer.send(request).await;
-            assert_eq!((replay.status.as_u16(), replay.is_replay(), replay.body.len()), (200, true, 0), "{sender}");
+            assert_eq!(replay.status, 200, "{sender}");
+            assert!(replay.is_replay(), "{sender}");
+            assert_eq!(replay.body.len(), 0, "{sender}");
         }
         assert_eq!(application.executions(&handler), 2, "{sender}");
 
-        assert_eq!(gateway.send(&delivery(&gateway, sender, "second", 1, true).await).await.status, 200);
+        assert_eq!(gateway.send(&delivery(&gateway, sender, "second", 1, Signature::Genuine).await).await.status, 200);
         assert_eq!(application.executions(&handler), 3, "{sender}");
         let without_id = TestRequest::post(format!("/webhooks/{sender}")).json("{}");
         assert_problem(&gateway.send(&without_id).await, 400, "key-missing");
@@ -90,7 +98,7 @@ async fn status_lists_decide_what_a_retry_does() {
     // Each row gives a section of the guide, the upstream's first status, and the expected status when
     // the key is then sent with the same body or a different one. 201 means that the second request
     // executed.
-    for (heading, status, same, different) in [
+    for (heading, status, same_body_status, other_body_status) in [
         ("Validation errors", "422", 201, 201),
         ("Validation errors", "402", 402, 409),
         ("Declined payments", "402", 201, 409),
@@ -101,7 +109,8 @@ async fn status_lists_decide_what_a_retry_does() {
         ("Gateway errors", "502", 504, 409),
     ] {
         gateway.reload(&example("status-codes", heading, "toml")).await;
-        for (body, expected) in [("1", same), ("2", different)] {
+        for (body, expected) in [("1", same_body_status), ("2", other_body_status)] {
+            // The execution count makes each key unique.
             let key = upstream.total().to_string();
             let first = order(&key).body("1").header("x-test-header", "Oncekey-Outcome: released");
             assert_eq!(gateway.send(&first.header("x-test-status", status)).await.status.as_str(), status);

@@ -16,37 +16,52 @@ use oncekey_testkit::{Process, TEST_TIMEOUT, by_tier, free_address};
 use super::applications::{Application, AuthService, Framework, LocalServer, Nginx, stop};
 use super::clients::{AXIOS, CURL, Driver, FETCH, Library, Order, REQUESTS, STRIPE_NODE, STRIPE_PYTHON, YOOKASSA};
 use super::docs;
-use crate::gateway::harness::Gateway;
+use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
 
 /// How the clients report `key-reused`.
 const KEY_REUSED: &[&str] = &["409", "already used for a different request"];
 
-/// Defines one test per client, and the list of clients that the documentation must show.
-/// Each row names the test, the client and its deployment in the default tier.
-macro_rules! clients {
-    ($($test:ident: $library:ident, $framework:ident, $front:ident;)*) => {
-        const LIBRARIES: &[Library] = &[$($library),*];
-        $(
-            #[tokio::test]
-            async fn $test() {
-                Box::pin(run($library, (Framework::$framework, Front::$front))).await;
-            }
-        )*
-    };
+/// The clients that the documentation must show. Each has a test below.
+const LIBRARIES: &[Library] = &[STRIPE_PYTHON, STRIPE_NODE, YOOKASSA, REQUESTS, AXIOS, CURL, FETCH];
+
+#[tokio::test]
+async fn stripe_python_executes_each_order_once() {
+    Box::pin(run_scenarios(STRIPE_PYTHON, (Framework::Django, Ingress::Direct))).await;
 }
 
-clients! {
-    stripe_python_executes_each_order_once: STRIPE_PYTHON, Django, Direct;
-    stripe_node_executes_each_order_once: STRIPE_NODE, Express, Direct;
-    yookassa_executes_each_order_once: YOOKASSA, Express, Nginx;
-    requests_executes_each_order_once: REQUESTS, FastApi, Direct;
-    axios_executes_each_order_once: AXIOS, Django, Nginx;
-    curl_executes_each_order_once: CURL, FastApi, Nginx;
-    chromium_executes_each_order_once: FETCH, Express, Direct;
+#[tokio::test]
+async fn stripe_node_executes_each_order_once() {
+    Box::pin(run_scenarios(STRIPE_NODE, (Framework::Express, Ingress::Direct))).await;
 }
 
+#[tokio::test]
+async fn yookassa_executes_each_order_once() {
+    Box::pin(run_scenarios(YOOKASSA, (Framework::Express, Ingress::Nginx))).await;
+}
+
+#[tokio::test]
+async fn requests_executes_each_order_once() {
+    Box::pin(run_scenarios(REQUESTS, (Framework::FastApi, Ingress::Direct))).await;
+}
+
+#[tokio::test]
+async fn axios_executes_each_order_once() {
+    Box::pin(run_scenarios(AXIOS, (Framework::Django, Ingress::Nginx))).await;
+}
+
+#[tokio::test]
+async fn curl_executes_each_order_once() {
+    Box::pin(run_scenarios(CURL, (Framework::FastApi, Ingress::Nginx))).await;
+}
+
+#[tokio::test]
+async fn chromium_executes_each_order_once() {
+    Box::pin(run_scenarios(FETCH, (Framework::Express, Ingress::Direct))).await;
+}
+
+/// How clients reach the gateway.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Front {
+enum Ingress {
     Direct,
     Nginx,
 }
@@ -103,13 +118,14 @@ fn reference_lists_the_pinned_versions() {
 }
 
 /// Runs all scenarios with one client: on the `default` deployment, or on all six in the full tier.
-async fn run(library: Library, default: (Framework, Front)) {
+async fn run_scenarios(library: Library, default: (Framework, Ingress)) {
     let client = library.start(None).await;
-    let all = Framework::ALL.into_iter().flat_map(|framework| [(framework, Front::Direct), (framework, Front::Nginx)]);
-    for (framework, front) in by_tier(vec![default], all.collect()) {
-        let mut deployment = Deployment::start(library, &client, framework, front).await;
+    let all =
+        Framework::ALL.into_iter().flat_map(|framework| [(framework, Ingress::Direct), (framework, Ingress::Nginx)]);
+    for (framework, ingress) in by_tier(vec![default], all.collect()) {
+        let mut deployment = Deployment::start(library, &client, framework, ingress).await;
         for (scenario, title) in SCENARIOS {
-            eprintln!("{framework:?}, {front:?}: {title}");
+            eprintln!("{framework:?}, {ingress:?}: {title}");
             match (scenario, limitation(library, scenario)) {
                 (Scenario::UpstreamDown, _) => deployment.upstream_down().await,
                 (Scenario::Timeout, None) => deployment.timeout().await,
@@ -147,16 +163,18 @@ struct Deployment<'a> {
 }
 
 impl<'a> Deployment<'a> {
-    async fn start(library: Library, client: &'a Driver, framework: Framework, front: Front) -> Self {
+    async fn start(library: Library, client: &'a Driver, framework: Framework, ingress: Ingress) -> Self {
         let auth = AuthService::start().await;
         let pages = [LocalServer::page().await, LocalServer::page().await];
         let settings = format!("auth.url = '{}/auth'\n{}", auth.server.url, library.settings())
             .replace("https://shop.example", &pages[0].url)
             .replace("https://admin.example", &pages[1].url);
-        let addresses @ [old, new] = [(); 2].map(|()| free_address().expect("allocate port"));
+        let old = free_address().expect("allocate port");
+        let new = free_address().expect("allocate port");
         let file = format!("upstream = ['http://{old}', 'http://{new}']\n{settings}");
-        let gateway = Gateway::start_with_env(&[("ONCEKEY_SCOPE", "auth:X-Account-Id")], "", &file).await;
-        let nginx = if front == Front::Nginx { Some(Nginx::start(gateway.address).await) } else { None };
+        let gateway =
+            Gateway::start_with_env(&[("ONCEKEY_SCOPE", "auth:X-Account-Id")], UPSTREAM_FROM_SETTINGS, &file).await;
+        let nginx = if ingress == Ingress::Nginx { Some(Nginx::start(gateway.address).await) } else { None };
         let url = format!("http://{}", nginx.as_ref().map_or(gateway.address, |nginx| nginx.address));
         let application = Application::new(framework);
         Self {
@@ -168,7 +186,7 @@ impl<'a> Deployment<'a> {
             settings,
             auth,
             application,
-            addresses,
+            addresses: [old, new],
             replicas: Vec::new(),
         }
     }
@@ -228,7 +246,8 @@ impl<'a> Deployment<'a> {
         if follows {
             self.assert_created_once("redirect", result).await;
         } else {
-            assert_eq!((result.is_err(), self.application.executions("redirect")), (true, 0));
+            assert!(result.is_err());
+            assert_eq!(self.application.executions("redirect"), 0);
         }
     }
 
@@ -253,18 +272,18 @@ impl<'a> Deployment<'a> {
         let key = "slow-restart";
         let order = Order { origin: &self.pages[0].url, ..Order::new(&self.url, key) };
         let mut old = self.replicas.remove(0);
-        let (running, during) = tokio::join!(self.client.create(order), async {
+        let (running, during_restart) = tokio::join!(self.client.create(order), async {
             self.application.wait_for_execution(key).await;
             self.replicas.push(self.application.start_replica(self.addresses[1]).await);
             self.gateway.reload(&format!("upstream = 'http://{}'\n{}", self.addresses[1], self.settings)).await;
             old.terminate().expect("SIGTERM");
-            let during = self.client.create(Order { key: "during", ..order }).await;
+            let result = self.client.create(Order { key: "during", ..order }).await;
             self.application.finish(key);
-            during
+            result
         });
         old.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
         self.assert_created_once(key, running).await;
-        self.assert_created_once("during", during).await;
+        self.assert_created_once("during", during_restart).await;
     }
 
     /// Each allowed origin can read a replay and a generated error, and no other origin can.

@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 
 use super::applications::{Application, Framework, stop};
 use super::docs::{assert_table, example};
-use crate::gateway::harness::{Gateway, assert_problem, order};
+use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, order};
 
 const REPLICAS: usize = 3;
 const CLIENTS: usize = 8;
@@ -27,7 +27,8 @@ const FULL_REQUESTS_PER_CLIENT: usize = 139;
 fn settings(replicas: impl IntoIterator<Item = SocketAddr>) -> String {
     let urls: Vec<_> = replicas.into_iter().map(|address| format!("http://{address}")).collect();
     let documented = example("replicas", "List the replicas", "toml");
-    format!("upstream = {urls:?}{}", documented.split_once(']').expect("a list of replicas").1)
+    let (_documented_replicas, other_settings) = documented.split_once(']').expect("a list of replicas");
+    format!("upstream = {urls:?}{other_settings}")
 }
 
 /// Clients that send each key once and never retry.
@@ -57,21 +58,29 @@ impl Load {
             under_way.notified().await;
             step.await
         };
-        tokio::join!(join_all(clients), step).1
+        let (_, output) = tokio::join!(join_all(clients), step);
+        output
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Restart {
+    /// Each replica is removed from the gateway's configuration before it stops.
+    Drained,
+    /// The gateway still sends requests to a replica while it stops.
+    Undrained,
+}
+
 /// Restarts each replica, asserts that no key executed twice, and returns the number of unknown outcomes.
-/// With `drain`, each replica is removed from the gateway's configuration before it stops.
-async fn rolling_restart(framework: Framework, drain: bool) -> usize {
+async fn rolling_restart(framework: Framework, mode: Restart) -> usize {
     let application = Application::new(framework);
     let addresses = [(); REPLICAS].map(|()| free_address().expect("allocate port"));
     let old = join_all(addresses.map(|address| application.start_replica(address))).await;
-    let mut gateway = Gateway::start("", &settings(addresses)).await;
+    let mut gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings(addresses)).await;
     let load = Load { gateway: gateway.address, responses: RefCell::default() };
     let mut new = Vec::new();
     for (replica, address) in old.into_iter().zip(addresses) {
-        let listed = addresses.into_iter().filter(|other| !drain || *other != address);
+        let listed = addresses.into_iter().filter(|other| mode == Restart::Undrained || *other != address);
         load.during(gateway.reload(&settings(listed))).await;
         let restart = async {
             stop(replica).await;
@@ -92,7 +101,7 @@ async fn rolling_restart(framework: Framework, drain: bool) -> usize {
     let executed: BTreeSet<_> = log.lines().collect();
     assert_eq!(executed.len(), log.lines().count(), "a key executed twice");
     assert!(succeeded.iter().all(|(key, _)| executed.contains(key.as_str())));
-    eprintln!("{framework:?}, drain: {drain}, succeeded: {}, unknown: {}", succeeded.len(), failed.len());
+    eprintln!("{framework:?}, {mode:?}, succeeded: {}, unknown: {}", succeeded.len(), failed.len());
     failed.len()
 }
 
@@ -103,11 +112,13 @@ fn frameworks() -> Vec<Framework> {
 #[tokio::test]
 async fn drained_restart_causes_no_duplicate_and_no_error() {
     for framework in frameworks() {
-        assert_eq!(Box::pin(rolling_restart(framework, true)).await, 0, "{framework:?}");
+        assert_eq!(Box::pin(rolling_restart(framework, Restart::Drained)).await, 0, "{framework:?}");
     }
     let requests = (BATCHES * CLIENTS * FULL_REQUESTS_PER_CLIENT).to_string();
-    let row =
-        |framework: Framework| [framework.name_and_packages().0, &requests, "0", "0", "0"].map(str::to_owned).to_vec();
+    let row = |framework: Framework| {
+        let (name, _) = framework.name_and_packages();
+        [name, &requests, "0", "0", "0"].map(str::to_owned).to_vec()
+    };
     assert_table(
         &["Application", "Requests", "Duplicates", "Unknown outcomes", "Client errors"],
         Framework::ALL.map(row),
@@ -117,7 +128,7 @@ async fn drained_restart_causes_no_duplicate_and_no_error() {
 #[tokio::test]
 async fn undrained_restart_affects_only_requests_in_flight() {
     for framework in frameworks() {
-        let unknown = Box::pin(rolling_restart(framework, false)).await;
+        let unknown = Box::pin(rolling_restart(framework, Restart::Undrained)).await;
         // A stopping server closes its idle connections and its listener at different moments, so each
         // restart can interrupt two requests of each client.
         assert!(unknown <= 2 * CLIENTS * REPLICAS, "{framework:?}: {unknown}");
@@ -127,9 +138,9 @@ async fn undrained_restart_affects_only_requests_in_flight() {
 #[tokio::test]
 async fn request_on_a_killed_replica_does_not_move_to_another() {
     let application = Application::new(Framework::Express);
-    let addresses @ [first, second] = [(); 2].map(|()| free_address().unwrap());
+    let (first, second) = (free_address().unwrap(), free_address().unwrap());
     let mut killed = application.start_replica(second).await;
-    let gateway = Gateway::start("", &settings(addresses)).await;
+    let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings([first, second])).await;
     // The application blocks the key `slow` until `finish`.
     let interrupted = gateway.send_in_background(&order("slow"));
     application.wait_for_execution("slow").await;

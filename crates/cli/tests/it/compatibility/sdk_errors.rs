@@ -21,7 +21,7 @@ use super::docs;
 use crate::gateway::harness::{Gateway, assert_problem};
 
 /// Returns the exception that the SDK raises for each problem, and whether it retried first.
-async fn observe(library: Library, profile: Profile) -> Vec<String> {
+async fn describe_sdk_errors(library: Library, profile: Profile) -> Vec<String> {
     let received = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&received);
     // The key names the problem to respond with.
@@ -51,7 +51,7 @@ async fn observe(library: Library, profile: Profile) -> Vec<String> {
 #[tokio::test]
 async fn sdks_raise_the_documented_error_for_every_problem() {
     let sdks = [(STRIPE_PYTHON, Profile::Stripe), (STRIPE_NODE, Profile::Stripe), (YOOKASSA, Profile::YooKassa)];
-    let columns = join_all(sdks.map(|(library, profile)| observe(library, profile))).await;
+    let columns = join_all(sdks.map(|(library, profile)| describe_sdk_errors(library, profile))).await;
     let rows = Code::ALL.iter().enumerate().map(|(index, code)| {
         let cells = columns.iter().map(|column| column[index].clone());
         std::iter::once(format!("`{}`", code.as_str())).chain(cells).collect()
@@ -78,11 +78,11 @@ async fn yookassa_retries_in_progress_responses_over_https() {
     // The SDK raises `AttributeError` if it gets a 202 and has no retries left.
     let exhausted = client.create(order).await.unwrap_err();
     assert!(exhausted.starts_with("AttributeError"), "update the client guide: {exhausted}");
-    let first_only = "{route=\"*\",code=\"in-progress\"} 1\n";
-    assert!(gateway.metrics().await.contains(first_only));
+    let count_is_one = "{route=\"*\",code=\"in-progress\"} 1\n";
+    assert!(gateway.metrics().await.contains(count_is_one));
     let (result, ()) = tokio::join!(client.create(Order { retries: 20, ..order }), async {
         // The call above caused one 202. Let the order finish once this call has also received one.
-        wait_until("another 202", async || (!gateway.metrics().await.contains(first_only)).then_some(())).await;
+        wait_until("another 202", async || (!gateway.metrics().await.contains(count_is_one)).then_some(())).await;
         application.finish("slow");
     });
     result.unwrap();

@@ -39,11 +39,11 @@ enum Fault {
     CrashDatabase,
     /// Blocks the application's transactions, kills both gateways, and unblocks the transactions once a
     /// retry has taken over one of their keys.
-    OutliveGateways,
+    KillGatewaysMidTransaction,
 }
 
 const EVERY_FAULT: [Fault; 6] = [
-    Fault::OutliveGateways,
+    Fault::KillGatewaysMidTransaction,
     Fault::KillApplication,
     Fault::PauseGateway(0),
     Fault::CrashDatabase,
@@ -80,9 +80,9 @@ impl Load {
     }
 
     /// Retries an order at alternating gateways until it succeeds.
-    async fn place(&self, key: &str, mut turn: usize) -> Value {
+    async fn place(&self, key: &str, mut gateway_index: usize) -> Value {
         loop {
-            let client = Client::new(self.gateways.lock()[turn % 2]);
+            let client = Client::new(self.gateways.lock()[gateway_index % 2]);
             if let Ok(response) = client.call(&order("/orders", key)).await {
                 if response.status == 201 {
                     return response.json();
@@ -90,7 +90,7 @@ impl Load {
                 assert_ne!(response.problem(), Some("outcome-unknown"), "{key}");
                 assert!(response.status.is_server_error() || response.problem() == Some("in-progress"), "{response:?}");
             }
-            turn += 1;
+            gateway_index += 1;
             sleep(Duration::from_millis(200)).await;
         }
     }
@@ -138,27 +138,27 @@ impl Deployment {
         Sql::connect(&self.postgres.url("postgres")).await
     }
 
-    /// Places `batch` orders for each fault, and injects the fault while they are in flight.
-    async fn run(&mut self, faults: &[Fault], batch: usize) {
+    /// Injects each fault while a new batch of orders is in flight.
+    async fn run(&mut self, faults: &[Fault], orders_per_fault: usize) {
         let clients: JoinSet<_> = (0..CLIENTS).map(|_| Arc::clone(&self.load).run_client()).collect();
         let inject_all = async {
             for (index, &fault) in faults.iter().enumerate() {
-                // `OutliveGateways` starts its batch itself, after it has locked the table.
-                if matches!(fault, Fault::OutliveGateways) {
-                    self.load.wait_for_orders(index * batch).await;
+                // `KillGatewaysMidTransaction` starts its batch itself, after it has locked the table.
+                if matches!(fault, Fault::KillGatewaysMidTransaction) {
+                    self.load.wait_for_orders(index * orders_per_fault).await;
                 } else {
-                    self.load.permits.add_permits(batch);
-                    self.load.wait_for_orders(index * batch + 1).await;
+                    self.load.permits.add_permits(orders_per_fault);
+                    self.load.wait_for_orders(index * orders_per_fault + 1).await;
                 }
-                self.inject(fault, batch).await;
+                self.inject(fault, orders_per_fault).await;
             }
-            self.load.wait_for_orders(faults.len() * batch).await;
+            self.load.wait_for_orders(faults.len() * orders_per_fault).await;
             self.load.permits.close();
         };
         tokio::join!(inject_all, clients.join_all());
     }
 
-    async fn inject(&mut self, fault: Fault, batch: usize) {
+    async fn inject(&mut self, fault: Fault, orders_per_fault: usize) {
         match fault {
             Fault::KillApplication => {
                 self.application.kill9().await.expect("SIGKILL");
@@ -172,10 +172,10 @@ impl Deployment {
                 let postgres = Arc::clone(&self.postgres);
                 blocking(move || postgres.crash()).await.expect("crash PostgreSQL");
             }
-            Fault::OutliveGateways => {
+            Fault::KillGatewaysMidTransaction => {
                 let sql = self.sql().await;
                 sql.execute("BEGIN; LOCK TABLE orders").await;
-                self.load.permits.add_permits(batch);
+                self.load.permits.add_permits(orders_per_fault);
                 sql.wait_for_any("pg_locks WHERE relation = 'orders'::regclass AND NOT granted").await;
                 self.kill_gateway(0).await;
                 self.kill_gateway(1).await;
@@ -219,12 +219,17 @@ async fn pause(process: &mut Process) {
 /// The default tier injects each kind of fault once, with 6 orders per fault. The full tier runs
 /// `rounds` rounds of 20 faults, with 42 orders per fault.
 async fn assert_exactly_once(example: Example, rounds: usize) {
-    let (faults, batch) = by_tier((EVERY_FAULT.to_vec(), 6), (round_of_faults().repeat(rounds), 42));
+    let faults = by_tier(EVERY_FAULT.to_vec(), round_of_faults().repeat(rounds));
+    let orders_per_fault = by_tier(6, 42);
     let mut deployment = Deployment::start(example).await;
-    deployment.run(&faults, batch).await;
-    assert_eq!(deployment.violations().await, [""; 0]);
+    deployment.run(&faults, orders_per_fault).await;
+    assert_eq!(deployment.violations().await, Vec::<String>::new());
     let retried = deployment.sql().await.count("idempotency_keys WHERE attempts > 1").await;
-    eprintln!("{} orders, {retried} with several attempts, {} kills", faults.len() * batch, deployment.kills);
+    eprintln!(
+        "{} orders, {retried} with several attempts, {} kills",
+        faults.len() * orders_per_fault,
+        deployment.kills
+    );
 }
 
 #[tokio::test]
@@ -247,7 +252,7 @@ async fn express_places_each_order_once() {
 async fn control_without_token_check_places_duplicates() {
     let mut deployment = Deployment::start(Example::FastApi).await;
     deployment.sql().await.execute(REMOVE_TOKEN_CHECK).await;
-    deployment.run(&[Fault::OutliveGateways], 1).await;
+    deployment.run(&[Fault::KillGatewaysMidTransaction], 1).await;
     deployment.sql().await.wait_for_any("(SELECT FROM orders OFFSET 1) AS duplicates").await;
     assert_eq!(deployment.violations().await.len(), 1);
 }

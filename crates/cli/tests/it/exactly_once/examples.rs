@@ -36,19 +36,27 @@ async fn one_command_starts_the_orders_api() {
 
 async fn check_endpoints(client: &Client) {
     let send = async |request: TestRequest| client.call(&request).await.expect("response");
+
+    // A retry gets the original response, byte for byte.
     let (first, replay) = (send(order("/orders", "tea")).await, send(order("/orders", "tea")).await);
-    assert_eq!((first.status.as_u16(), first.is_replay(), replay.is_replay()), (201, false, true));
+    assert_eq!(first.status, 201);
+    assert!(!first.is_replay());
+    assert!(replay.is_replay());
     assert!(first.body.ends_with(br#""amount":12.50,"currency":"EUR","status":"created"}"#), "{first:?}");
     assert_eq!((&replay.body, replay.header("location")), (&first.body, first.header("location")));
 
+    // Only the order's account can read it.
     let location = first.header("location").expect("Location");
     assert_eq!(send(TestRequest::get(location).scope("acc-1")).await.body, first.body);
     assert_eq!(send(TestRequest::get(location).scope("acc-2")).await.status, 404);
+
+    // A validation error is replayed too.
     for is_replay in [false, true] {
         let rejected = send(order("/orders", "invalid").body("{}")).await;
         assert_eq!((rejected.status.as_u16(), rejected.is_replay()), (422, is_replay));
     }
 
+    // A queued order can be read at once, and is created later.
     let accepted = send(order("/orders", "made-to-order").header("prefer", "respond-async")).await;
     assert_eq!(accepted.status, 202);
     let id = accepted.header("oncekey-operation-id").expect("operation ID");

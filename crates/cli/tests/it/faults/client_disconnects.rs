@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 
 use oncekey_testkit::{RawClient, payload};
 
-use super::fixture::{Fixture, Gateway};
+use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
 use super::history::{BODY, SCOPE, Stats, assert_caught};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl Scenario {
 
     /// Sends the key twice. The first request may execute it, and the checker needs to see a replay
     /// last.
-    async fn retry(&self, key: &str) {
+    async fn send_twice(&self, key: &str) {
         for _ in 0..2 {
             self.fixture.send(self.gateway.address, key, &[]).await;
         }
@@ -92,7 +92,7 @@ fn raw_request(host: SocketAddr, key: &str, lines: &str) -> String {
 
 #[tokio::test]
 async fn incomplete_request_has_no_effect() {
-    let scenario = Scenario::new("").await;
+    let scenario = Scenario::new(NO_BROKEN_RULES).await;
     for mode in CLOSE_MODES {
         let key = format!("head-{mode:?}");
         let request = raw_request(scenario.gateway.address, &key, "");
@@ -105,20 +105,20 @@ async fn incomplete_request_has_no_effect() {
         // `100 Continue` proves that the gateway has started to read the body before the disconnect.
         let key = format!("body-{mode:?}");
         let request = raw_request(scenario.gateway.address, &key, "Expect: 100-continue\r\n");
-        let head = request.len() - BODY.len();
-        let mut client = scenario.send_raw(&request[..head]).await;
+        let head_length = request.len() - BODY.len();
+        let mut client = scenario.send_raw(&request[..head_length]).await;
         assert_eq!(client.read_response().await.expect("100 Continue").status, 100);
-        client.write(&request[head..request.len() - 1]).await.expect("send all but the last byte");
+        client.write(&request[head_length..request.len() - 1]).await.expect("send all but the last byte");
         if let Some(mut client) = scenario.disconnect(client, &key, mode).await {
             client.read_to_end().await.expect("gateway should close the connection");
             scenario.fixture.history.record_disconnect(&key);
         }
     }
-    assert!(scenario.gateway.records().await.0.is_empty(), "incomplete request was recorded");
+    assert!(scenario.gateway.records().await.by_key.is_empty(), "incomplete request was recorded");
     assert_eq!(scenario.fixture.upstream.total(), 0, "incomplete request was executed");
     for mode in CLOSE_MODES {
-        scenario.retry(&format!("head-{mode:?}")).await;
-        scenario.retry(&format!("body-{mode:?}")).await;
+        scenario.send_twice(&format!("head-{mode:?}")).await;
+        scenario.send_twice(&format!("body-{mode:?}")).await;
     }
     let stats = scenario.check().await.expect("history should be consistent");
     assert_eq!((stats.executions, stats.completed), (6, 6));
@@ -126,7 +126,7 @@ async fn incomplete_request_has_no_effect() {
 
 #[tokio::test]
 async fn disconnect_after_request_preserves_outcome() {
-    let scenario = Scenario::new("").await;
+    let scenario = Scenario::new(NO_BROKEN_RULES).await;
     // The disconnect races with the gateway's work, so repeat it to hit different steps.
     for round in 0..20 {
         for mode in CLOSE_MODES {
@@ -134,7 +134,7 @@ async fn disconnect_after_request_preserves_outcome() {
             let client = scenario.send_raw(raw_request(scenario.gateway.address, &key, "")).await;
             let half_closed = scenario.disconnect(client, &key, mode).await;
             scenario.read_response(half_closed, &key).await;
-            scenario.retry(&key).await;
+            scenario.send_twice(&key).await;
         }
     }
     let stats = scenario.check().await.expect("history should be consistent");
@@ -152,18 +152,20 @@ async fn disconnect_during_execution(broken_rules: &str, modes: &[CloseMode]) ->
         scenario.fixture.upstream.wait_for_requests(2 * number - 1).await;
         let half_closed = scenario.disconnect(client, &key, *mode).await;
         // A round trip on another connection gives the gateway time to notice the disconnect.
-        scenario.retry(&format!("{key}-later")).await;
+        scenario.send_twice(&format!("{key}-later")).await;
         scenario.fixture.upstream.open_gate(&key);
         scenario.read_response(half_closed, &key).await;
-        scenario.retry(&key).await;
+        scenario.send_twice(&key).await;
     }
     scenario.check().await?.all_completed()
 }
 
 #[tokio::test]
 async fn disconnect_does_not_cancel_execution() {
-    let stats = disconnect_during_execution("", &CLOSE_MODES).await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (6, 6, 0));
+    let stats = disconnect_during_execution(NO_BROKEN_RULES, &CLOSE_MODES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 6);
+    assert_eq!(stats.completed, 6);
+    assert_eq!(stats.unknown_responses, 0);
 }
 
 #[tokio::test]
@@ -176,7 +178,7 @@ async fn control_cancelling_on_disconnect() {
 #[tokio::test]
 async fn disconnect_during_response_preserves_outcome() {
     const LENGTH: u64 = 1 << 20;
-    let scenario = Scenario::new("").await;
+    let scenario = Scenario::new(NO_BROKEN_RULES).await;
     // The upstream numbers its requests from 1, and responds to each with `payload(serial, LENGTH)`.
     for (serial, mode) in (1..).zip(CLOSE_MODES) {
         let key = format!("{mode:?}");
@@ -189,7 +191,7 @@ async fn disconnect_during_response_preserves_outcome() {
             assert_eq!(rest, payload(serial, LENGTH));
             scenario.fixture.history.record_disconnect(&key);
         }
-        scenario.retry(&key).await;
+        scenario.send_twice(&key).await;
         let replay = scenario.fixture.send(scenario.gateway.address, &key, &[]).await.expect("replay should arrive");
         assert_eq!(replay.body, payload(serial, LENGTH), "{mode:?}");
     }
@@ -199,7 +201,7 @@ async fn disconnect_during_response_preserves_outcome() {
 
 #[tokio::test]
 async fn disconnect_during_stream_preserves_outcome() {
-    let scenario = Scenario::new("").await;
+    let scenario = Scenario::new(NO_BROKEN_RULES).await;
     for mode in CLOSE_MODES {
         let key = format!("{mode:?}");
         let lines = format!("X-Test-Body: sse\r\nX-Test-Body-Gate: {key}\r\n");
@@ -219,27 +221,27 @@ async fn disconnect_during_stream_preserves_outcome() {
 
 #[tokio::test]
 async fn waiter_disconnect_does_not_affect_others() {
-    let scenario = Scenario::new("").await;
+    let scenario = Scenario::new(NO_BROKEN_RULES).await;
     for (number, mode) in (1..).zip(CLOSE_MODES) {
         let key = format!("{mode:?}");
         let address = scenario.gateway.address;
         let gated = [("x-test-gate", key.as_str())];
         let leader = scenario.fixture.send(address, &key, &gated);
-        let others = async {
+        let waiters = async {
             // Each earlier iteration executed two keys: its own and the `-later` one.
             scenario.fixture.upstream.wait_for_requests(2 * number - 1).await;
             let waiter = scenario.send_raw(raw_request(address, &key, "")).await;
             let half_closed = scenario.disconnect(waiter, &key, mode).await;
             // A round trip with another key gives the waiter's request time to arrive.
-            scenario.retry(&format!("{key}-later")).await;
+            scenario.send_twice(&format!("{key}-later")).await;
             let (_, ()) = tokio::join!(scenario.fixture.send(address, &key, &[]), async {
-                scenario.retry(&format!("{key}-later")).await;
+                scenario.send_twice(&format!("{key}-later")).await;
                 scenario.fixture.upstream.open_gate(&key);
             });
             scenario.read_response(half_closed, &key).await;
         };
-        tokio::join!(leader, others);
-        scenario.retry(&key).await;
+        tokio::join!(leader, waiters);
+        scenario.send_twice(&key).await;
     }
     let stats = scenario.check().await.expect("history should be consistent");
     assert_eq!((stats.executions, stats.completed), (6, 6));

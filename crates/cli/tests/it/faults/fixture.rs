@@ -15,11 +15,15 @@ use oncekey_testkit::{
     Client, CountingUpstream, Options, PostgresServer, Process, TEST_TIMEOUT, TempDir, TestRequest, TestResponse,
     free_address, scratch_dir, wait_until,
 };
+use rustix::process::Signal;
 use serde_json::Value;
 
 use super::history::{History, SCOPE, Stats};
 use crate::command::{run, stdout_json};
 use crate::server::{RedisVariant, postgres_url, redis};
+
+/// The `broken_rules` of a correct gateway. See [`GatewayBuilder::break_rules`].
+pub(super) const NO_BROKEN_RULES: &str = "";
 
 /// One store, one upstream and the responses that clients received.
 pub(super) struct Fixture {
@@ -110,7 +114,7 @@ impl Fixture {
             .set("sweep_every", "1d")
     }
 
-    fn file(&self) -> PathBuf {
+    fn database_file(&self) -> PathBuf {
         self.directory.path().join("records.db")
     }
 
@@ -134,14 +138,14 @@ impl Fixture {
 
     /// Takes SQLite's write lock until the connection is dropped.
     fn lock_database(&self, timeout: Duration) -> rusqlite::Result<rusqlite::Connection> {
-        let connection = rusqlite::Connection::open(self.file())?;
+        let connection = rusqlite::Connection::open(self.database_file())?;
         connection.busy_timeout(timeout)?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
         Ok(connection)
     }
 
     pub(super) fn store(&self) -> String {
-        self.store_url.clone().unwrap_or_else(|| format!("sqlite:{}", self.file().display()))
+        self.store_url.clone().unwrap_or_else(|| format!("sqlite:{}", self.database_file().display()))
     }
 
     /// Sends a request on a new connection and adds the result to the history.
@@ -241,7 +245,7 @@ impl Gateway {
     /// Waits until a fault has killed the process.
     pub(super) async fn wait_for_kill(&mut self) {
         let status = self.process.wait_for_exit(TEST_TIMEOUT).await.expect("fault should kill the gateway");
-        assert_eq!(status.signal(), Some(9), "{:?}", self.process.stderr().all());
+        assert_eq!(status.signal(), Some(Signal::KILL.as_raw()), "{:?}", self.process.stderr().all());
     }
 
     /// Waits until a fault has paused the process, which is visible only in `/proc`.
@@ -262,8 +266,8 @@ impl Gateway {
             .await;
     }
 
-    pub(super) async fn admin(&self, call: &TestRequest) -> TestResponse {
-        Client::new(self.admin).call(call).await.expect("admin response")
+    pub(super) async fn admin(&self, request: &TestRequest) -> TestResponse {
+        Client::new(self.admin).call(request).await.expect("admin response")
     }
 
     /// Reads the records through the admin API.
@@ -281,15 +285,17 @@ impl Gateway {
 
     /// Resolves the key's record as failed through the admin API.
     pub(super) async fn resolve_failed(&self, key: &str) {
-        let id = self.records().await.0[key].id.clone();
-        let call = TestRequest::post(format!("/api/records/{id}/resolve")).json(r#"{"as":"failed"}"#);
-        assert_eq!(self.admin(&call).await.status, 200);
+        let id = self.records().await.by_key[key].id.clone();
+        let request = TestRequest::post(format!("/api/records/{id}/resolve")).json(r#"{"as":"failed"}"#);
+        assert_eq!(self.admin(&request).await.status, 200);
     }
 }
 
-/// A record listing, indexed by key.
+/// A record listing.
 #[derive(Debug)]
-pub(super) struct Records(pub(super) BTreeMap<String, RecordRow>);
+pub(super) struct Records {
+    pub(super) by_key: BTreeMap<String, RecordRow>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct RecordRow {
@@ -313,11 +319,11 @@ impl Records {
             };
             (text("key"), parsed)
         });
-        Self(rows.collect())
+        Self { by_key: rows.collect() }
     }
 
     /// Returns the state of the key's record, or `absent`.
     pub(super) fn state(&self, key: &str) -> &str {
-        self.0.get(key).map_or("absent", |row| &row.state)
+        self.by_key.get(key).map_or("absent", |row| &row.state)
     }
 }

@@ -10,7 +10,7 @@
 use oncekey_testkit::{Client, TestResponse, wait_until};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
-use super::fixture::{Fixture, Gateway};
+use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
 use super::history::{Stats, assert_caught, request};
 use crate::gateway::harness::assert_problem;
 
@@ -40,7 +40,7 @@ async fn start_gateway(fixture: &Fixture, broken_rules: &str) -> Gateway {
 }
 
 /// Fills the disk before the claim and frees it before the retries.
-async fn full_at_claim(broken_rules: &str) -> Result<Stats, String> {
+async fn fill_disk_before_claim(broken_rules: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     let gateway = start_gateway(&fixture, broken_rules).await;
     gateway.fill_disk();
@@ -62,18 +62,20 @@ async fn full_at_claim(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn failed_claim_prevents_execution() {
-    let stats = full_at_claim("").await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.unavailable), (1, 1, 1));
+    let stats = fill_disk_before_claim(NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 1);
+    assert_eq!(stats.completed, 1);
+    assert_eq!(stats.unavailable, 1);
 }
 
 #[tokio::test]
 async fn control_executing_without_claim() {
-    assert_caught(full_at_claim("execute_unclaimed").await, "executed ");
+    assert_caught(fill_disk_before_claim("execute_unclaimed").await, "executed ");
 }
 
 /// Fills the disk before the upstream responds. It stays full until the client has its response and
 /// a peer sees the owner's lease expire, since heartbeats fail too.
-async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<Stats, String> {
+async fn fill_disk_before_recording(broken_rules: &str, peer_broken_rules: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     let owner = start_gateway(&fixture, broken_rules).await;
     let peer = fixture.gateway().break_rules(peer_broken_rules).start().await;
@@ -81,9 +83,9 @@ async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<
     let fill = async {
         fixture.upstream.wait_for_requests(1).await;
         owner.fill_disk();
-        fixture.upstream.open_gate("slow");
+        fixture.upstream.open_gate("response");
     };
-    let (first, ()) = tokio::join!(fixture.send(owner.address, KEY, &[("x-test-gate", "slow")]), fill);
+    let (first, ()) = tokio::join!(fixture.send(owner.address, KEY, &[("x-test-gate", "response")]), fill);
     let first = first.expect("response should be sent despite the full disk");
     assert_eq!(first.status, 201, "{first:?}");
     // The peer cannot know the outcome while the disk is full. Keep its response out of the history,
@@ -105,16 +107,22 @@ async fn full_at_outcome(broken_rules: &str, peer_broken_rules: &str) -> Result<
 
 #[tokio::test]
 async fn outcome_is_recorded_once_disk_has_space() {
-    let stats = full_at_outcome("", "").await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.replays), (1, 1, 4));
+    let stats =
+        fill_disk_before_recording(NO_BROKEN_RULES, NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 1);
+    assert_eq!(stats.completed, 1);
+    assert_eq!(stats.replays, 4);
 }
 
 #[tokio::test]
 async fn control_dropping_unrecorded_outcome() {
-    assert_caught(full_at_outcome("forget_outcomes", "").await, "unknown after a response was sent");
+    assert_caught(
+        fill_disk_before_recording("forget_outcomes", NO_BROKEN_RULES).await,
+        "unknown after a response was sent",
+    );
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    assert_caught(full_at_outcome("", "execute_unknown").await, "executed 2 times");
+    assert_caught(fill_disk_before_recording(NO_BROKEN_RULES, "execute_unknown").await, "executed 2 times");
 }

@@ -52,8 +52,8 @@ struct Event {
 
 /// Builds a request. The `script` headers control the upstream and are not fingerprinted.
 pub(super) fn request(key: &str, script: &[(&str, &str)]) -> TestRequest {
-    let call = TestRequest::post("/orders").scope(SCOPE).key(key).json(BODY);
-    script.iter().fold(call, |call, (name, value)| call.header(name, value))
+    let request = TestRequest::post("/orders").scope(SCOPE).key(key).json(BODY);
+    script.iter().fold(request, |request, (name, value)| request.header(name, value))
 }
 
 impl History {
@@ -122,7 +122,8 @@ impl History {
             return Err(format!("the upstream executed {unexpected:?}, which no client sent"));
         }
         let mut stats = Stats { keys: events.len(), executions: upstream.total(), ..Stats::default() };
-        // Report duplicates first, so that a lesser violation on another key cannot hide them.
+        // Report duplicates first (`false` sorts before `true`), so that a lesser violation on another
+        // key cannot hide them.
         let mut keys: Vec<_> = events.iter_mut().collect();
         keys.sort_by_cached_key(|(key, _)| upstream.effects(SCOPE, key) <= 1);
         for (key, key_events) in keys {
@@ -130,7 +131,7 @@ impl History {
             let observations: Vec<_> = key_events.iter().map(|event| event.observation.clone()).collect();
             let (executions, effects) = (upstream.executions(SCOPE, key), upstream.effects(SCOPE, key));
             let counts = Counts { executions, effects, max_executions: self.extra_executions + 1 };
-            let record = records.0.get(key).ok_or_else(|| format!("{key}: no record"))?;
+            let record = records.by_key.get(key).ok_or_else(|| format!("{key}: no record"))?;
             check_key(&observations, counts, record, &mut stats).map_err(|error| format!("{key}: {error}"))?;
         }
         Ok(stats)
@@ -157,7 +158,7 @@ fn check_key(
             continue;
         };
         if let Some(problem) = response.problem() {
-            if let ("outcome-unknown", Some(_)) = (problem, &first) {
+            if problem == "outcome-unknown" && first.is_some() {
                 return Err("reported unknown after a response was sent".to_owned());
             }
             stats.count_problem(problem)?;
@@ -166,8 +167,11 @@ fn check_key(
         if response.status != StatusCode::CREATED {
             return Err(format!("response did not come from the upstream: {response:?}"));
         }
-        originals += u32::from(!response.is_replay());
-        stats.replays += usize::from(response.is_replay());
+        if response.is_replay() {
+            stats.replays += 1;
+        } else {
+            originals += 1;
+        }
         let parts = ReplayedParts::new(response);
         if first.get_or_insert_with(|| parts.clone()) != &parts {
             return Err(format!("response changed: first {first:?}, then {parts:?}"));
@@ -221,11 +225,13 @@ impl ReplayedParts {
 pub(super) struct Stats {
     pub(super) keys: usize,
     pub(super) executions: u32,
-    /// This and the next two fields count records by their final state.
+
+    // Records, by their final state.
     pub(super) completed: usize,
     pub(super) failed: usize,
     pub(super) unknown: usize,
-    /// This and the remaining fields count requests by what the client received.
+
+    // Requests, by what the client received.
     pub(super) replays: usize,
     pub(super) in_progress: usize,
     pub(super) unknown_responses: usize,

@@ -5,7 +5,7 @@
 //! would be noticed, each `control_*` test enables a deliberate bug from `oncekey_store::fault`
 //! (`broken_rules`).
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, NO_BROKEN_RULES};
 use super::history::{Stats, assert_caught};
 
 /// Values of `x-test-refuse`. The upstream refuses the stream or sends GOAWAY without accepting it.
@@ -32,7 +32,7 @@ async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result
     let gateway = fixture.gateway().break_rules(broken_rules).start().await;
     // The gate delays the refusal until the duplicate has been sent.
     let script = [("x-test-refuse", refusal), ("x-test-gate", "refusal")];
-    let others = async {
+    let duplicate = async {
         fixture.upstream.wait_for_refusals(1).await;
         tokio::join!(fixture.send(gateway.address, "k", &[]), async {
             // A round trip with another key gives the waiter time to arrive.
@@ -40,7 +40,7 @@ async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result
             fixture.upstream.open_gate("refusal");
         })
     };
-    tokio::join!(fixture.send(gateway.address, "k", &script), others);
+    tokio::join!(fixture.send(gateway.address, "k", &script), duplicate);
     for key in ["k", "other"] {
         fixture.send(gateway.address, key, &[]).await;
     }
@@ -50,7 +50,8 @@ async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result
 #[tokio::test]
 async fn waiter_executes_after_refused_stream() {
     for refusal in REFUSALS {
-        let stats = refuse_with_waiter(refusal, "").await.unwrap_or_else(|error| panic!("{refusal}: {error}"));
+        let stats =
+            refuse_with_waiter(refusal, NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{refusal}: {error}"));
         assert_eq!((stats.executions, stats.not_executed), (2, 1), "{refusal}: {stats:?}");
     }
 }
@@ -89,9 +90,10 @@ async fn abort_and_retry(aborts: &[&[(&str, &str)]], broken_rules: &'static str)
 
 #[tokio::test]
 async fn aborted_stream_is_unknown_and_not_retried() {
-    let stats = abort_and_retry(&ABORTS, "").await.expect("history should be consistent");
-    let executions = usize::try_from(stats.executions).expect("value should fit");
-    assert_eq!((executions, stats.unknown, stats.unknown_responses), (ABORTS.len(), ABORTS.len(), 2 * ABORTS.len()));
+    let stats = abort_and_retry(&ABORTS, NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions as usize, ABORTS.len());
+    assert_eq!(stats.unknown, ABORTS.len());
+    assert_eq!(stats.unknown_responses, 2 * ABORTS.len(), "both the request and its retry get `outcome-unknown`");
 }
 
 #[tokio::test]

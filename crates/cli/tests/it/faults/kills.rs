@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::{Http2Client, by_tier};
 
-use super::fixture::{Fixture, Gateway, Records};
+use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES, Records};
 use super::history::{SCOPE, Stats, assert_caught, assert_eventually_duplicates};
 
 /// Returns the rounds per kill point on SQLite. `2 * KEYS` rounds interrupt each key with both
@@ -36,18 +36,18 @@ enum KillPoint {
     /// At the named fault point.
     At(&'static str),
     /// While the upstream is processing the request.
-    Sent,
+    AfterSend,
     /// At an arbitrary time under load.
-    Load,
+    UnderLoad,
 }
 
 impl KillPoint {
     /// Returns the interrupted operation's state and execution count after all retries.
     fn expected_outcome(self) -> (&'static str, u32) {
         match self {
-            Self::At("before_claim" | "before_reply") | Self::Load => ("completed", 1),
+            Self::At("before_claim" | "before_reply") | Self::UnderLoad => ("completed", 1),
             Self::At("after_claim") => ("unknown", 0),
-            Self::At(_) | Self::Sent => ("unknown", 1),
+            Self::At(_) | Self::AfterSend => ("unknown", 1),
         }
     }
 }
@@ -55,9 +55,10 @@ impl KillPoint {
 /// One batch of requests interrupted by a kill.
 struct Round {
     point: KillPoint,
+    number: usize,
     keys: Vec<String>,
     /// Index of the interrupted operation, in arrival order.
-    victim: usize,
+    interrupted: usize,
     /// Sends keys one at a time, so that the interrupted key is known.
     sequential: bool,
     /// Sends all requests before the kill over one HTTP/2 connection.
@@ -69,12 +70,13 @@ impl Round {
     /// The round's `number` selects the variation: rounds 0 and 1 interrupt the first key, 2 and 3 the
     /// second, and so on. Odd rounds are sequential, except under load.
     fn new(point: KillPoint, number: usize, fixture: Fixture) -> Self {
-        let count = if point == KillPoint::Load { KEYS_UNDER_LOAD } else { KEYS };
+        let count = if point == KillPoint::UnderLoad { KEYS_UNDER_LOAD } else { KEYS };
         Self {
             point,
+            number,
             keys: (0..count).map(|key| format!("{number}-{key}")).collect(),
-            victim: number / 2 % count,
-            sequential: number % 2 == 1 && point != KillPoint::Load,
+            interrupted: number / 2 % count,
+            sequential: number % 2 == 1 && point != KillPoint::UnderLoad,
             http2: false,
             fixture,
         }
@@ -82,14 +84,14 @@ impl Round {
 
     /// Kills the gateway during requests, retries them on a new process and checks the history.
     /// Only the new process breaks `broken_rules`.
-    async fn run(self, number: usize, broken_rules: &str) -> Result<Stats, String> {
+    async fn run(self, broken_rules: &str) -> Result<Stats, String> {
         let mut builder = self.fixture.gateway();
         if let KillPoint::At(name) = self.point {
-            builder = builder.fault(&format!("{name}@{}=kill", self.victim + 1));
+            builder = builder.fault(&format!("{name}@{}=kill", self.interrupted + 1));
         }
-        let mut victim = builder.start().await;
-        tokio::join!(self.send_requests(victim.address), self.kill(&mut victim, number));
-        drop(victim);
+        let mut gateway = builder.start().await;
+        tokio::join!(self.send_requests(gateway.address), self.kill(&mut gateway));
+        drop(gateway);
 
         // The long lease keeps the new gateway's own claims from expiring on a busy machine.
         let successor = self.fixture.gateway().set("lease", "1m").break_rules(broken_rules).start().await;
@@ -115,11 +117,11 @@ impl Round {
         let send = &send;
         let send_twice = |index: usize| {
             let key = &self.keys[index];
-            // The gate `shut` never opens, so the upstream still holds the request at the kill.
+            // The gate is never opened, so the upstream still holds the request at the kill.
             let script: &[_] = match self.point {
-                KillPoint::Sent if index == self.victim || !self.sequential => &[("x-test-gate", "shut")],
-                KillPoint::Sent | KillPoint::At(_) => &[],
-                KillPoint::Load => &[("x-test-delay-ms", "3")],
+                KillPoint::AfterSend if index == self.interrupted || !self.sequential => &[("x-test-gate", "never")],
+                KillPoint::AfterSend | KillPoint::At(_) => &[],
+                KillPoint::UnderLoad => &[("x-test-delay-ms", "3")],
             };
             async move { tokio::join!(send(key, script), send(key, script)) }
         };
@@ -132,30 +134,30 @@ impl Round {
         }
     }
 
-    async fn kill(&self, victim: &mut Gateway, number: usize) {
-        let arrival = u32::try_from(self.victim + 1).expect("value should fit");
+    async fn kill(&self, gateway: &mut Gateway) {
+        let arrival = u32::try_from(self.interrupted + 1).expect("value should fit");
         match self.point {
-            KillPoint::At(_) => return victim.wait_for_kill().await,
-            KillPoint::Sent => self.fixture.upstream.wait_for_requests(arrival).await,
-            KillPoint::Load => {
+            KillPoint::At(_) => return gateway.wait_for_kill().await,
+            KillPoint::AfterSend => self.fixture.upstream.wait_for_requests(arrival).await,
+            KillPoint::UnderLoad => {
                 self.fixture.upstream.wait_for_requests(arrival).await;
                 // Vary the delay by round to hit different steps. Multiplying by a prime scatters the
                 // delays between 0 and 4 ms.
-                tokio::time::sleep(Duration::from_micros(number as u64 * 7919 % 4000)).await;
+                tokio::time::sleep(Duration::from_micros(self.number as u64 * 7919 % 4000)).await;
             }
         }
-        victim.process.kill9().await.expect("SIGKILL");
+        gateway.process.kill9().await.expect("SIGKILL");
     }
 
     /// Checks each key's state. Requires a sequential round.
     fn check_states(&self, records: &Records) -> Result<(), String> {
         for (index, key) in self.keys.iter().enumerate() {
-            let expected = if index == self.victim { self.point.expected_outcome() } else { ("completed", 1) };
+            let expected = if index == self.interrupted { self.point.expected_outcome() } else { ("completed", 1) };
             let actual = (records.state(key), self.fixture.upstream.executions(SCOPE, key));
             if actual != expected {
                 return Err(format!(
                     "{key}: expected {expected:?}, got {actual:?}; interrupted index: {}",
-                    self.victim
+                    self.interrupted
                 ));
             }
         }
@@ -164,13 +166,13 @@ impl Round {
 }
 
 async fn run_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
-    Round::new(point, number, Fixture::new().await).run(number, broken_rules).await
+    Round::new(point, number, Fixture::new().await).run(broken_rules).await
 }
 
 /// Runs a round with HTTP/2 on both sides.
 async fn run_http2_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
     let round = Round::new(point, number, Fixture::http2().await);
-    Round { http2: true, ..round }.run(number, broken_rules).await
+    Round { http2: true, ..round }.run(broken_rules).await
 }
 
 /// Runs `count` rounds per kill point, several at a time. Panics on a violation.
@@ -181,9 +183,10 @@ async fn run_rounds(
 ) -> Vec<Stats> {
     // Rounds 0 and 1 interrupt the first key. Short runs start later, so that a key completes before the kill.
     let first = by_tier(2, 0);
-    let cases = points.iter().flat_map(|point| (first..first + count).map(|number| (*point, number)));
+    let numbers = first..first + count;
+    let cases = points.iter().flat_map(|point| numbers.clone().map(|number| (*point, number)));
     let run = async |(point, number)| {
-        round(point, number, "").await.unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
+        round(point, number, NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
     };
     stream::iter(cases).map(&run).buffer_unordered(CONCURRENT_ROUNDS).collect().await
 }
@@ -216,7 +219,7 @@ async fn kill_after_claim_leaves_outcome_unknown() {
 
 #[tokio::test]
 async fn kill_after_send_leaves_outcome_unknown() {
-    let rounds = run_sqlite_rounds(KillPoint::Sent).await;
+    let rounds = run_sqlite_rounds(KillPoint::AfterSend).await;
     assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
@@ -235,27 +238,31 @@ async fn kill_before_reply_lets_retry_replay() {
 
 #[tokio::test]
 async fn kill_under_load_causes_no_duplicates() {
-    run_sqlite_rounds(KillPoint::Load).await;
+    run_sqlite_rounds(KillPoint::UnderLoad).await;
 }
 
 /// Concurrent requests share one connection to the upstream here.
 #[tokio::test]
 async fn kill_over_http2_causes_no_duplicates() {
-    run_rounds(&[KillPoint::Sent, KillPoint::Load, KillPoint::At("before_record")], by_tier(4, 6), run_http2_round)
-        .await;
+    run_rounds(
+        &[KillPoint::AfterSend, KillPoint::UnderLoad, KillPoint::At("before_record")],
+        by_tier(4, 6),
+        run_http2_round,
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim_over_http2() {
-    assert_caught(run_http2_round(KillPoint::Sent, 0, "execute_unknown").await, "executed 2 times");
+    assert_caught(run_http2_round(KillPoint::AfterSend, 0, "execute_unknown").await, "executed 2 times");
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
-    let cases = [(KillPoint::Sent, 0), (KillPoint::Sent, 1), (KillPoint::At("before_record"), 0)];
+    let cases = [(KillPoint::AfterSend, 0), (KillPoint::AfterSend, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
         join_all(cases.map(|(point, number)| run_round(point, number, "execute_unknown"))),
-        assert_eventually_duplicates(async || run_round(KillPoint::Load, 0, "execute_unknown").await),
+        assert_eventually_duplicates(async || run_round(KillPoint::UnderLoad, 0, "execute_unknown").await),
     );
     for result in results {
         assert_caught(result, "executed 2 times");
@@ -275,9 +282,9 @@ async fn control_executing_expired_claim_on_postgres() {
 /// Runs every kill point, calling `fixture` for a fresh store in each round.
 pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn() -> Fixture) {
     let names = ["before_claim", "after_claim", "before_record", "before_reply"];
-    let points: Vec<_> = names.map(KillPoint::At).into_iter().chain([KillPoint::Sent, KillPoint::Load]).collect();
-    let round =
-        async |point, number, broken_rules| Round::new(point, number, fixture().await).run(number, broken_rules).await;
+    let points: Vec<_> =
+        names.map(KillPoint::At).into_iter().chain([KillPoint::AfterSend, KillPoint::UnderLoad]).collect();
+    let round = async |point, number, broken_rules| Round::new(point, number, fixture().await).run(broken_rules).await;
     for stats in run_rounds(&points, rounds, round).await {
         assert_eq!((stats.completed + stats.unknown, stats.unavailable), (stats.keys, 0), "{stats:?}");
     }
@@ -285,7 +292,7 @@ pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn()
 
 /// Runs a negative control in which the killed gateway's successor executes expired claims.
 pub(super) async fn assert_reexecution_caught(fixture: Fixture) {
-    let result = Round::new(KillPoint::Sent, 0, fixture).run(0, "execute_unknown").await;
+    let result = Round::new(KillPoint::AfterSend, 0, fixture).run("execute_unknown").await;
     assert_caught(result, "executed 2 times");
 }
 
@@ -296,7 +303,7 @@ async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
     let peer = fixture.gateway().break_rules(broken_rules).start().await;
     let key = "waited-for";
     let address = owner.address;
-    let killed = async {
+    let wait_and_kill = async {
         fixture.upstream.wait_for_requests(1).await;
         let (waiter, ()) = tokio::join!(fixture.send(peer.address, key, &[]), async {
             // A round trip with another key gives the waiter time to arrive.
@@ -305,7 +312,7 @@ async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
         });
         waiter
     };
-    tokio::join!(fixture.send(address, key, &[("x-test-gate", "shut")]), killed);
+    tokio::join!(fixture.send(address, key, &[("x-test-gate", "never")]), wait_and_kill);
     for key in [key, "other"] {
         fixture.send(peer.address, key, &[]).await;
     }
@@ -314,9 +321,11 @@ async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn remote_waiter_gets_unknown_after_owner_is_killed() {
-    let stats = kill_while_peer_waits("").await.expect("history should be consistent");
+    let stats = kill_while_peer_waits(NO_BROKEN_RULES).await.expect("history should be consistent");
     // Both keys executed once. The waiter and the later retry each got `outcome-unknown`.
-    assert_eq!((stats.executions, stats.unknown, stats.unknown_responses), (2, 1, 2), "{stats:?}");
+    assert_eq!(stats.executions, 2, "{stats:?}");
+    assert_eq!(stats.unknown, 1, "{stats:?}");
+    assert_eq!(stats.unknown_responses, 2, "{stats:?}");
 }
 
 #[tokio::test]
@@ -327,15 +336,15 @@ async fn control_waiter_executing_expired_claim() {
 /// Kills the gateway while it is blocked just before recording an outcome.
 async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let mut victim = fixture.gateway().break_rules(broken_rules).fault("before_record=hang").start().await;
-    let address = victim.address;
+    let mut gateway = fixture.gateway().break_rules(broken_rules).fault("before_record=hang").start().await;
+    let address = gateway.address;
     let request = fixture.send(address, "early", &[]);
     let kill = async {
         fixture.upstream.wait_for_bodies(1).await;
         // Round trips with another key give a premature response time to arrive.
         fixture.send(address, "later", &[]).await;
         fixture.send(address, "later", &[]).await;
-        victim.process.kill9().await.expect("SIGKILL");
+        gateway.process.kill9().await.expect("SIGKILL");
     };
     // A correct gateway never responds, so only the kill ends the request. A broken one responds early,
     // and the client must have that response before the kill for the checker to see it.
@@ -354,8 +363,10 @@ async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, Stri
 
 #[tokio::test]
 async fn outcome_is_recorded_before_response() {
-    let stats = kill_before_recording("").await.expect("history should be consistent");
-    assert_eq!((stats.unknown, stats.completed, stats.no_response), (1, 1, 1), "{stats:?}");
+    let stats = kill_before_recording(NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.unknown, 1, "{stats:?}");
+    assert_eq!(stats.completed, 1, "{stats:?}");
+    assert_eq!(stats.no_response, 1, "{stats:?}");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@
 //! `control_*` test makes the scenario unsafe on purpose, to show that the violation is detected.
 //! `broken_rules` selects deliberate bugs from `oncekey_store::fault`.
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, NO_BROKEN_RULES};
 use super::history::{Stats, assert_caught};
 
 const KEY: &str = "panicked";
@@ -27,16 +27,20 @@ async fn panic_marks_operation_unknown() {
     // The counts include the execution of the key `other`. `before_send` is reached before connecting,
     // and again (`@2`) before sending.
     for (point, executions) in [("after_claim", 1), ("before_send", 1), ("before_send@2", 1), ("before_record", 2)] {
-        let stats = panic_at(point, "").await.unwrap_or_else(|error| panic!("{point}: {error}"));
-        assert_eq!((stats.executions, stats.unknown, stats.completed), (executions, 1, 1), "{point}: {stats:?}");
+        let stats = panic_at(point, NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{point}: {error}"));
+        assert_eq!(stats.executions, executions, "{point}: {stats:?}");
+        assert_eq!(stats.unknown, 1, "{point}: {stats:?}");
+        assert_eq!(stats.completed, 1, "{point}: {stats:?}");
         assert_eq!((stats.unknown_responses, stats.no_response), (3, 0), "{point}: {stats:?}");
     }
 }
 
 #[tokio::test]
 async fn panic_after_recording_preserves_outcome() {
-    let stats = panic_at("before_reply", "").await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (2, 2, 1), "{stats:?}");
+    let stats = panic_at("before_reply", NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 2, "{stats:?}");
+    assert_eq!(stats.completed, 2, "{stats:?}");
+    assert_eq!(stats.unknown_responses, 1, "{stats:?}");
 }
 
 #[tokio::test]

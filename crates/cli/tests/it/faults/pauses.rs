@@ -29,14 +29,14 @@ pub(super) struct BrokenRules {
 }
 
 impl Scenario {
-    /// Starts a scenario on SQLite and an owner that pauses at `point`, unless that is empty.
+    /// Starts a scenario on SQLite and an owner that pauses at `point`.
     async fn with_pause_at(point: &str, broken_rules: BrokenRules) -> (Self, Gateway) {
-        Self::with_fixture(Fixture::new().await, point, broken_rules).await
+        Self::start(Fixture::new().await, Some(point), broken_rules).await
     }
 
-    async fn with_fixture(fixture: Fixture, point: &str, broken_rules: BrokenRules) -> (Self, Gateway) {
+    async fn start(fixture: Fixture, pause_at: Option<&str>, broken_rules: BrokenRules) -> (Self, Gateway) {
         let mut owner = fixture.gateway().break_rules(broken_rules.owner);
-        if !point.is_empty() {
+        if let Some(point) = pause_at {
             owner = owner.fault(&format!("{point}=stop"));
         }
         let owner = owner.start().await;
@@ -56,9 +56,9 @@ impl Scenario {
         response.expect("owner response")
     }
 
-    async fn retry_on_peer(&self, code: Option<&str>) {
+    async fn retry_on_peer(&self, expected_problem: Option<&str>) {
         let response = self.fixture.send(self.peer.address, KEY, &[]).await.expect("peer response");
-        if let Some(code) = code {
+        if let Some(code) = expected_problem {
             assert_eq!(response.problem(), Some(code), "{response:?}");
         }
     }
@@ -77,28 +77,33 @@ impl Scenario {
     }
 }
 
-/// Pauses the owner before it sends, until its claim expires and is marked unknown. Returns the
-/// execution count before the final retries, the owner's response and the checker's result.
-async fn mark_unknown_before_send(
-    point: &str,
-    broken_rules: BrokenRules,
-) -> (u32, TestResponse, Result<Stats, String>) {
+/// What happened after the owner resumed.
+struct Resumed {
+    /// The execution count before the final retries.
+    executions: u32,
+    owner_response: TestResponse,
+    checked: Result<Stats, String>,
+}
+
+/// Pauses the owner before it sends, until its claim expires and is marked unknown.
+async fn mark_unknown_before_send(point: &str, broken_rules: BrokenRules) -> Resumed {
     let (scenario, mut owner) = Scenario::with_pause_at(point, broken_rules).await;
     let response = scenario.while_paused(&mut owner, async {
         scenario.retry_on_peer(Some("outcome-unknown")).await;
         scenario.peer.sweep().await;
     });
-    let response = response.await;
-    (scenario.executions(), response, scenario.check(&owner).await)
+    let owner_response = response.await;
+    Resumed { executions: scenario.executions(), owner_response, checked: scenario.check(&owner).await }
 }
 
 #[tokio::test]
 async fn resumed_owner_does_not_send_after_marked_unknown() {
     // Pause before connecting and just before the first byte.
     join_all(["before_send", "before_send@2"].map(async |point| {
-        let (sent, response, result) = mark_unknown_before_send(point, BrokenRules::default()).await;
-        assert_eq!((sent, response.problem()), (0, Some("upstream-unreachable")), "{point}");
-        let stats = result.expect("history should be consistent");
+        let resumed = mark_unknown_before_send(point, BrokenRules::default()).await;
+        assert_eq!(resumed.executions, 0, "{point}");
+        assert_eq!(resumed.owner_response.problem(), Some("upstream-unreachable"), "{point}");
+        let stats = resumed.checked.expect("history should be consistent");
         // The owner recorded that it never sent the request, so a later retry was free to execute it.
         assert_eq!((stats.executions, stats.completed), (1, 1), "{point}");
     }))
@@ -108,8 +113,8 @@ async fn resumed_owner_does_not_send_after_marked_unknown() {
 #[tokio::test]
 async fn control_sending_after_marked_unknown() {
     let broken_rules = BrokenRules { owner: "send_after_lease", ..BrokenRules::default() };
-    let (sent, _, _) = mark_unknown_before_send("before_send@2", broken_rules).await;
-    assert_eq!(sent, 1, "the broken gateway should send the request");
+    let resumed = mark_unknown_before_send("before_send@2", broken_rules).await;
+    assert_eq!(resumed.executions, 1, "the broken gateway should send the request");
 }
 
 /// Pauses the owner before it sends. An operator resolves the record as failed, and the peer executes it.
@@ -147,7 +152,7 @@ pub(super) async fn retry_during_pause_on(
     point: &str,
     broken_rules: BrokenRules,
 ) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::with_fixture(fixture, point, broken_rules).await;
+    let (scenario, mut owner) = Scenario::start(fixture, Some(point), broken_rules).await;
     let response = scenario.while_paused(&mut owner, async {
         let expected = broken_rules.peer.is_empty().then_some("outcome-unknown");
         scenario.retry_on_peer(expected).await;
@@ -163,7 +168,9 @@ async fn late_outcome_of_expired_claim_is_replayed() {
     // sweep or operator changes the record here, so the resumed owner can still send and record.
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
         let stats = retry_during_pause(point, BrokenRules::default()).await.expect("history should be consistent");
-        assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1), "{point}");
+        assert_eq!(stats.executions, 1, "{point}");
+        assert_eq!(stats.completed, 1, "{point}");
+        assert_eq!(stats.unknown_responses, 1, "{point}");
     }))
     .await;
 }
@@ -180,16 +187,16 @@ async fn control_executing_expired_claim() {
 /// Pauses the owner while `x-test-gate` holds its request at the upstream. The gate opens, and the
 /// upstream responds, before the owner resumes.
 async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::with_pause_at("", broken_rules).await;
+    let (scenario, mut owner) = Scenario::start(Fixture::new().await, None, broken_rules).await;
     let address = owner.address;
     let paused = async {
         scenario.fixture.upstream.wait_for_requests(1).await;
         scenario.fixture.pause(&mut owner);
         scenario.retry_on_peer(broken_rules.peer.is_empty().then_some("outcome-unknown")).await;
-        scenario.fixture.upstream.open_gate("slow");
+        scenario.fixture.upstream.open_gate("response");
         owner.process.resume().expect("SIGCONT");
     };
-    let (response, ()) = tokio::join!(scenario.fixture.send(address, KEY, &[("x-test-gate", "slow")]), paused);
+    let (response, ()) = tokio::join!(scenario.fixture.send(address, KEY, &[("x-test-gate", "response")]), paused);
     assert_eq!(response.map(|response| response.status.as_u16()), Some(201));
     scenario.check(&owner).await
 }
@@ -197,7 +204,9 @@ async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
 #[tokio::test]
 async fn response_received_while_paused_is_replayed() {
     let stats = pause_after_send(BrokenRules::default()).await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1));
+    assert_eq!(stats.executions, 1);
+    assert_eq!(stats.completed, 1);
+    assert_eq!(stats.unknown_responses, 1);
 }
 
 #[tokio::test]

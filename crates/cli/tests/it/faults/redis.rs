@@ -9,8 +9,8 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use oncekey_testkit::{FaultProxy, RedisServer, by_tier};
 
-use super::concurrency::{assert_executes_once, run_rounds};
-use super::fixture::Fixture;
+use super::concurrency::{Workload, assert_executes_once, run_rounds};
+use super::fixture::{Fixture, NO_BROKEN_RULES};
 use super::history::assert_caught;
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
 use crate::server::{RedisVariant, blocking, start_redis};
@@ -21,20 +21,19 @@ const VARIANTS: [RedisVariant; 4] =
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
     // `by_tier` picks the larger number under `cargo xtask test --full`.
-    let keys = by_tier(4, 40);
+    let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 40) };
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        // Two gateways and 128 clients, with no broken rules.
-        assert_executes_once(&fixture, 2, 128, keys, "").await;
+        assert_executes_once(&fixture, workload, NO_BROKEN_RULES).await;
     }
 }
 
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
-    let keys = by_tier(4, 10);
+    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(4, 10) };
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        assert_executes_once(&fixture, 2, 32, keys, "disable_single_flight").await;
+        assert_executes_once(&fixture, workload, "disable_single_flight").await;
     }
 }
 
@@ -42,7 +41,8 @@ async fn store_deduplicates_without_single_flight() {
 async fn control_granting_every_claim() {
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_every_claim").await, "executed ");
+        let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
+        assert_caught(run_rounds(&fixture, workload, "grant_every_claim").await, "executed ");
     }
 }
 
@@ -138,12 +138,12 @@ async fn executions_after_fault(settings: &'static str, fault: fn(&RedisServer) 
     // Disable the in-memory replay cache, which could answer the retry and hide a lost record.
     let gateway = fixture.gateway().set("record_timeout", "1s").set("cache_for", "0s").start().await;
     // The upstream holds this request until the gate opens, so the fault happens during execution.
-    let first = fixture.send(gateway.address, "k", &[("x-test-gate", "shut")]);
+    let first = fixture.send(gateway.address, "k", &[("x-test-gate", "response")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
         let server = Arc::clone(&server);
         blocking(move || fault(&server)).await.expect("inject fault");
-        fixture.upstream.open_gate("shut");
+        fixture.upstream.open_gate("response");
     };
     tokio::join!(first, inject);
     fixture.send(gateway.address, "k", &[]).await;

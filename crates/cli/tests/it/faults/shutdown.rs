@@ -13,7 +13,7 @@ use futures_util::future::join_all;
 use oncekey_testkit::{Client, RawClient, TEST_TIMEOUT, wait_until};
 use tokio::net::TcpStream;
 
-use super::fixture::{Fixture, Gateway, GatewayBuilder, Records};
+use super::fixture::{Fixture, Gateway, GatewayBuilder, NO_BROKEN_RULES, Records};
 use super::history::{Stats, assert_caught};
 
 const KEYS: [&str; 4] = ["one", "two", "three", "four"];
@@ -29,7 +29,7 @@ async fn wait_for_listener_close(gateway: &Gateway) {
 
 /// Retries every key on a new process.
 async fn retry_all(fixture: &Fixture) -> Result<Stats, String> {
-    let successor = configure(fixture, "").start().await;
+    let successor = configure(fixture, NO_BROKEN_RULES).start().await;
     for _ in 0..2 {
         join_all(KEYS.map(|key| fixture.send(successor.address, key, &[]))).await;
     }
@@ -41,7 +41,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, broken_rules).start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "slow")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "response")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -52,7 +52,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
         gateway.wait_for_status("/readyz", 503).await;
         gateway.wait_for_status("/healthz", 200).await;
         wait_for_listener_close(&gateway).await;
-        fixture.upstream.open_gate("slow");
+        fixture.upstream.open_gate("response");
         gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit")
     };
     let (_, exit) = tokio::join!(join_all(requests), shutdown);
@@ -69,8 +69,10 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn shutdown_finishes_running_requests() {
-    let stats = drain("").await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.no_response), (4, 4, 0));
+    let stats = drain(NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 4);
+    assert_eq!(stats.completed, 4);
+    assert_eq!(stats.no_response, 0);
 }
 
 #[tokio::test]
@@ -83,7 +85,7 @@ async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     let mut gateway = configure(&fixture, broken_rules).set("drain", "1s").start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "shut")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "never")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -105,9 +107,11 @@ fn check_all_unknown(records: &Records) -> Result<(), String> {
 
 #[tokio::test]
 async fn drain_timeout_marks_running_operations_unknown() {
-    let stats = exceed_drain_timeout("").await.expect("history should be consistent");
+    let stats = exceed_drain_timeout(NO_BROKEN_RULES).await.expect("history should be consistent");
     // Clients get a response before their connections close.
-    assert_eq!((stats.executions, stats.unknown, stats.no_response), (4, 4, 0));
+    assert_eq!(stats.executions, 4);
+    assert_eq!(stats.unknown, 4);
+    assert_eq!(stats.no_response, 0);
 }
 
 #[tokio::test]
@@ -120,7 +124,7 @@ async fn second_sigterm_exits_immediately() {
     let fixture = Fixture::new().await;
     let mut gateway = fixture.gateway().start().await;
     let address = gateway.address;
-    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "shut")]));
+    let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "never")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
@@ -143,7 +147,7 @@ async fn second_sigterm_exits_immediately() {
 #[tokio::test]
 async fn accepts_connections_during_drain_delay() {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, "").set("drain_delay", "3s").start().await;
+    let mut gateway = configure(&fixture, NO_BROKEN_RULES).set("drain_delay", "3s").start().await;
     gateway.process.terminate().expect("signal process");
     gateway.wait_for_status("/readyz", 503).await;
     let response = fixture.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
@@ -156,7 +160,7 @@ async fn accepts_connections_during_drain_delay() {
 #[tokio::test]
 async fn idle_connections_do_not_delay_shutdown() {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, "").start().await;
+    let mut gateway = configure(&fixture, NO_BROKEN_RULES).start().await;
     let kept_alive = Client::new(gateway.address);
     fixture.history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
     let _idle = RawClient::connect(gateway.address).await.expect("connect");

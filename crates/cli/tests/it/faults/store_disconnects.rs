@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CloseMode, Direction, FaultProxy};
 
-use super::fixture::Fixture;
+use super::fixture::{Fixture, NO_BROKEN_RULES};
 use super::history::{Stats, assert_eventually_duplicates};
 
 /// Number of keys. Each is sent to both gateways concurrently.
@@ -23,14 +23,15 @@ const BYTES_PER_CUT: u64 = 2_500;
 async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_postgres_at(proxy.address()).await;
-    let one = fixture.gateway().break_rules(broken_rules).start().await;
-    let two = fixture.gateway().break_rules(broken_rules).start().await;
+    let gateway_a = fixture.gateway().break_rules(broken_rules).start().await;
+    let gateway_b = fixture.gateway().break_rules(broken_rules).start().await;
     let keys: Vec<_> = (0..KEYS).map(|key| format!("key-{key}")).collect();
     let start = proxy.bytes(Direction::Down);
     let script: &[_] = &[("x-test-delay-ms", "5")];
-    let requests = join_all(
-        keys.iter().flat_map(|key| [fixture.send(one.address, key, script), fixture.send(two.address, key, script)]),
-    );
+    let requests =
+        join_all(keys.iter().flat_map(|key| {
+            [fixture.send(gateway_a.address, key, script), fixture.send(gateway_b.address, key, script)]
+        }));
     let cuts = async {
         for cut in 1..=CUTS {
             proxy.wait_for_bytes(Direction::Down, start + cut * BYTES_PER_CUT).await;
@@ -39,14 +40,14 @@ async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
     };
     tokio::join!(requests, cuts);
     for _ in 0..2 {
-        join_all(keys.iter().map(|key| fixture.send(two.address, key, &[]))).await;
+        join_all(keys.iter().map(|key| fixture.send(gateway_b.address, key, &[]))).await;
     }
-    fixture.check(&two.records().await)
+    fixture.check(&gateway_b.records().await)
 }
 
 #[tokio::test]
 async fn store_disconnects_cause_no_duplicates() {
-    let stats = cut_repeatedly("").await.expect("history should be consistent");
+    let stats = cut_repeatedly(NO_BROKEN_RULES).await.expect("history should be consistent");
     assert_eq!(stats.keys, KEYS);
     assert_eq!(stats.completed + stats.unknown, KEYS, "{stats:?}");
 }

@@ -14,8 +14,8 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, RedisCluster, RedisRelease, RedisServer, TestRequest, by_tier, wait_until};
 use tokio::task::spawn_blocking;
 
-use super::concurrency::{assert_executes_once, run_rounds};
-use super::fixture::Fixture;
+use super::concurrency::{Workload, assert_executes_once, run_rounds};
+use super::fixture::{Fixture, NO_BROKEN_RULES};
 use super::history::{SCOPE, assert_caught};
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
 use super::redis::{ReplicaPair, flush, restart};
@@ -31,27 +31,27 @@ fn variants() -> impl Iterator<Item = RedisVariant> {
 
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
-    let keys = by_tier(4, 20);
+    let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 20) };
     for variant in variants() {
         let fixture = Fixture::on_tiers(variant).await;
-        // Two gateways and 128 clients, with no broken rules.
-        assert_executes_once(&fixture, 2, 128, keys, "").await;
+        assert_executes_once(&fixture, workload, NO_BROKEN_RULES).await;
     }
 }
 
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
-    let keys = by_tier(4, 10);
+    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(4, 10) };
     for variant in variants() {
         let fixture = Fixture::on_tiers(variant).await;
-        assert_executes_once(&fixture, 2, 32, keys, "disable_single_flight").await;
+        assert_executes_once(&fixture, workload, "disable_single_flight").await;
     }
 }
 
 #[tokio::test]
 async fn control_granting_claims_from_cache() {
     let fixture = Fixture::on_tiers(RedisVariant::Redis).await;
-    assert_caught(run_rounds(&fixture, 2, 64, 10, "grant_on_cache_miss").await, "executed ");
+    let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
+    assert_caught(run_rounds(&fixture, workload, "grant_on_cache_miss").await, "executed ");
 }
 
 #[tokio::test]
@@ -83,10 +83,11 @@ async fn cluster_failover_and_resharding_cause_no_duplicates() {
             cluster.wait_for_failover(2)
         }
     });
-    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, 2, 64, KEYS, ""), fault);
+    let workload = Workload { gateways: 2, clients: 64, rounds: KEYS };
+    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, workload, NO_BROKEN_RULES), fault);
     fault_result.expect("join task").expect("inject fault");
     let stats = stats.expect("history should be consistent");
-    assert_eq!((stats.completed, stats.replays), (KEYS, KEYS * 64));
+    assert_eq!((stats.completed, stats.replays), (KEYS, KEYS * workload.clients));
 }
 
 /// Injects a Redis fault during execution and retries. Returns the execution count.
@@ -96,18 +97,18 @@ async fn executions_after_fault(mode: &str, settings: &'static str, fault: fn(&R
     // With `wait` at zero, retries return at once, so the test can go on to open the gate. With
     // `cache_for` at zero, no replay from the gateway's memory can hide a lost record.
     let builder = fixture.gateway().set("lease", "1m").set("fast_mode", mode).set("wait", "0s").set("cache_for", "0s");
-    let [one, other] = [builder.start().await, builder.start().await];
-    let first = fixture.send(one.address, "k", &[("x-test-gate", "shut")]);
+    let [owner, peer] = [builder.start().await, builder.start().await];
+    let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
-        fixture.send(other.address, "k", &[]).await;
+        fixture.send(peer.address, "k", &[]).await;
         let server = Arc::clone(&server);
         blocking(move || fault(&server)).await.expect("inject fault");
-        fixture.send(other.address, "k", &[]).await;
-        fixture.upstream.open_gate("shut");
+        fixture.send(peer.address, "k", &[]).await;
+        fixture.upstream.open_gate("response");
     };
     tokio::join!(first, inject);
-    fixture.send(other.address, "k", &[]).await;
+    fixture.send(peer.address, "k", &[]).await;
     fixture.upstream.total()
 }
 
@@ -143,13 +144,13 @@ async fn executions_after_failover(mode: &str) -> u32 {
     let builder = |redis: &str| fixture.gateway().set("fast_mode", mode).set("fast", redis).set("wait", "0s");
     let before = builder(&pair.master.url()).start().await;
     pair.link.blackhole();
-    let first = fixture.send(before.address, "k", &[("x-test-gate", "shut")]);
+    let first = fixture.send(before.address, "k", &[("x-test-gate", "response")]);
     let inject = async {
         fixture.upstream.wait_for_requests(1).await;
         pair.fail_over().await;
         let after = builder(&pair.replica.url()).start().await;
         fixture.send(after.address, "k", &[]).await;
-        fixture.upstream.open_gate("shut");
+        fixture.upstream.open_gate("response");
     };
     tokio::join!(first, inject);
     fixture.upstream.total()
@@ -169,22 +170,22 @@ async fn lock_mode_executes_again_after_lossy_failover() {
 async fn executions_after_purge(broken_rules: &str) -> u32 {
     let fixture = Fixture::on_tiers(RedisVariant::Redis).await;
     let builder = fixture.gateway().set("cache_for", "0s").break_rules(broken_rules);
-    let [one, other] = [builder.start().await, builder.start().await];
-    fixture.send(one.address, "k", &[]).await;
+    let [owner, peer] = [builder.start().await, builder.start().await];
+    fixture.send(owner.address, "k", &[]).await;
     // These retries give the record time to reach Redis, so that the purge has a copy to remove.
     for _ in 0..2 {
-        fixture.send(other.address, "k", &[]).await;
+        fixture.send(peer.address, "k", &[]).await;
     }
-    let id = one.records().await.0["k"].id.clone();
+    let id = owner.records().await.by_key["k"].id.clone();
     let purge = TestRequest::new(http::Method::DELETE, format!("/api/records/{id}")).json("");
-    assert_eq!(one.admin(&purge).await.status, 200);
-    fixture.send(other.address, "k", &[]).await;
+    assert_eq!(owner.admin(&purge).await.status, 200);
+    fixture.send(peer.address, "k", &[]).await;
     fixture.upstream.total()
 }
 
 #[tokio::test]
 async fn purge_clears_both_tiers() {
-    assert_eq!(executions_after_purge("").await, 2);
+    assert_eq!(executions_after_purge(NO_BROKEN_RULES).await, 2);
 }
 
 #[tokio::test]
@@ -248,6 +249,8 @@ async fn count_statements(duplicates: usize, keys: usize, cache: Option<&RedisSe
 #[tokio::test]
 async fn cache_absorbs_duplicate_burst() {
     let redis = start_redis("").await;
-    let (cached, uncached) = (count_statements(5_000, 20, Some(&redis)).await, count_statements(5_000, 20, None).await);
+    let (duplicates, keys) = (5_000, 20);
+    let cached = count_statements(duplicates, keys, Some(&redis)).await;
+    let uncached = count_statements(duplicates, keys, None).await;
     assert!(cached < 500 && uncached > 2 * cached, "{cached} behind Redis, {uncached} without");
 }

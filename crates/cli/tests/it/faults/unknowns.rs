@@ -19,9 +19,8 @@ struct CrashLoop {
 }
 
 impl CrashLoop {
-    /// `executions` is the most executions of the key that the history checker accepts.
-    fn new(fixture: Fixture, executions: u32) -> Self {
-        Self { fixture: fixture.with_max_executions(executions), script: &[] }
+    fn new(fixture: Fixture) -> Self {
+        Self { fixture, script: &[] }
     }
 
     /// For each fault point, starts a gateway and retries until it is killed there. Stops early if

@@ -1,15 +1,14 @@
 //! Admin commands and the admin API, with running gateways on one SQLite file.
 //!
 //! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection. Exit code 64 means invalid arguments or
-//! configuration, and 69 an unavailable service.
+//! the upstream execute and then drop the connection.
 
 use http::Method;
 use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};
 use serde_json::{Value, json};
 
 use super::harness::{Gateway, assert_problem, keyed, order, setup};
-use crate::command::{oncekey, stderr, stdout, stdout_json};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, oncekey, stderr, stdout, stdout_json};
 
 /// Creates an operation with an unknown outcome and returns its ID.
 async fn create_unknown(gateway: &Gateway, key: &str) -> String {
@@ -29,26 +28,30 @@ async fn retry_until_executed(gateway: &Gateway, key: &str) -> TestResponse {
 }
 
 #[tokio::test]
-async fn records_are_listed_and_shown() {
+async fn cli_and_api_report_the_same_records() {
     let (_upstream, gateway) = setup("").await;
     gateway.send(&order("done")).await;
     gateway.send(&order("done")).await;
     let id = create_unknown(&gateway, "lost").await;
 
     // Replay counts are saved in the background and may change between the two listings.
-    let all = wait_until("the API and CLI to agree", async || {
-        let all = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
-        (gateway.admin_get("/api/records").await.json() == all).then_some(all)
+    let listing = wait_until("the API and CLI to agree", async || {
+        let listing = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
+        (gateway.admin_get("/api/records").await.json() == listing).then_some(listing)
     })
     .await;
-    assert_eq!((all["records"].as_array().expect("records").len(), &all["next"]), (2, &Value::Null));
+    assert_eq!(listing["records"].as_array().expect("records").len(), 2);
+    assert_eq!(listing["next"], Value::Null);
     let lost = stdout_json(&gateway.run_cli(&["records", "list", "--state", "unknown", "--json"]));
     assert_eq!(lost["records"][0]["id"], *id);
 
     let mut shown = stdout_json(&gateway.run_cli(&["records", "show", &id, "--json"]));
     assert_eq!(gateway.admin_get(&format!("/api/records/{id}")).await.json(), shown);
+
+    // Apart from its history, the record is shown as it is listed.
     let history = shown.as_object_mut().expect("object").remove("history").expect("record history");
-    assert_eq!((&history[0]["event"], &history[1]["event"]), (&"claimed".into(), &"unknown".into()));
+    assert_eq!(history[0]["event"], "claimed");
+    assert_eq!(history[1]["event"], "unknown");
     assert_eq!(shown, lost["records"][0]);
     let expected = json!({
         "id": id, "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id", "key": "lost",
@@ -61,18 +64,22 @@ async fn records_are_listed_and_shown() {
     for name in ["fingerprint", "created_at", "started_at", "expires_at", "owner"] {
         assert!(shown[name].is_string(), "{name}: {shown}");
     }
-    // 19 fields: the 18 checked above and `completed_at`.
-    assert!(shown.get("completed_at").is_some() && shown.as_object().expect("object").len() == 19, "{shown}");
+    assert!(shown.get("completed_at").is_some(), "{shown}");
+    assert_eq!(shown.as_object().expect("object").len(), 19, "every field should be checked above: {shown}");
 
+    // A record can also be selected by its scope and key.
     let done =
         stdout_json(&gateway.run_cli(&["records", "show", "--scope", "acc-1", "--key", "done", "--body", "--json"]));
-    assert_eq!((&done["state"], &done["response_status"]), (&"completed".into(), &201.into()));
+    assert_eq!(done["state"], "completed");
+    assert_eq!(done["response_status"], 201);
     assert!(done["response"]["body"].as_str().expect("string").contains("\"key\":\"done\""), "{done}");
     let table = gateway.run_cli(&["records", "list"]);
     assert!(stdout(&table).starts_with("ID "));
 
+    // The CLI and the API report the same counts and guarantee level (`class`).
     let stats = stdout_json(&gateway.run_cli(&["stats", "--json"]));
-    assert_eq!((&stats["records"]["completed"], &stats["records"]["unknown"]), (&1.into(), &1.into()));
+    assert_eq!(stats["records"]["completed"], 1);
+    assert_eq!(stats["records"]["unknown"], 1);
     let class = stats["class"].as_str().expect("guarantee level");
     let api = gateway.stats().await;
     assert_eq!((api["class"].as_str(), api["classes"]["*"].as_str()), (Some(class), Some(class)));
@@ -83,9 +90,9 @@ async fn records_are_listed_and_shown() {
 #[tokio::test]
 async fn resolving_as_completed_replays_given_response() {
     let (upstream, gateway) = setup("").await;
-    let other = gateway.start_peer(&upstream.url(), "").await;
+    let peer = gateway.start_peer(&upstream.url(), "").await;
     let id = create_unknown(&gateway, "lost").await;
-    for retried in [gateway.send(&order("lost")).await, other.send(&order("lost")).await] {
+    for retried in [gateway.send(&order("lost")).await, peer.send(&order("lost")).await] {
         assert_problem(&retried, 504, "outcome-unknown");
         assert!(retried.json()["detail"].as_str().expect("string").contains("do not repeat it under a new key"));
     }
@@ -97,42 +104,44 @@ async fn resolving_as_completed_replays_given_response() {
     std::fs::write(&file, response.to_string()).expect("write file");
     let resolve =
         ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("path should be valid")];
-    let dry = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
-    let retry = "The next retry gets the given response (status 201).";
-    let expected = json!({ "matched": 1, "changed": 0, "ids": [id], "more": false, "retry": retry });
-    assert_eq!(stdout_json(&dry), expected);
+    let dry_run = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
+    let retry_message = "The next retry gets the given response (status 201).";
+    let expected = json!({ "matched": 1, "changed": 0, "ids": [id], "more": false, "retry": retry_message });
+    assert_eq!(stdout_json(&dry_run), expected);
     assert_eq!(gateway.send(&order("lost")).await.status, 504);
 
-    let done = gateway.run_cli(&[&resolve[..], &["--reason", "found in the ledger", "--json"]].concat());
-    let expected = json!({ "matched": 1, "changed": 1, "ids": [id], "more": false, "retry": retry });
-    assert_eq!(stdout_json(&done), expected);
-    for replay in [gateway.send(&order("lost")).await, other.send(&order("lost")).await] {
-        assert_eq!((replay.status.as_u16(), replay.is_replay(), &*replay.body), (201, true, &b"{\"order_id\":7}"[..]));
+    let applied = gateway.run_cli(&[&resolve[..], &["--reason", "found in the ledger", "--json"]].concat());
+    let expected = json!({ "matched": 1, "changed": 1, "ids": [id], "more": false, "retry": retry_message });
+    assert_eq!(stdout_json(&applied), expected);
+    for replay in [gateway.send(&order("lost")).await, peer.send(&order("lost")).await] {
+        assert_eq!(replay.status, 201);
+        assert!(replay.is_replay());
+        assert_eq!(replay.body, "{\"order_id\":7}");
         assert!(replay.headers.get_all("x-found").iter().eq(["a", "b"]), "{replay:?}");
     }
     assert_eq!(upstream.executions("acc-1", "lost"), 1);
 
-    let retry = gateway.run_cli(&resolve);
-    assert_eq!(retry.status.code(), Some(1));
-    assert!(stderr(&retry).contains("only unknown records can be resolved"));
+    let repeated = gateway.run_cli(&resolve);
+    assert_eq!(repeated.status.code(), Some(1));
+    assert!(stderr(&repeated).contains("only unknown records can be resolved"));
     gateway.stop().await;
-    other.stop().await;
+    peer.stop().await;
 }
 
 #[tokio::test]
 async fn resolving_as_failed_allows_retry() {
     let (upstream, gateway) = setup("").await;
-    let other = gateway.start_peer(&upstream.url(), "").await;
+    let peer = gateway.start_peer(&upstream.url(), "").await;
     create_unknown(&gateway, "lost").await;
     create_unknown(&gateway, "kept").await;
     let unconfirmed = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed"]);
-    assert_eq!(unconfirmed.status.code(), Some(64), "confirmation requires a terminal");
-    let done = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed", "--yes", "--json"]);
-    assert_eq!(stdout_json(&done)["changed"], 1);
+    assert_eq!(unconfirmed.status.code(), Some(EXIT_USAGE), "confirmation requires a terminal");
+    let applied = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed", "--yes", "--json"]);
+    assert_eq!(stdout_json(&applied)["changed"], 1);
 
-    let mismatch = other.send(&keyed("lost").json(r#"{"amount":1201}"#)).await;
+    let mismatch = peer.send(&keyed("lost").json(r#"{"amount":1201}"#)).await;
     assert_eq!(mismatch.problem(), Some("key-reused"), "fingerprint should be retained");
-    let executed = other.send(&order("lost")).await;
+    let executed = peer.send(&order("lost")).await;
     assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false));
     let replay = gateway.send(&order("lost")).await;
     assert_eq!((replay.is_replay(), replay.body), (true, executed.body));
@@ -142,22 +151,22 @@ async fn resolving_as_failed_allows_retry() {
     assert_eq!(attempts, ["1", "2"]);
     assert_eq!(gateway.send(&order("kept")).await.status, 504);
     gateway.stop().await;
-    other.stop().await;
+    peer.stop().await;
 }
 
 #[tokio::test]
 async fn purged_key_executes_again() {
     let (upstream, gateway) = setup("").await;
-    let other = gateway.start_peer(&upstream.url(), "").await;
+    let peer = gateway.start_peer(&upstream.url(), "").await;
     let first = gateway.send(&order("k")).await;
-    assert!(other.send(&order("k")).await.is_replay(), "both gateways should cache the record");
+    assert!(peer.send(&order("k")).await.is_replay(), "both gateways should cache the record");
 
-    let dry = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--dry-run", "--json"]);
-    assert_eq!(stdout_json(&dry)["matched"], 1);
+    let dry_run = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--dry-run", "--json"]);
+    assert_eq!(stdout_json(&dry_run)["matched"], 1);
     assert!(gateway.send(&order("k")).await.is_replay());
-    let done = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--yes", "--json"]);
-    assert_eq!(stdout_json(&done)["changed"], 1);
-    let second = retry_until_executed(&other, "k").await;
+    let applied = gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--yes", "--json"]);
+    assert_eq!(stdout_json(&applied)["changed"], 1);
+    let second = retry_until_executed(&peer, "k").await;
     assert_ne!(second.body, first.body);
     // The first gateway may replay its cached response for another second, but must not execute.
     wait_until("the new response", async || {
@@ -177,7 +186,7 @@ async fn purged_key_executes_again() {
     assert_eq!((third.status.as_u16(), third.is_replay()), (201, false));
     assert_eq!(upstream.executions("acc-1", "k"), 3);
     gateway.stop().await;
-    other.stop().await;
+    peer.stop().await;
 }
 
 #[tokio::test]
@@ -224,7 +233,7 @@ async fn concurrent_migrations_create_store() {
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let store = format!("sqlite:{}", directory.path().join("new.db").display());
     let absent = oncekey().args(["stats", "--store", &store]).output().expect("run oncekey");
-    assert_eq!(absent.status.code(), Some(69), "stats should not create a store");
+    assert_eq!(absent.status.code(), Some(EXIT_UNAVAILABLE), "stats should not create a store");
     let mut migrations = Vec::new();
     for _ in 0..4 {
         let mut command = oncekey();
@@ -256,9 +265,10 @@ async fn token_protects_api_but_not_health_or_metrics() {
         ("/api/records", Some("Bearer t0ken"), 200),
         ("/api/stats", Some("Bearer t0ken"), 200),
     ] {
-        let call = TestRequest::get(path);
-        let call = if let Some(presented) = presented { call.header("authorization", presented) } else { call };
-        assert_eq!(admin.call(&call).await.expect("response").status, expected, "{path} {presented:?}");
+        let request = TestRequest::get(path);
+        let request =
+            if let Some(presented) = presented { request.header("authorization", presented) } else { request };
+        assert_eq!(admin.call(&request).await.expect("response").status, expected, "{path} {presented:?}");
     }
     gateway.stop().await;
 }
@@ -267,7 +277,7 @@ async fn token_protects_api_but_not_health_or_metrics() {
 async fn cross_site_requests_are_rejected_without_token() {
     let (_upstream, gateway) = setup("").await;
     let admin = Client::new(gateway.admin);
-    for (call, expected) in [
+    for (request, expected) in [
         (TestRequest::get("/api/stats"), 200),
         (TestRequest::get("/api/stats").header("host", "rebound.example"), 403),
         (TestRequest::get("/api/stats").header("origin", "https://shop.example"), 403),
@@ -276,7 +286,7 @@ async fn cross_site_requests_are_rejected_without_token() {
         (TestRequest::post("/api/sweep"), 415),
         (TestRequest::post("/api/sweep").json("{}"), 200),
     ] {
-        assert_eq!(admin.call(&call).await.expect("response").status, expected, "{call:?}");
+        assert_eq!(admin.call(&request).await.expect("response").status, expected, "{request:?}");
     }
     gateway.stop().await;
 }
@@ -290,13 +300,14 @@ async fn api_and_cli_share_audit_log() {
     let by_api =
         TestRequest::post("/api/records/resolve").json(r#"{"filter":{"key":"a"},"as":"failed","reason":"checked"}"#);
     let response = gateway.admin_send(&by_api).await;
-    assert_eq!((response.status.as_u16(), &response.json()["changed"]), (200, &1.into()));
+    assert_eq!(response.status, 200);
+    assert_eq!(response.json()["changed"], 1);
     let executed = retry_until_executed(&gateway, "a").await;
     assert_eq!(executed.status, 201);
     let rejected = gateway.run_cli(&["records", "purge", "--all"]);
-    assert_eq!(rejected.status.code(), Some(64), "confirmation requires a terminal");
-    let purged = ["records", "purge", "--all", "--yes", "--reason", "test data", "--json"];
-    assert_eq!(stdout_json(&gateway.run_cli(&purged))["changed"], 3);
+    assert_eq!(rejected.status.code(), Some(EXIT_USAGE), "confirmation requires a terminal");
+    let purge_all = ["records", "purge", "--all", "--yes", "--reason", "test data", "--json"];
+    assert_eq!(stdout_json(&gateway.run_cli(&purge_all))["changed"], 3);
     stdout_json(&gateway.run_cli(&["sweep", "--reason", "disk", "--json"]));
 
     let audit_log = stdout_json(&gateway.run_cli(&["records", "audit", "--json"]));
@@ -306,7 +317,8 @@ async fn api_and_cli_share_audit_log() {
     let purge = ["purge", "cli", "test data"];
     assert_eq!(actual, [["sweep", "cli", "disk"], purge, purge, purge, ["resolve", "api", "checked"]]);
     assert!(entries[0]["who"].as_str().expect("user").contains("uid "), "{audit_log}");
-    assert_eq!((&entries[4]["who"], &entries[4]["from"]), (&"local".into(), &"127.0.0.1".into()));
+    assert_eq!(entries[4]["who"], "local");
+    assert_eq!(entries[4]["from"], "127.0.0.1");
     let text = gateway.run_cli(&["records", "audit", "--key", "a", "--limit", "1"]);
     assert_eq!(stdout(&text).lines().count(), 2);
     gateway.stop().await;
@@ -325,17 +337,21 @@ async fn read_token_is_read_only_and_reloadable() {
     );
     let (_upstream, mut gateway) = setup(&settings).await;
     let admin = Client::new(gateway.admin);
-    let status_of = async |call: TestRequest, token: &str| {
-        let call = call.header("authorization", &format!("Bearer {token}"));
-        admin.call(&call).await.expect("response").status.as_u16()
+    let status_of = async |request: TestRequest, token: &str| {
+        let request = request.header("authorization", &format!("Bearer {token}"));
+        admin.call(&request).await.expect("response").status.as_u16()
     };
     let (read, write) = (|| TestRequest::get("/api/records"), || TestRequest::post("/api/sweep").json("{}"));
-    assert_eq!((status_of(read(), "r3ad").await, status_of(write(), "r3ad").await), (200, 403));
-    assert_eq!((status_of(read(), "t0ken").await, status_of(write(), "t0ken").await), (200, 200));
-    assert_eq!((status_of(read(), "other").await, status_of(write(), "other").await), (401, 401));
+    for (token, read_status, write_status) in [("r3ad", 200, 403), ("t0ken", 200, 200), ("other", 401, 401)] {
+        assert_eq!(status_of(read(), token).await, read_status, "{token}");
+        assert_eq!(status_of(write(), token).await, write_status, "{token}");
+    }
+
+    // A reload that would make the two tokens equal is rejected.
     std::fs::write(&read_token, "t0ken").expect("write file");
     let (reloaded, log) = gateway.try_reload(&settings).await;
     assert!(!reloaded && log.iter().any(|line| line.contains("admin.read_token")), "{log:?}");
+
     std::fs::write(&read_token, "other").expect("write file");
     gateway.reload(&settings).await;
     assert_eq!((status_of(read(), "other").await, status_of(read(), "r3ad").await), (200, 401));

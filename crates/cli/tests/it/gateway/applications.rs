@@ -26,7 +26,7 @@ const IDLE_MS: [u64; 25] = [
 /// The subset of [`IDLE_MS`] that the default tier uses.
 const IDLE_MS_SHORT: [u64; 6] = [0, 990, 1000, 1010, 4995, 5010];
 
-async fn burst(gateway: &Gateway, number: usize) {
+async fn send_burst(gateway: &Gateway, number: usize) {
     let keys: Vec<_> = (0..BURST_SIZE).map(|index| format!("order-{number}-{index}")).collect();
     let responses = join_all(keys.iter().map(|key| gateway.send(&order(key)))).await;
     for (key, response) in keys.iter().zip(responses) {
@@ -46,7 +46,7 @@ async fn assert_survives_idle_close(application: &AppUpstream, settings: &str) {
     for (number, &idle) in pauses.iter().enumerate() {
         // Idle time is under test, so there is no event to wait for.
         tokio::time::sleep(Duration::from_millis(idle)).await;
-        burst(&gateway, number).await;
+        send_burst(&gateway, number).await;
     }
     for number in 0..pauses.len() {
         for index in 0..BURST_SIZE {

@@ -40,25 +40,29 @@ async fn wait_for_outcome(client: &Client, location: &str) -> serde_json::Value 
 async fn queued_operation_executes_once_and_serves_response() {
     let (upstream, gateway) = setup(SETTINGS).await;
     let client = gateway.client();
-    let accepted = async_order("k").header("x-test-gate", "done").header("x-forwarded-for", "192.0.2.1");
-    let accepted = gateway.send(&accepted.header("authorization", "Bearer theirs")).await;
+
+    // The 202 tells the client where to poll.
+    let request = async_order("k").header("x-test-gate", "done").header("x-forwarded-for", "192.0.2.1");
+    let accepted = gateway.send(&request.header("authorization", "Bearer theirs")).await;
     let id = accepted.header("oncekey-operation-id").expect("operation ID").to_owned();
     assert_eq!(accepted.status.as_u16(), 202);
     assert_eq!(accepted.json(), json!({"operation_id": id, "status": "processing"}));
-    let headers = ["location", "retry-after", "preference-applied", "idempotency-key", "oncekey-problem"];
     let url = format!("/oncekey/operations/{id}");
-    assert_eq!(
-        headers.map(|name| accepted.header(name)),
-        [Some(&*url), Some("2"), Some("respond-async"), Some("k"), None]
-    );
+    assert_eq!(accepted.header("location"), Some(&*url));
+    assert_eq!(accepted.header("retry-after"), Some("2"));
+    assert_eq!(accepted.header("preference-applied"), Some("respond-async"));
+    assert_eq!(accepted.header("idempotency-key"), Some("k"));
+    assert_eq!(accepted.problem(), None);
 
+    // While the operation runs, polls and retries report that it is in progress.
     upstream.wait_for_requests(1).await;
     let state = client.call(&get(&url)).await.expect("response");
     let running = state.json();
-    let tag = state.header("etag").expect("ETag header").to_owned();
-    assert_eq!((&running["status"], &running["completed_at"]), (&json!("processing"), &json!(null)));
+    let etag = state.header("etag").expect("ETag header").to_owned();
+    assert_eq!(running["status"], "processing");
+    assert_eq!(running["completed_at"], json!(null));
     assert!(running["started_at"].is_string() && running["created_at"].is_string(), "{running}");
-    let not_modified = client.call(&get(&url).header("if-none-match", &tag)).await.expect("response");
+    let not_modified = client.call(&get(&url).header("if-none-match", &etag)).await.expect("response");
     assert_eq!((not_modified.status.as_u16(), not_modified.body.len()), (304, 0));
     let early = client.call(&get(&format!("{url}/response"))).await.expect("response");
     assert_eq!((early.status.as_u16(), early.header("retry-after")), (202, Some("2")));
@@ -68,18 +72,23 @@ async fn queued_operation_executes_once_and_serves_response() {
     assert_eq!(reused.problem(), Some("key-reused"));
 
     // A long poll returns as soon as the operation finishes.
-    let long_poll = get(&url).header("prefer", "wait=60").header("if-none-match", &tag);
+    let long_poll = get(&url).header("prefer", "wait=60").header("if-none-match", &etag);
     let (waited, ()) = tokio::join!(client.call(&long_poll), async { upstream.open_gate("done") });
     assert_eq!(waited.expect("response").json()["status"], "completed");
     let state = wait_for_outcome(&client, &url).await;
-    assert_eq!((&state["status"], &state["response_status"]), (&json!("completed"), &json!(201)));
-    assert_eq!((&state["operation_id"], &state["created_at"]), (&json!(id), &running["created_at"]));
+    assert_eq!(state["status"], "completed");
+    assert_eq!(state["response_status"], 201);
+    assert_eq!(state["operation_id"], json!(id));
+    assert_eq!(state["created_at"], running["created_at"]);
     assert!(state["completed_at"].as_str() > state["started_at"].as_str(), "{state}");
     let response = client.call(&get(&format!("{url}/response"))).await.expect("response");
     let replay = gateway.send(&async_order("k")).await;
-    assert_eq!((response.status.as_u16(), replay.status.as_u16(), replay.is_replay()), (201, 201, true));
+    assert_eq!(response.status, 201);
+    assert_eq!(replay.status, 201);
+    assert!(replay.is_replay());
     assert_eq!((response.header("x-serial"), &response.body), (Some("1"), &replay.body));
 
+    // The upstream received the client's original request, once.
     let arrivals = upstream.requests();
     let sent = &arrivals[0].headers;
     assert_eq!(arrivals.len(), 1);
@@ -94,7 +103,7 @@ async fn foreign_or_missing_operation_is_not_found() {
     let (_upstream, gateway) = setup(SETTINGS).await;
     let url = location(&gateway.send(&async_order("k")).await);
     let missing = "/oncekey/operations/00000000-0000-8000-8000-000000000000";
-    for (call, status) in [
+    for (request, status) in [
         (get(&url), 200),
         (TestRequest::get(&url).scope("acc-2"), 404),
         (get(missing), 404),
@@ -102,7 +111,7 @@ async fn foreign_or_missing_operation_is_not_found() {
         (TestRequest::get(&url), 400),
         (TestRequest::get(format!("{url}/response")).scope("acc-2"), 404),
     ] {
-        assert_eq!(gateway.send(&call).await.status.as_u16(), status, "{call:?}");
+        assert_eq!(gateway.send(&request).await.status.as_u16(), status, "{request:?}");
     }
 }
 
@@ -134,7 +143,8 @@ async fn worker_retries_retryable_status() {
     let (upstream, gateway) = setup(&format!("{SETTINGS}max_attempts = 2\n")).await;
     let url = location(&gateway.send(&async_order("k").header("x-test-status", "429")).await);
     let state = wait_for_outcome(&gateway.client(), &url).await;
-    assert_eq!((&state["status"], &state["response_status"]), (&json!("failed"), &json!(429)));
+    assert_eq!(state["status"], "failed");
+    assert_eq!(state["response_status"], 429);
     assert_eq!(upstream.executions("acc-1", "k"), 2);
     let last = gateway.send(&get(&format!("{url}/response"))).await;
     assert_eq!((last.status.as_u16(), last.header("x-serial")), (429, Some("2")));
@@ -146,7 +156,8 @@ async fn unknown_outcome_is_reported() {
     let request = async_order("k").header("x-test-status", "502");
     let url = location(&gateway.send(&request).await);
     let state = wait_for_outcome(&gateway.client(), &url).await;
-    assert_eq!((&state["status"], &state["completed_at"]), (&json!("unknown"), &json!(null)));
+    assert_eq!(state["status"], "unknown");
+    assert_eq!(state["completed_at"], json!(null));
     for response in [gateway.send(&get(&format!("{url}/response"))).await, gateway.send(&request).await] {
         assert_problem(&response, 504, "outcome-unknown");
     }
@@ -172,15 +183,15 @@ async fn queued_operation_waits_for_upstream() {
 #[tokio::test]
 async fn queued_operations_can_be_listed_and_purged() {
     let (upstream, gateway) = setup(&format!("async_workers = 1\n{SETTINGS}")).await;
-    gateway.send(&async_order("runs").header("x-test-gate", "shut")).await;
+    gateway.send(&async_order("running").header("x-test-gate", "response")).await;
     upstream.wait_for_requests(1).await;
-    gateway.send(&async_order("waits")).await;
+    gateway.send(&async_order("queued")).await;
     let records = gateway.admin_get("/api/records?state=processing").await.json();
     let find_record = |key: &str| {
         let records = records["records"].as_array().expect("records");
         records.iter().find(|record| record["key"] == key).expect(key).clone()
     };
-    let (queued, running) = (find_record("waits"), find_record("runs"));
+    let (queued, running) = (find_record("queued"), find_record("running"));
     assert!(queued["started_at"].is_null() && queued["attempts"] == 0, "{queued}");
     assert!(running["started_at"].is_string() && running["attempts"] == 1, "{running}");
     gateway.wait_for_metric("oncekey_async_backlog 2").await;
@@ -190,7 +201,7 @@ async fn queued_operations_can_be_listed_and_purged() {
     // An operation that has not started can be cancelled.
     let purged = gateway.run_cli(&["records", "purge", &id, "--yes", "--reason", "called off"]);
     assert!(purged.status.success(), "{purged:?}");
-    upstream.open_gate("shut");
+    upstream.open_gate("response");
     wait_until("the running operation to finish", async || {
         let stats = gateway.stats().await;
         (stats["records"] == json!({"processing": 0, "completed": 1, "failed": 0, "unknown": 0})).then_some(())
@@ -210,13 +221,13 @@ async fn purge_racing_with_worker_cancels_or_fails() {
     let gateway = Gateway::on_store(&postgres_url().await, &upstream.url(), &settings).await;
     let mut cancelled = Vec::new();
     for key in (0..by_tier(20, 300)).map(|number: u32| number.to_string()) {
-        assert_eq!(gateway.send(&async_order(&key).header("x-test-gate", "shut")).await.status, 202);
+        assert_eq!(gateway.send(&async_order(&key).header("x-test-gate", "response")).await.status, 202);
         let purge = TestRequest::post("/api/records/purge").json(json!({"filter": {"key": key}}).to_string());
         if gateway.admin_send(&purge).await.json()["changed"] == 1 {
             cancelled.push(key);
         }
     }
-    upstream.open_gate("shut");
+    upstream.open_gate("response");
     gateway.stop().await;
     for key in cancelled {
         assert_eq!(upstream.executions("acc-1", &key), 0, "{key}");
@@ -226,18 +237,23 @@ async fn purge_racing_with_worker_cancels_or_fails() {
 #[tokio::test]
 async fn purge_by_filter_cancels_queued_and_reports_running_operations() {
     let (upstream, gateway) = setup(&format!("async_workers = 1\n{SETTINGS}")).await;
-    gateway.send(&async_order("runs").header("x-test-gate", "shut")).await;
+    gateway.send(&async_order("running").header("x-test-gate", "response")).await;
     upstream.wait_for_requests(1).await;
     for key in ["a", "b", "c", "d", "e"] {
         let accepted = gateway.send(&async_order(key)).await.json();
         let id = accepted["operation_id"].as_str().expect("operation ID");
-        assert!(key != "a" || gateway.run_cli(&["records", "purge", id, "--dry-run"]).status.success());
+        // A dry run by ID must leave the operation queued, which the counts below confirm.
+        if key == "a" {
+            assert!(gateway.run_cli(&["records", "purge", id, "--dry-run"]).status.success());
+        }
     }
     for (flag, changed) in [("--dry-run", 0), ("--yes", 5)] {
         let result = stdout_json(&gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--json", flag]));
-        assert_eq!(["matched", "changed", "skipped"].map(|name| result[name].clone()), [5, changed, 1]);
+        assert_eq!(result["matched"], 5);
+        assert_eq!(result["changed"], changed);
+        assert_eq!(result["skipped"], 1);
     }
-    upstream.open_gate("shut");
+    upstream.open_gate("response");
     // With one worker, any operation that had survived the purge would run before this one.
     wait_for_outcome(&gateway.client(), &location(&gateway.send(&async_order("last")).await)).await;
     assert_eq!(upstream.total(), 2);
@@ -245,19 +261,20 @@ async fn purge_by_filter_cancels_queued_and_reports_running_operations() {
 
 #[tokio::test]
 async fn operation_queued_before_encryption_is_rekeyed_and_runs() {
-    let (upstream, mut plain) = setup(&format!("async_workers = 0\n{SETTINGS}")).await;
+    let (upstream, mut unencrypted) = setup(&format!("async_workers = 0\n{SETTINGS}")).await;
     let request = order("k").header("prefer", "respond-async, return=minimal").header("authorization", "Bearer canary");
-    let url = location(&plain.send(&request).await);
-    plain.terminate().await;
+    let url = location(&unencrypted.send(&request).await);
+    unencrypted.terminate().await;
     let has_token = || {
-        let read = |suffix| std::fs::read(format!("{}{suffix}", plain.store_file().display())).unwrap_or_default();
+        let read =
+            |suffix| std::fs::read(format!("{}{suffix}", unencrypted.store_file().display())).unwrap_or_default();
         String::from_utf8_lossy(&["", "-wal"].map(read).concat()).contains("canary")
     };
-    assert!(has_token(), "control");
+    assert!(has_token(), "the token should be stored unencrypted at first");
 
     let settings = format!("{SETTINGS}{KEY_1_CONFIG}");
     let mut gateway =
-        plain.start_peer_with_env(&[KEY_1], &upstream.url(), &format!("async_workers = 0\n{settings}")).await;
+        unencrypted.start_peer_with_env(&[KEY_1], &upstream.url(), &format!("async_workers = 0\n{settings}")).await;
     assert_eq!(stdout_json(&gateway.run_cli_with_env(&[KEY_1], &["rekey", "--json"]))["rekeyed"], 1);
     assert_eq!(upstream.total(), 0, "no worker should have run");
     gateway.reload(&settings).await;
@@ -314,20 +331,24 @@ async fn invented_credentials_cannot_exceed_max_queued() {
 
 #[tokio::test]
 async fn reload_protects_queued_operations_and_existing_keys() {
-    let paused = format!("async_workers = 0\n{SETTINGS}");
-    let (_upstream, mut gateway) = setup(&paused).await;
+    let no_workers = format!("async_workers = 0\n{SETTINGS}");
+    let (_upstream, mut gateway) = setup(&no_workers).await;
     gateway.send(&async_order("k")).await;
-    let renamed = paused.replace("/orders", "/refunds");
+    let renamed = no_workers.replace("/orders", "/refunds");
     for (settings, is_applied, message) in [
         (renamed.clone(), false, "cannot remove route POST /orders: it has queued operations"),
-        (format!("{paused}[[route]]\nasync = \"always\"\n{KEY_1_CONFIG}"), false, "would queue requests unencrypted"),
-        (format!("{paused}key_from = ['json:/id']\n"), true, "the new key source changes the identity"),
-        (format!("{paused}profile = 'stripe'\n"), true, "the new scope changes the identity"),
-        (paused.clone(), true, "the new scope changes the identity"),
-        (format!("{paused}key_format = \"uuid\"\n"), true, "the new key format changes the identity"),
-        (format!("{paused}key_header = \"X-Key\"\n"), true, "the new key source changes the identity"),
-        (format!("{paused}scope = [\"authorization\"]\n"), true, "the new scope changes the identity"),
-        (paused.replace("allowed", "never"), true, "no longer allows `async`"),
+        (
+            format!("{no_workers}[[route]]\nasync = \"always\"\n{KEY_1_CONFIG}"),
+            false,
+            "would queue requests unencrypted",
+        ),
+        (format!("{no_workers}key_from = ['json:/id']\n"), true, "the new key source changes the identity"),
+        (format!("{no_workers}profile = 'stripe'\n"), true, "the new scope changes the identity"),
+        (no_workers.clone(), true, "the new scope changes the identity"),
+        (format!("{no_workers}key_format = \"uuid\"\n"), true, "the new key format changes the identity"),
+        (format!("{no_workers}key_header = \"X-Key\"\n"), true, "the new key source changes the identity"),
+        (format!("{no_workers}scope = [\"authorization\"]\n"), true, "the new scope changes the identity"),
+        (no_workers.replace("allowed", "never"), true, "no longer allows `async`"),
     ] {
         let (reloaded, log) = gateway.try_reload(&settings).await;
         assert!(reloaded == is_applied && log.concat().contains(message), "{message}: {log:?}");
@@ -340,49 +361,53 @@ async fn reload_protects_queued_operations_and_existing_keys() {
 /// `ONCEKEYTEST_BACKLOG=99000` takes several minutes.
 #[tokio::test]
 async fn backlog_is_fair_and_not_held_in_memory() {
+    const LARGE_SCOPES: usize = 2;
+    const SMALL_SCOPES: usize = 10;
     #[expect(clippy::disallowed_methods, reason = "test-only variable")]
     let configured = std::env::var("ONCEKEYTEST_BACKLOG").ok().and_then(|count| count.parse().ok());
-    let many: usize = configured.unwrap_or(1500);
-    let few = many / 100;
+    let backlog: usize = configured.unwrap_or(1500);
+    let per_small_scope = backlog / 100;
     let (upstream, gateway) = setup(&format!("async_workers = 2\n{SETTINGS}")).await;
     // Occupy both workers, so that the whole backlog is queued before any of it runs.
     for key in ["first", "second"] {
-        gateway.send(&async_order(key).header("x-test-gate", "shut")).await;
+        gateway.send(&async_order(key).header("x-test-gate", "response")).await;
     }
     upstream.wait_for_requests(2).await;
-    let enqueue = async |(scope, number): (String, usize)| {
-        let call = TestRequest::post("/orders").scope(&scope).key(&number.to_string()).json(r#"{"amount":1}"#);
-        let response = gateway.client().call(&call.header("prefer", "respond-async")).await.expect("response");
-        assert_eq!(response.status.as_u16(), 202);
+    let enqueue = async |scope: &str, count: usize| {
+        let responses = stream::iter(0..count).map(|number| {
+            let request = TestRequest::post("/orders").scope(scope).key(&number.to_string()).json(r#"{"amount":1}"#);
+            gateway.send(&request.header("prefer", "respond-async"))
+        });
+        responses.buffer_unordered(32).for_each(async |response| assert_eq!(response.status, 202)).await;
     };
-    let enqueue_all = |scope: &str, count: usize| {
-        let scope = scope.to_owned();
-        stream::iter(0..count).map(move |number| (scope.clone(), number)).map(enqueue).buffer_unordered(32).count()
-    };
+
     // Measure memory only over the second half. During the first, SQLite's page cache grows, which
     // could be mistaken for a backlog held in memory.
-    assert_eq!(enqueue_all("many", many / 2).await, many / 2);
+    enqueue("large-1", backlog / 2).await;
     let before = gateway.process.memory().expect("read memory usage").resident;
-    assert_eq!(enqueue_all("many-more", many - many / 2).await, many - many / 2);
+    enqueue("large-2", backlog - backlog / 2).await;
     let growth = gateway.process.memory().expect("read memory usage").resident.saturating_sub(before);
-    for scope in 0..10 {
-        assert_eq!(enqueue_all(&format!("few-{scope}"), few).await, few);
+    eprintln!("{backlog} queued operations; the second half added {growth} bytes");
+    assert!(growth < 24 * 1024 * 1024, "memory grew by {growth} bytes for {backlog} queued operations");
+
+    for scope in 0..SMALL_SCOPES {
+        enqueue(&format!("small-{scope}"), per_small_scope).await;
     }
-    upstream.open_gate("shut");
-    // Workers take one operation from each of the 12 scopes (two large, ten small) per round, so the
-    // small scopes finish after `few` rounds. Add the two blocked operations and two rounds of slack.
-    let expected = 2 + 12 * few + 24;
+    upstream.open_gate("response");
+    // Workers take one operation from each scope per round, so the small scopes finish after
+    // `per_small_scope` rounds. Allow two more rounds, and add the two blocked operations.
+    let expected = (LARGE_SCOPES + SMALL_SCOPES) * (per_small_scope + 2) + 2;
     // Wait in batches, so that the timeout applies only when progress stops.
-    for arrived in (1..).map(|part| expected.min(1000 * part)).take(expected / 1000 + 1) {
+    for arrived in (1000..expected).step_by(1000).chain([expected]) {
         upstream.wait_for_requests(u32::try_from(arrived).expect("value should fit")).await;
     }
     let arrivals = upstream.requests();
-    let first = arrivals[..expected].iter();
-    let from_small_scopes =
-        first.filter(|arrival| arrival.headers["x-account-id"].as_bytes().starts_with(b"few-")).count();
-    assert_eq!(from_small_scopes, 10 * few, "small scopes should finish within the first {expected} requests");
-    eprintln!("{many} queued operations; the second half added {growth} bytes");
-    assert!(growth < 24 * 1024 * 1024, "memory grew by {growth} bytes for {many} queued operations");
+    let from_small_scopes = arrivals[..expected].iter().filter(|arrival| arrival.scope.starts_with("small-")).count();
+    assert_eq!(
+        from_small_scopes,
+        SMALL_SCOPES * per_small_scope,
+        "small scopes should finish within the first {expected} requests"
+    );
 }
 
 #[tokio::test]

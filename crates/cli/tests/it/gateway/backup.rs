@@ -19,7 +19,7 @@ const ROUTE: &str = "[[route]]\npath = '/orders'\nasync = 'allowed'\n";
 async fn back_up_and_restore(kind: &str, store: &str, prepare: impl FnOnce(&Path) -> String) {
     let directory = scratch_dir().expect("create directory");
     let file = directory.path().join("backup");
-    let backup = ("BACKUP", file.to_str().expect("UTF-8 path"));
+    let backup_variable = ("BACKUP", file.to_str().expect("UTF-8 path"));
     let without_workers = guide_block(GUIDE, "Start without workers", "toml") + ROUTE;
     let queued = |key| order(key).header("prefer", "respond-async");
     let upstream = CountingUpstream::start().await;
@@ -28,11 +28,11 @@ async fn back_up_and_restore(kind: &str, store: &str, prepare: impl FnOnce(&Path
     let original = gateway.send(&order("completed")).await;
     let cancelled = gateway.send(&queued("cancelled")).await;
     gateway.send(&queued("pending")).await;
-    run_guide(GUIDE, &format!("Back up {kind}"), &[("STORE", store), backup]);
+    run_guide(GUIDE, &format!("Back up {kind}"), &[("STORE", store), backup_variable]);
     drop(gateway);
 
     let restored = prepare(&file);
-    run_guide(GUIDE, &format!("Restore {kind}"), &[("RESTORED", &restored), backup]);
+    run_guide(GUIDE, &format!("Restore {kind}"), &[("RESTORED", &restored), backup_variable]);
     let gateway = Gateway::on_store(&restored, &upstream.url(), &without_workers).await;
     let replay = gateway.send(&order("completed")).await;
     assert_eq!((replay.is_replay(), replay.body), (true, original.body));
@@ -45,7 +45,9 @@ async fn back_up_and_restore(kind: &str, store: &str, prepare: impl FnOnce(&Path
     let gateway = Gateway::on_store(&restored, &upstream.url(), ROUTE).await;
     wait_until("the queued operation", async || gateway.send(&queued("pending")).await.is_replay().then_some(())).await;
     gateway.stop().await;
-    assert_eq!(["completed", "cancelled", "pending"].map(|key| upstream.executions("acc-1", key)), [1, 0, 1]);
+    for (key, executions) in [("completed", 1), ("cancelled", 0), ("pending", 1)] {
+        assert_eq!(upstream.executions("acc-1", key), executions, "{key}");
+    }
 }
 
 #[tokio::test]

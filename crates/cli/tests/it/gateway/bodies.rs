@@ -38,13 +38,13 @@ async fn equivalent_bodies_are_replayed() {
     let cases = [
         (form("b=2&a=%31"), form("a=1&b=2"), form("a=1&b=3")),
         (multipart("aaa", "hi"), multipart("bbb", "hi"), multipart("aaa", "ho")),
-        (compressed("packed", br#"{"amount": 1200}"#), order("packed"), compressed("packed", br#"{"amount": 1201}"#)),
+        (compressed("gzip", br#"{"amount": 1200}"#), order("gzip"), compressed("gzip", br#"{"amount": 1201}"#)),
         (json(r#"{"at":1,"a":1}"#), json(r#"{"a":1,"at":2}"#), json(r#"{"at":1,"a":2}"#)),
     ];
-    for (first, retry, other) in cases {
+    for (first, retry, different) in cases {
         assert_eq!(gateway.send(&first).await.status, 201, "{first:?}");
         assert!(gateway.send(&retry).await.is_replay(), "{retry:?}");
-        assert_eq!(gateway.send(&other).await.problem(), Some("key-reused"), "{other:?}");
+        assert_eq!(gateway.send(&different).await.problem(), Some("key-reused"), "{different:?}");
     }
     assert_eq!(upstream.total(), 4);
     gateway.stop().await;

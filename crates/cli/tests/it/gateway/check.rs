@@ -2,8 +2,6 @@
 //!
 //! In the JSON report, the check `promise` covers the guarantee level and `store rights` covers
 //! permissions.
-//!
-//! Exit code 64 means invalid arguments or configuration, and 69 an unavailable service.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,10 +10,10 @@ use std::process::Output;
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_dir};
-use serde_json::Value;
+use serde::Deserialize;
 
 use super::harness::{order, serve_in, setup};
-use crate::command::{oncekey, stderr};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, oncekey, stderr};
 use crate::server;
 use crate::server::blocking;
 
@@ -25,23 +23,43 @@ async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     blocking(move || command.output()).await.expect("run oncekey")
 }
 
-/// Parses the output into `(check, result, detail)` tuples.
-fn parse_checks(output: &Output) -> Vec<(String, String, String)> {
-    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    let text = |line: &Value, name: &str| line[name].as_str().expect(name).to_owned();
-    let lines = report["checks"].as_array().expect("array");
-    for line in lines.iter().filter(|line| line["result"] == "failed") {
-        assert!(line["hint"].is_string(), "failed check should have a hint: {line}");
+/// The output of `oncekey check --json`.
+#[derive(Debug, Deserialize)]
+struct Report {
+    checks: Vec<Check>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Check {
+    #[serde(rename = "check")]
+    name: String,
+    /// `ok`, `warning` or `failed`.
+    result: String,
+    found: String,
+    hint: Option<String>,
+}
+
+impl Report {
+    fn parse(output: &Output) -> Self {
+        let report: Self = serde_json::from_slice(&output.stdout).expect("JSON");
+        for check in report.checks.iter().filter(|check| check.result == "failed") {
+            assert!(check.hint.is_some(), "failed check should have a hint: {check:?}");
+        }
+        report
     }
-    lines.iter().map(|line| (text(line, "check"), text(line, "result"), text(line, "found"))).collect()
+
+    /// Returns the first check with this name.
+    fn get(&self, name: &str) -> &Check {
+        self.checks.iter().find(|check| check.name == name).expect(name)
+    }
+
+    /// Returns whether a check with this result mentions `text`.
+    fn mentions(&self, result: &str, text: &str) -> bool {
+        self.checks.iter().any(|check| check.result == result && check.found.contains(text))
+    }
 }
 
-/// Returns the `(result, detail)` of each check with the given name.
-fn results<'a>(checks: &'a [(String, String, String)], check: &str) -> Vec<(&'a str, &'a str)> {
-    let matching = checks.iter().filter(|(name, ..)| name == check);
-    matching.map(|(_, result, detail)| (result.as_str(), detail.as_str())).collect()
-}
-
+/// Returns the contents of each file in `directory`, by name.
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
     let files = fs::read_dir(directory).expect("list directory").map(|file| file.expect("read file"));
     files.map(|file| (file.file_name().into_string().expect("string"), fs::read(file.path()).expect("read"))).collect()
@@ -67,9 +85,9 @@ async fn valid_setup_passes_without_modifying_store() {
     let token = [("ONCEKEY_ADMIN_TOKEN", "admin-token-with-secret-marker")];
     let output = check(&["--json", "--upstream", &upstream.url(), "--store", &url], &token).await;
     assert_eq!(output.status.code(), Some(0), "{output:?}");
-    let lines = parse_checks(&output);
+    let report = Report::parse(&output);
     for name in ["configuration", "admin token", "store rights", "store", "promise", "upstream"] {
-        assert_eq!(results(&lines, name)[0].0, "ok", "{name}: {lines:?}");
+        assert_eq!(report.get(name).result.as_str(), "ok", "{name}: {report:?}");
     }
     assert!(!String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains("secret-marker"));
     assert_eq!(contents(directory.path()), before);
@@ -84,9 +102,9 @@ async fn missing_store_is_reported_not_created() {
     let arguments = ["--json", "--upstream", &upstream.url(), "--store", &url];
     let first = check(&arguments, &[]).await;
     assert_eq!(first.status.code(), Some(0), "{first:?}");
-    assert_eq!(results(&parse_checks(&first), "store")[0].0, "warning");
+    assert_eq!(Report::parse(&first).get("store").result.as_str(), "warning");
     let manual = check(&arguments, &[("ONCEKEY_AUTO_MIGRATE", "false")]).await;
-    assert_eq!(manual.status.code(), Some(69), "{manual:?}");
+    assert_eq!(manual.status.code(), Some(EXIT_UNAVAILABLE), "{manual:?}");
     assert!(contents(directory.path()).is_empty());
 }
 
@@ -97,7 +115,7 @@ async fn config_error_takes_precedence_over_unavailable() {
     let upstream = format!("http://{}", free_address().expect("allocate port"));
     let unavailable = check(&["--upstream", &upstream, "--store", &url], &[]).await;
     let text = String::from_utf8_lossy(&unavailable.stdout).into_owned();
-    assert_eq!(unavailable.status.code(), Some(69), "{unavailable:?}");
+    assert_eq!(unavailable.status.code(), Some(EXIT_UNAVAILABLE), "{unavailable:?}");
     assert!(text.lines().any(|line| line.starts_with("FAILED") && line.contains("upstream")), "{text}");
     assert!(text.lines().any(|line| line.trim_start().starts_with("hint: start the upstream")), "{text}");
     assert!(stderr(&unavailable).contains("1 of "), "{unavailable:?}");
@@ -106,24 +124,22 @@ async fn config_error_takes_precedence_over_unavailable() {
     let file = directory.path().join("oncekey.toml");
     fs::write(&file, "[admin]\ntoken = \"env:NOT_THERE\"\n").expect("write file");
     let arguments = ["--json", "--config", file.to_str().expect("string"), "--upstream", &upstream, "--store", &url];
-    let both = check(&arguments, &[]).await;
-    assert_eq!(both.status.code(), Some(64), "{both:?}");
-    let lines = parse_checks(&both);
-    assert_eq!((results(&lines, "admin token")[0].0, results(&lines, "upstream")[0].0), ("failed", "failed"));
+    let missing_secret = check(&arguments, &[]).await;
+    assert_eq!(missing_secret.status.code(), Some(EXIT_USAGE), "{missing_secret:?}");
+    let report = Report::parse(&missing_secret);
+    assert_eq!(report.get("admin token").result.as_str(), "failed");
+    assert_eq!(report.get("upstream").result.as_str(), "failed");
 
     // The read-only and read-write tokens are the same.
     fs::write(&file, "[admin]\ntoken = \"env:ONE\"\nread_token = \"env:ONE\"\n").expect("write file");
     let same = check(&arguments, &[("ONE", "a-token-of-sixteen-or-more")]).await;
-    assert_eq!(
-        (same.status.code(), results(&parse_checks(&same), "admin token")[0].0),
-        (Some(64), "failed"),
-        "{same:?}"
-    );
+    assert_eq!(same.status.code(), Some(EXIT_USAGE), "{same:?}");
+    assert_eq!(Report::parse(&same).get("admin token").result.as_str(), "failed", "{same:?}");
 
     fs::write(&file, "lisen = \"127.0.0.1:1\"\n").expect("write file");
     let invalid = check(&arguments, &[]).await;
-    assert_eq!(invalid.status.code(), Some(64), "{invalid:?}");
-    assert!(results(&parse_checks(&invalid), "configuration")[0].1.contains("oncekey.toml:1"), "{invalid:?}");
+    assert_eq!(invalid.status.code(), Some(EXIT_USAGE), "{invalid:?}");
+    assert!(Report::parse(&invalid).get("configuration").found.contains("oncekey.toml:1"), "{invalid:?}");
 }
 
 #[tokio::test]
@@ -136,18 +152,20 @@ async fn checks_postgres_privileges_clock_and_schema() {
     let url = POSTGRES_15.url(&database);
     let first = run(&url, &[]).await;
     assert_eq!(first.status.code(), Some(0), "{first:?}");
-    let lines = parse_checks(&first);
-    assert_eq!((results(&lines, "store")[0].0, results(&lines, "clock")[0].0), ("warning", "ok"), "{lines:?}");
+    let report = Report::parse(&first);
+    assert_eq!(report.get("store").result.as_str(), "warning", "{report:?}");
+    assert_eq!(report.get("clock").result.as_str(), "ok", "{report:?}");
     let assert_no_table =
         "DO $$ BEGIN IF to_regclass('oncekey_schema') IS NOT NULL THEN RAISE 'a table'; END IF; END $$";
     POSTGRES_15.execute(&database, assert_no_table).await.expect("check should not create tables");
-    assert_eq!(run(&url, &[("ONCEKEY_AUTO_MIGRATE", "false")]).await.status.code(), Some(69));
+    assert_eq!(run(&url, &[("ONCEKEY_AUTO_MIGRATE", "false")]).await.status.code(), Some(EXIT_UNAVAILABLE));
 
     let migrated = oncekey().args(["migrate", "--store", &url]).output().expect("run oncekey");
     assert!(migrated.status.success());
     let ready = run(&url, &[]).await;
-    assert_eq!((ready.status.code(), results(&parse_checks(&ready), "store")[0].0), (Some(0), "ok"), "{ready:?}");
+    assert_eq!((ready.status.code(), Report::parse(&ready).get("store").result.as_str()), (Some(0), "ok"), "{ready:?}");
 
+    // A role that lacks a privilege fails the check, which names that privilege.
     let role = format!("restricted_{database}");
     let create_role = format!(
         "CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO {role}; \
@@ -155,24 +173,24 @@ async fn checks_postgres_privileges_clock_and_schema() {
     );
     POSTGRES_15.execute(&database, &create_role).await.expect("create role");
     let restricted = run(&url.replacen("postgres@", &format!("{role}@"), 1), &[]).await;
-    assert_eq!(restricted.status.code(), Some(64), "{restricted:?}");
-    let lines = parse_checks(&restricted);
-    let (result, detail) = results(&lines, "store rights")[0];
+    assert_eq!(restricted.status.code(), Some(EXIT_USAGE), "{restricted:?}");
+    let report = Report::parse(&restricted);
+    let Check { result, found: detail, .. } = report.get("store rights");
     assert_eq!(result, "failed");
     assert!(detail.contains("DELETE on idempotency_keys") && !detail.contains("INSERT"), "{detail}");
-    let drop = format!("DROP OWNED BY {role}; DROP ROLE {role}");
-    POSTGRES_15.execute(&database, &drop).await.expect("drop role");
+    let drop_role = format!("DROP OWNED BY {role}; DROP ROLE {role}");
+    POSTGRES_15.execute(&database, &drop_role).await.expect("drop role");
 
     let unavailable = run(&PostgresServer::url_at(free_address().expect("allocate port"), "orders"), &[]).await;
-    assert_eq!(unavailable.status.code(), Some(69), "{unavailable:?}");
+    assert_eq!(unavailable.status.code(), Some(EXIT_UNAVAILABLE), "{unavailable:?}");
 }
 
 /// Asserts that `check` reports `expected` as a failure and that `serve` also fails.
-async fn assert_both_fail(arguments: &[&str], environment: &[(&str, &str)], expected: &str) {
+async fn assert_check_and_serve_fail(arguments: &[&str], environment: &[(&str, &str)], expected: &str) {
     let upstream = CountingUpstream::start().await;
     let output = check(&[&["--json", "--upstream", &upstream.url()], arguments].concat(), environment).await;
-    let lines = parse_checks(&output);
-    assert!(lines.iter().any(|(_, result, found)| result == "failed" && found.contains(expected)), "{lines:?}");
+    let report = Report::parse(&output);
+    assert!(report.mentions("failed", expected), "{report:?}");
     let directory = scratch_dir().expect("create directory");
     assert!(!output.status.success() && !serve_in(directory.path(), "", arguments, environment).status.success());
 }
@@ -180,12 +198,14 @@ async fn assert_both_fail(arguments: &[&str], environment: &[(&str, &str)], expe
 #[tokio::test]
 async fn fails_when_serve_would_before_the_first_start() {
     let require = ("ONCEKEY_REQUIRE", "at_most_once");
-    assert_both_fail(&["--store", "memory:"], &[require], "require").await;
-    assert_both_fail(&["--store", "memory:", "--admin", "192.0.2.1:9"], &[], "cannot listen").await;
-    assert_both_fail(&["--store", "memory:"], &[("OTEL_EXPORTER_OTLP_ENDPOINT", "not a URL")], "OTEL_").await;
+    assert_check_and_serve_fail(&["--store", "memory:"], &[require], "require").await;
+    assert_check_and_serve_fail(&["--store", "memory:", "--admin", "192.0.2.1:9"], &[], "cannot listen").await;
+    assert_check_and_serve_fail(&["--store", "memory:"], &[("OTEL_EXPORTER_OTLP_ENDPOINT", "not a URL")], "OTEL_")
+        .await;
     let url = POSTGRES_15.url(&server::database().await);
-    assert_both_fail(&["--store", &url], &[require, ("ONCEKEY_DECLARE_FSYNC", "off")], "require").await;
-    assert_both_fail(&["--store", &url, "--fast", "rediss://cache?tls_ca=/absent.pem"], &[], "absent.pem").await;
+    assert_check_and_serve_fail(&["--store", &url], &[require, ("ONCEKEY_DECLARE_FSYNC", "off")], "require").await;
+    assert_check_and_serve_fail(&["--store", &url, "--fast", "rediss://cache?tls_ca=/absent.pem"], &[], "absent.pem")
+        .await;
 }
 
 #[tokio::test]
@@ -198,30 +218,37 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     let url = format!("{owner_url}&user={role}");
     let store = ["--store", &url];
 
+    // Grant the missing privileges one at a time. `GATEWAY` stands for the role's name.
     execute("CREATE ROLE GATEWAY LOGIN; CREATE SCHEMA private").await;
-    assert_both_fail(&store, &[], "CREATE on").await;
+    assert_check_and_serve_fail(&store, &[], "CREATE on").await;
     migrate(&owner_url);
     execute("GRANT ALL ON ALL TABLES IN SCHEMA private TO GATEWAY").await;
     execute("GRANT ALL ON ALL SEQUENCES IN SCHEMA private TO GATEWAY").await;
-    assert_both_fail(&store, &[], "USAGE on schema private").await;
+    assert_check_and_serve_fail(&store, &[], "USAGE on schema private").await;
     execute("GRANT CREATE ON SCHEMA public TO GATEWAY").await;
-    assert_both_fail(&["--store", &url.replace("private", "private,public")], &[], "USAGE on schema private").await;
+    assert_check_and_serve_fail(
+        &["--store", &url.replace("private", "private,public")],
+        &[],
+        "USAGE on schema private",
+    )
+    .await;
     execute("GRANT USAGE ON SCHEMA private TO GATEWAY").await;
-    assert_both_fail(&store, &[("ONCEKEY_MAX_RECORDS_PER_SCOPE", "10")], "max_records_per_scope").await;
-    assert_both_fail(&store, &[("ONCEKEY_MODE", "shadow")], "shadow mode").await;
+    assert_check_and_serve_fail(&store, &[("ONCEKEY_MAX_RECORDS_PER_SCOPE", "10")], "max_records_per_scope").await;
+    assert_check_and_serve_fail(&store, &[("ONCEKEY_MODE", "shadow")], "shadow mode").await;
 
+    // These warnings appear once other roles can read the tables, a second schema has tables too, and
+    // the server's settings are hidden.
     let upstream = CountingUpstream::start().await;
-    let warnings = async || {
+    let has_warnings = async || {
         let output = check(&["--json", "--upstream", &upstream.url(), "--store", &url], &[]).await;
         assert!(output.status.success(), "{output:?}");
-        let lines = parse_checks(&output);
-        ["tables: PUBLIC", "tables: public", "`fsync` cannot be read"]
-            .map(|text| lines.iter().any(|(_, result, found)| result == "warning" && found.contains(text)))
+        let report = Report::parse(&output);
+        ["tables: PUBLIC", "tables: public", "`fsync` cannot be read"].map(|text| report.mentions("warning", text))
     };
-    assert_eq!(warnings().await, [false; 3]);
+    assert_eq!(has_warnings().await, [false; 3]);
     execute("GRANT SELECT ON private.idempotency_keys TO PUBLIC; REVOKE SELECT ON pg_settings FROM PUBLIC").await;
     migrate(&POSTGRES_15.url(&database));
-    assert_eq!(warnings().await, [true; 3]);
+    assert_eq!(has_warnings().await, [true; 3]);
 
     for (change, expected) in [
         ("ALTER TABLE private.idempotency_nodes ENABLE ROW LEVEL SECURITY", "row security"),
@@ -229,6 +256,6 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
         ("UPDATE private.oncekey_schema SET version = version - 1", "ownership of"),
     ] {
         execute(change).await;
-        assert_both_fail(&store, &[], expected).await;
+        assert_check_and_serve_fail(&store, &[], expected).await;
     }
 }

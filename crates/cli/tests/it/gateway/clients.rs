@@ -73,18 +73,17 @@ async fn httpx_concurrent_and_cancelled_streams_execute_once() {
     let url = format!("http://{}", gateway.address);
     let output = run_python("http2_client.py", &[&*url]).await.expect("run program");
     let report: Value = serde_json::from_str(&output).expect("JSON");
-    // `many` holds the responses to 20 concurrent duplicates. `left` is the response to the retry of a
-    // request that the client cancelled.
-    let responses = report["many"].as_array().expect("array");
+    let responses = report["duplicates"].as_array().expect("array");
     assert_eq!(responses.len(), 20);
-    assert!(
-        responses.iter().all(|response| response["version"] == "HTTP/2"
-            && response["status"] == 201
-            && response["body"] == responses[0]["body"]),
-        "{report}"
-    );
+    for response in responses {
+        assert_eq!(response["version"], "HTTP/2");
+        assert_eq!(response["status"], 201);
+        assert_eq!(response["body"], responses[0]["body"]);
+    }
     assert_eq!(responses.iter().filter(|response| response["replayed"].is_null()).count(), 1, "{report}");
-    assert_eq!((&report["left"]["status"], &report["left"]["replayed"]), (&201.into(), &"true".into()), "{report}");
-    assert_eq!((upstream.executions("acc-1", "many"), upstream.executions("acc-1", "left")), (1, 1));
+    let retry_after_cancel = &report["cancelled"];
+    assert_eq!(retry_after_cancel["status"], 201, "{report}");
+    assert_eq!(retry_after_cancel["replayed"], "true", "{report}");
+    assert_eq!((upstream.executions("acc-1", "duplicates"), upstream.executions("acc-1", "cancelled")), (1, 1));
     gateway.stop().await;
 }

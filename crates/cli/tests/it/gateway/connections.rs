@@ -33,7 +33,7 @@ async fn pipelining_works_after_generated_response() {
         ("too large", format!("{head}Content-Length: 20000\r\n\r\n{long}").into_bytes(), 413, Some("body-too-large")),
         (
             "too large in chunks",
-            format!("{head}Transfer-Encoding: chunked\r\n\r\n4e20\r\n{long}\r\n0\r\n\r\n").into_bytes(),
+            format!("{head}Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{long}\r\n0\r\n\r\n", long.len()).into_bytes(),
             413,
             Some("body-too-large"),
         ),
@@ -41,11 +41,8 @@ async fn pipelining_works_after_generated_response() {
         let mut client = gateway.raw().await;
         client.write([&request, PIPELINED].concat()).await.expect("send");
         let response = client.read_response().await.expect("response");
-        assert_eq!(
-            (response.status, response.values("oncekey-problem").first().copied()),
-            (status, problem),
-            "{label}"
-        );
+        assert_eq!(response.status, status, "{label}");
+        assert_eq!(response.values("oncekey-problem").first().copied(), problem, "{label}");
         assert!(response.values("connection").is_empty(), "{label}: {response:?}");
         assert_pipelined_response(&mut client).await;
     }
@@ -109,8 +106,10 @@ async fn http10_client_gets_response_and_replay() {
         assert!(!head.to_lowercase().contains("transfer-encoding"), "{head}");
         responses.push((head.to_lowercase(), body.to_owned()));
     }
-    assert_eq!(responses[0].1, responses[1].1);
-    assert!(!responses[0].0.contains("idempotent-replayed") && responses[1].0.contains("idempotent-replayed: true"));
+    let [(first_head, first_body), (replay_head, replay_body)] = &responses[..] else { unreachable!() };
+    assert_eq!(first_body, replay_body);
+    assert!(!first_head.contains("idempotent-replayed"), "{first_head}");
+    assert!(replay_head.contains("idempotent-replayed: true"), "{replay_head}");
     assert_eq!(upstream.executions("acc-1", "k"), 1);
 
     // HTTP/1.0 requests may omit `Host` and request keep-alive.

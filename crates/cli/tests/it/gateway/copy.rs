@@ -4,8 +4,7 @@
 //! destination from `Incomplete` to `Complete`. Gateways refuse a store in any stage but the last. A
 //! *conflict* is a record of which the destination already has a different version.
 //!
-//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise. Exit code 64 means
-//! invalid arguments or configuration.
+//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +23,7 @@ use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TempDir, by_tier,
 use serde_json::json;
 
 use super::harness::{Gateway, assert_problem, order, serve_to_exit};
-use crate::command::{assert_failure, oncekey, run, run_guide, stderr, stdout, stdout_json};
+use crate::command::{EXIT_USAGE, assert_failure, oncekey, run, run_guide, stderr, stdout, stdout_json};
 use crate::server::{RedisVariant, database, postgres_url, redis};
 
 const GUIDE: &str = "guides/change-stores.md";
@@ -82,7 +81,7 @@ async fn export(store: &dyn StoreTransfer) -> BTreeMap<RecordId, ExportedRecord>
 }
 
 /// Stores nine records, two of them queued, and three audit entries.
-async fn fill(store: &Arc<dyn StoreTransfer>) {
+async fn insert_samples(store: &Arc<dyn StoreTransfer>) {
     let handle = Arc::clone(store).into_handle();
     let (store, queue) = (&**store, handle.queue().expect("queue"));
     let completed = insert(store, identity(store, "completed"), samples::completed("\0\u{ff}")).await;
@@ -116,7 +115,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
     let first = sqlite_url(&directory, "old.db");
     let originals = [open(&first, "default").await, open(&first, "staging").await];
     for original in &originals {
-        fill(original).await;
+        insert_samples(original).await;
     }
     let audit_log = async |store: &dyn StoreTransfer| {
         store.audit_log(&AuditFilter::default(), None, 10).await.expect("read audit log").entries
@@ -125,7 +124,8 @@ async fn every_field_of_every_namespace_survives_every_store() {
     // Each copy is the source of the next one: SQLite to PostgreSQL to Redis to SQLite.
     let stores = empty_stores(&directory).await;
     let mut copies = Vec::new();
-    for (from, to) in [&first].into_iter().chain(&stores).zip(&stores) {
+    let [postgres, redis, sqlite] = &stores;
+    for (from, to) in [(&first, postgres), (postgres, redis), (redis, sqlite)] {
         assert_eq!(
             stdout_json(&copy(from, to)),
             json!({"records": 18, "queued": 4, "audit_entries": 6, "conflicts": 0})
@@ -133,7 +133,8 @@ async fn every_field_of_every_namespace_survives_every_store() {
         for original in &originals {
             let copy = open(to, original.namespace().as_str()).await;
             let (records, entries) = (export(&**original).await, audit_log(&**original).await);
-            assert_eq!((&export(&*copy).await, &audit_log(&*copy).await), (&records, &entries), "{to}");
+            assert_eq!(export(&*copy).await, records, "{to}");
+            assert_eq!(audit_log(&*copy).await, entries, "{to}");
             // A resumed copy imports everything again.
             assert_eq!(copy.import(records.into_values().collect()).await.expect("import"), []);
             copy.import_audit_log(entries.clone()).await.expect("import audit log");
@@ -146,7 +147,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
     let counts = originals[0].stats().await.expect("stats").records;
     for copy in &copies {
         assert_eq!(copy.stats().await.expect("stats").records, counts, "{}", copy.describe());
-        // Of the nine records from `fill`, the shadow record does not count toward the scope.
+        // Of the nine records from `insert_samples`, the shadow record does not count toward the scope.
         assert_eq!(copy.count_scope(identity(&**copy, "k").scope(), 100).await.expect("count"), 8);
     }
     for copy in copies {
@@ -166,6 +167,8 @@ async fn stores_report_leases_and_conflicts_and_limit_pages() {
     let directory = scratch_dir().expect("create directory");
     for url in empty_stores(&directory).await {
         let (store, staging) = (open(&url, "default").await, open(&url, "staging").await);
+
+        // A store that is part of a copy refuses new leases, in every namespace.
         let owner = samples::owner();
         for stage in [CopyStage::Retiring, CopyStage::Incomplete, CopyStage::Retired] {
             let marker = CopyMarker { stage, copy_id: u64::MAX, peer: "sqlite:it's here.db".to_owned() };
@@ -190,7 +193,8 @@ async fn stores_report_leases_and_conflicts_and_limit_pages() {
         assert_eq!(page.len(), 1, "{url}");
         // Importing a different record with the same ID reports a conflict and changes nothing.
         let original = page[0].record.clone();
-        (page[0].record.token, page[0].response) = (samples::token(), Some(samples::response("other")));
+        page[0].record.token = samples::token();
+        page[0].response = Some(samples::response("other"));
         assert_eq!(store.import(page).await.expect("import"), [original.identity.id()], "{url}");
         assert_eq!(store.get_metadata(&[original.identity.id()]).await.expect("read")[0].record, original);
     }
@@ -214,9 +218,9 @@ async fn gateway_continues_on_the_copy_without_repeating_anything() {
     gateway.stop().await;
 
     run_guide(GUIDE, "Copy the records", &[("OLD", &old), ("NEW", &new)]);
-    assert_failure(&serve_to_exit(&old, ""), 64, &["retired", "copied to postgres"]);
+    assert_failure(&serve_to_exit(&old, ""), EXIT_USAGE, &["retired", "copied to postgres"]);
     let check = run(&["check", "--store", &old, "--upstream", &upstream.url()]);
-    assert_eq!((check.status.code(), stdout(&check).contains("retired")), (Some(64), true), "{check:?}");
+    assert_eq!((check.status.code(), stdout(&check).contains("retired")), (Some(EXIT_USAGE), true), "{check:?}");
 
     let gateway = Gateway::on_store_with_env(&KEY, &new, &upstream.url(), SETTINGS).await;
     let replay = gateway.send(&order("completed")).await;
@@ -236,22 +240,22 @@ async fn conflict_keeps_both_stores_out_of_service_until_resolved() {
     insert(&*destination, identity(&*source, "k"), samples::completed("new")).await;
     let abandoned = samples::claim_for("abandoned");
     source.claim(abandoned.clone()).await.expect("claim");
-    assert_failure(&copy(&old, &sqlite_url(&directory, "./old.db")), 64, &["same store"]);
-    assert_failure(&copy(&old, "memory:"), 64, &["memory:"]);
+    assert_failure(&copy(&old, &sqlite_url(&directory, "./old.db")), EXIT_USAGE, &["same store"]);
+    assert_failure(&copy(&old, "memory:"), EXIT_USAGE, &["memory:"]);
     assert_eq!(source.copy_marker().await.expect("read marker"), None);
 
     let output = copy(&old, &new);
     assert_eq!((output.status.code(), stderr(&output).contains(&id.to_string())), (Some(1), true), "{output:?}");
-    assert_failure(&serve_to_exit(&old, ""), 64, &["retired", "oncekey copy"]);
-    assert_failure(&serve_to_exit(&new, ""), 64, &["incomplete", "oncekey copy"]);
-    assert_failure(&copy(&new, &third), 64, &["incomplete"]);
-    assert_failure(&copy(&third, &new), 64, &["another copy"]);
+    assert_failure(&serve_to_exit(&old, ""), EXIT_USAGE, &["retired", "oncekey copy"]);
+    assert_failure(&serve_to_exit(&new, ""), EXIT_USAGE, &["incomplete", "oncekey copy"]);
+    assert_failure(&copy(&new, &third), EXIT_USAGE, &["incomplete"]);
+    assert_failure(&copy(&third, &new), EXIT_USAGE, &["another copy"]);
 
     run_guide(GUIDE, "Resolve conflicts", &[("OLD", &old), ("NEW", &new), ("ID", &id.to_string())]);
     let records = export(&*destination).await;
     assert_eq!(records[&id].response, Some(samples::response("old")));
     assert_eq!(records[&abandoned.identity.id()].record.cause, Some(Cause::OwnerLost));
-    assert_failure(&copy(&old, &third), 64, &["retired"]);
+    assert_failure(&copy(&old, &third), EXIT_USAGE, &["retired"]);
 
     run_guide(GUIDE, "Go back", &[("OLD", &old)]);
     source.heartbeat(samples::owner(), HOUR).await.expect("the source is in service");
@@ -303,8 +307,8 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
     let size = std::env::var_os("ONCEKEYTEST_COPY_RECORDS").map(|size| size.to_string_lossy().parse().expect("number"));
     let size: u32 = size.unwrap_or(by_tier(2_000, 1_000_000));
     let directory = scratch_dir().expect("create directory");
-    let name = database().await;
-    let (old, new) = (sqlite_url(&directory, "old.db"), POSTGRES_15.url(&name));
+    let database_name = database().await;
+    let (old, new) = (sqlite_url(&directory, "old.db"), POSTGRES_15.url(&database_name));
     let (source, destination) = (open(&old, "default").await, open(&new, "default").await);
 
     let first = insert(&*source, identity(&*source, "0"), samples::completed("0")).await;
@@ -326,33 +330,34 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
         size / 2
     );
     let held = "FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
-    POSTGRES_15.execute(&name, &trigger).await.expect("create trigger");
+    POSTGRES_15.execute(&database_name, &trigger).await.expect("create trigger");
     let start = || Process::start(oncekey().args(["copy", "--from", &old, "--to", &new])).expect("start copy");
-    let mut peak = 0;
-    let mut poll = async |process: &mut Process| {
-        peak = peak.max(process.memory().map_or(0, |memory| memory.peak));
+    let mut peak_memory = 0;
+    // Samples the peak memory, and returns the exit status once the process has exited.
+    let mut poll_exit = async |process: &mut Process| {
+        peak_memory = peak_memory.max(process.memory().map_or(0, |memory| memory.peak));
         process.wait_for_exit(Duration::from_millis(200)).await.ok()
     };
 
     let mut process = start();
-    while POSTGRES_15.number(&name, &format!("SELECT count(*) {held}")).await.expect("count") == 0 {
-        assert_eq!(poll(&mut process).await, None);
+    while POSTGRES_15.number(&database_name, &format!("SELECT count(*) {held}")).await.expect("count") == 0 {
+        assert_eq!(poll_exit(&mut process).await, None);
     }
     process.stderr().wait_for("default: 500 of about").await.expect("progress");
     process.kill9().await.expect("kill");
     let release = format!("SELECT pg_terminate_backend(pid) {held}; DROP FUNCTION hold CASCADE");
-    POSTGRES_15.execute(&name, &release).await.expect("remove trigger");
-    assert_failure(&serve_to_exit(&new, ""), 64, &["incomplete"]);
+    POSTGRES_15.execute(&database_name, &release).await.expect("remove trigger");
+    assert_failure(&serve_to_exit(&new, ""), EXIT_USAGE, &["incomplete"]);
 
     let mut process = start();
-    while poll(&mut process).await.is_none() {}
+    while poll_exit(&mut process).await.is_none() {}
     assert!(process.wait_for_exit(TEST_TIMEOUT).await.expect("exit").success());
-    eprintln!("peak memory: {} MiB", peak >> 20);
-    assert!((1..MAX_MEMORY).contains(&peak));
+    eprintln!("peak memory: {} MiB", peak_memory >> 20);
+    assert!((1..MAX_MEMORY).contains(&peak_memory));
 
     let mut expected = (0..size).map(numbered);
     for_each_page(&*destination, |page| assert_eq!(page, expected.by_ref().take(page.len()).collect::<Vec<_>>())).await;
     assert_eq!(expected.next(), None);
     destination.heartbeat(samples::owner(), HOUR).await.expect("the destination is in service");
-    POSTGRES_15.drop_database(&name).expect("free the disk space");
+    POSTGRES_15.drop_database(&database_name).expect("free the disk space");
 }

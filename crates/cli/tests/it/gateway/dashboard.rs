@@ -8,19 +8,19 @@ use super::harness::Gateway;
 
 const TOKEN: &str = "read-write-token";
 const READ_TOKEN: &str = "read-only-token";
-const HOSTILE: &str = "<script>alert(1)</script>";
+const HOSTILE_SCOPE: &str = "<script>alert(1)</script>";
 const HOSTILE_NOTE: &str = "<img src=x onerror=alert(1)>";
 
-/// Sends an order with one header that controls the upstream.
-async fn send(gateway: &Gateway, scope: &str, key: &str, script: [&str; 2]) -> TestResponse {
-    let order = TestRequest::post("/orders").scope(scope).key(key).json("{}");
-    gateway.send(&order.header(script[0], script[1])).await
+/// Sends an order that the upstream answers with `status`. A 502 leaves the outcome unknown.
+async fn send(gateway: &Gateway, scope: &str, key: &str, status: u16) -> TestResponse {
+    gateway.send(&order(scope, key).header("x-test-status", &status.to_string())).await
 }
 
-const UNKNOWN: [&str; 2] = ["X-Test-Status", "502"];
-const COMPLETED: [&str; 2] = ["X-Test-Status", "201"];
+fn order(scope: &str, key: &str) -> TestRequest {
+    TestRequest::post("/orders").scope(scope).key(key).json("{}")
+}
 
-fn screenshots() -> PathBuf {
+fn screenshot_dir() -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("screenshots");
     std::fs::create_dir_all(&folder).expect("create directory");
     folder
@@ -32,30 +32,33 @@ async fn dashboard_resolves_and_purges_records() {
     let settings = "[admin]\ntoken = \"env:TOKEN\"\nread_token = \"env:READ_TOKEN\"\n";
     let tokens = [("TOKEN", TOKEN), ("READ_TOKEN", READ_TOKEN)];
     let gateway = Gateway::start_with_env(&tokens, &upstream.url(), settings).await;
+
+    // The browser script finds these records by their scopes.
     for (scope, key) in [("acc-resolve", "r"), ("acc-many", "m-1"), ("acc-many", "m-2")] {
-        assert_eq!(send(&gateway, scope, key, UNKNOWN).await.status, 502);
+        assert_eq!(send(&gateway, scope, key, 502).await.status, 502);
     }
-    assert_eq!(send(&gateway, "acc-purge", "p", COMPLETED).await.status, 201);
-    assert_eq!(send(&gateway, "acc-mismatch", "x", COMPLETED).await.status, 201);
+    assert_eq!(send(&gateway, "acc-purge", "p", 201).await.status, 201);
+    assert_eq!(send(&gateway, "acc-mismatch", "x", 201).await.status, 201);
     let other = TestRequest::post("/orders").scope("acc-mismatch").key("x").json("{\"other\":1}");
     assert_eq!(gateway.send(&other).await.status, 409);
     let note = format!("X-Note: {HOSTILE_NOTE}");
-    let hostile = send(&gateway, HOSTILE, "<b>k", ["X-Test-Header", &note]).await;
+    let hostile = gateway.send(&order(HOSTILE_SCOPE, "<b>k").header("x-test-header", &note)).await;
     let id = hostile.header("oncekey-operation-id").expect("operation ID").to_owned();
 
     let mut browser = oncekey_testkit::node().expect("Node.js is installed");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/dashboard.cjs");
-    browser.arg(script).arg(format!("http://{}", gateway.admin)).args([TOKEN, READ_TOKEN, &id]).arg(screenshots());
+    browser.arg(script).arg(format!("http://{}", gateway.admin)).args([TOKEN, READ_TOKEN, &id]).arg(screenshot_dir());
     let mut browser = Process::start(&mut browser).expect("start Node.js");
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
     assert!(status.success(), "{:?}", browser.stderr().all());
 
-    let resolved = send(&gateway, "acc-resolve", "r", UNKNOWN).await;
+    // The script resolved one record as completed, purged one and resolved two as failed.
+    let resolved = send(&gateway, "acc-resolve", "r", 502).await;
     assert_eq!((resolved.status.as_u16(), &resolved.body[..]), (201, &b"{\"order_id\":\"manual\"}"[..]));
     let before = upstream.total();
-    assert_eq!(send(&gateway, "acc-purge", "p", COMPLETED).await.status, 201);
+    assert_eq!(send(&gateway, "acc-purge", "p", 201).await.status, 201);
     for key in ["m-1", "m-2"] {
-        assert_eq!(send(&gateway, "acc-many", key, COMPLETED).await.status, 201, "failed operation should run again");
+        assert_eq!(send(&gateway, "acc-many", key, 201).await.status, 201, "failed operation should run again");
     }
     assert_eq!(upstream.total(), before + 3);
     gateway.stop().await;

@@ -1,10 +1,12 @@
 //! Runs `oncekey demo` and the exact commands that it prints.
 
 use std::fs::File;
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, scratch_dir, wait_until};
+use rustix::process::Signal;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
@@ -23,7 +25,7 @@ struct CurlOutput {
     body: String,
 }
 
-fn run(command: &str, directory: &Path) -> CurlOutput {
+fn run_curl(command: &str, directory: &Path) -> CurlOutput {
     let output = Command::new("sh").args(["-c", command]).current_dir(directory).output().expect("run curl");
     assert!(output.status.success(), "{output:?}");
     let text = String::from_utf8(output.stdout).expect("UTF-8");
@@ -32,14 +34,14 @@ fn run(command: &str, directory: &Path) -> CurlOutput {
 }
 
 /// Extracts the curl commands from the banner, joining continuation lines.
-fn commands(banner: &[String]) -> Vec<String> {
+fn curl_commands(banner: &[String]) -> Vec<String> {
     let text = banner.join("\n").replace("\\\n", " ");
     text.lines().map(str::trim).filter(|line| line.starts_with("curl ")).map(str::to_owned).collect()
 }
 
 fn address_of(banner: &[String], service: &str) -> std::net::SocketAddr {
     let line = banner.iter().find(|line| line.trim_start().starts_with(service)).expect("address in banner");
-    let rest = line.split_once("http://").expect("URL should be valid").1;
+    let (_, rest) = line.split_once("http://").expect("URL should be valid");
     rest.split_whitespace().next().expect("address").parse().expect("address")
 }
 
@@ -53,7 +55,7 @@ async fn start_demo(command: &mut Command, directory: &Path) -> (Process, Vec<St
 }
 
 /// Stops the demo and counts the executions that it logged.
-async fn count_executions(mut demo: Process) -> usize {
+async fn stop_and_count_executions(mut demo: Process) -> usize {
     demo.terminate().expect("SIGTERM");
     assert!(demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
     demo.stderr().wait_for_eof().await.iter().filter(|line| line.starts_with("orders API, run ")).count()
@@ -76,9 +78,9 @@ async fn printed_commands_show_replay_and_mismatch() {
         assert_ne!(address_of(&banner, service).port(), port);
     }
 
-    let commands = commands(&banner);
+    let commands = curl_commands(&banner);
     let [order, other_amount] = &commands[..] else { panic!("{commands:?}") };
-    let (first, replay) = (run(order, directory.path()), run(order, directory.path()));
+    let (first, replay) = (run_curl(order, directory.path()), run_curl(order, directory.path()));
     assert!(first.head.starts_with("http/1.1 201") && replay.head.starts_with("http/1.1 201"), "{}", first.head);
     assert_eq!(first.body, replay.body);
     assert!(
@@ -88,7 +90,7 @@ async fn printed_commands_show_replay_and_mismatch() {
     );
     assert!(!first.head.contains("idempotent-replayed"), "{}", first.head);
     assert!(replay.head.contains("\r\nidempotent-replayed: true"), "{}", replay.head);
-    let rejected = run(other_amount, directory.path());
+    let rejected = run_curl(other_amount, directory.path());
     assert!(rejected.head.starts_with("http/1.1 409"), "{}", rejected.head);
     assert!(rejected.head.contains("\r\noncekey-problem: key-reused"), "{}", rejected.head);
     demo.stderr().wait_for("orders API, run 1: created").await.expect("execution should be logged");
@@ -100,7 +102,7 @@ async fn printed_commands_show_replay_and_mismatch() {
     assert_eq!((read.status.as_u16(), &*read.body), (200, first.body.as_bytes()));
 
     assert!(directory.path().join("oncekey-demo.db").exists());
-    assert_eq!(count_executions(demo).await, 1);
+    assert_eq!(stop_and_count_executions(demo).await, 1);
 }
 
 #[tokio::test]
@@ -128,7 +130,7 @@ async fn concurrent_orders_execute_once() {
         "{responses:?}"
     );
     assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    assert_eq!(count_executions(demo).await, 1);
+    assert_eq!(stop_and_count_executions(demo).await, 1);
 }
 
 /// The demo has no configuration to reload, so SIGHUP has its default effect.
@@ -142,5 +144,5 @@ async fn sighup_terminates_demo() {
     let (mut demo, _) = start_demo(&mut command, directory.path()).await;
     demo.hang_up().expect("SIGHUP");
     let status = demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
-    assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(1), "{status}");
+    assert_eq!(status.signal(), Some(Signal::HUP.as_raw()), "{status}");
 }

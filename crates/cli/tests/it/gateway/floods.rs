@@ -6,13 +6,17 @@
 
 use std::io;
 
-use oncekey_testkit::frames::{StreamOutcome, encode_frame, encode_header, encode_headers, flag, kind};
+use oncekey_testkit::frames::{
+    EndStream, StreamOutcome, encode_frame, encode_header, encode_headers, error_code, flag, kind,
+};
 use oncekey_testkit::{CountingUpstream, FrameClient, TEST_TIMEOUT};
 
 use super::harness::{connect_with_small_buffers, order, setup};
 
 /// Memory that one connection may consume, in bytes.
 const MAX_MEMORY_GROWTH: u64 = 32 * 1024 * 1024;
+
+const NO_PRELUDE: &[u8] = b"";
 
 const CHUNK_BYTES: usize = 64 * 1024;
 const MAX_FLOOD_BYTES: usize = 64 * 1024 * 1024;
@@ -60,7 +64,7 @@ const fn stream_id(number: u32) -> u32 {
     2 * number + 1
 }
 
-fn get(stream: u32, extra: &[(&str, &str)]) -> Vec<u8> {
+fn get_frame(stream: u32, extra: &[(&str, &str)]) -> Vec<u8> {
     let headers = [(":method", "GET"), (":scheme", "http"), (":authority", "a"), (":path", "/")];
     encode_frame(
         kind::HEADERS,
@@ -87,15 +91,15 @@ fn on_each_stream<const N: usize>(mut frames: [Vec<u8>; N]) -> impl FnMut(u32) -
     }
 }
 
-/// Encodes a stream reset with error code 8, `CANCEL`.
-fn reset(stream: u32) -> Vec<u8> {
-    encode_frame(kind::RST_STREAM, 0, stream, &8_u32.to_be_bytes())
+fn cancel_frame(stream: u32) -> Vec<u8> {
+    encode_frame(kind::RST_STREAM, 0, stream, &error_code::CANCEL.to_be_bytes())
 }
 
 /// CVE-2023-44487: resetting each stream immediately bypasses the concurrency limit.
 #[tokio::test]
 async fn rapid_reset_closes_connection() {
-    let upstream = flood("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), reset(1)])).await;
+    let upstream =
+        flood("", NO_PRELUDE, on_each_stream([get_frame(1, &[("x-test-gate", "never")]), cancel_frame(1)])).await;
     // An unchecked flood would open hundreds of thousands of streams, so a loose bound is enough.
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
@@ -105,7 +109,8 @@ async fn rapid_reset_closes_connection() {
 async fn provoked_resets_close_connection() {
     // A window increment of zero is a protocol error, to which the server responds with a reset.
     let invalid_update = encode_frame(kind::WINDOW_UPDATE, 0, 1, &0_u32.to_be_bytes());
-    let upstream = flood("", "", on_each_stream([get(1, &[("x-test-gate", "never")]), invalid_update])).await;
+    let upstream =
+        flood("", NO_PRELUDE, on_each_stream([get_frame(1, &[("x-test-gate", "never")]), invalid_update])).await;
     assert!(upstream.total() < 500, "{} requests reached the upstream", upstream.total());
 }
 
@@ -132,22 +137,22 @@ async fn hpack_bomb_closes_connection() {
     header_block.extend(indexed);
     header_block.extend([0xbe; 8000]);
     let bomb = encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, 1, &header_block);
-    flood("", "", on_each_stream([bomb])).await;
+    flood("", NO_PRELUDE, on_each_stream([bomb])).await;
 }
 
 /// Unread acknowledgements must not accumulate. The gateway stops reading, then times out.
 #[tokio::test]
 async fn ping_and_settings_floods_close_connection() {
     let settings = "write_timeout = \"300ms\"\n";
-    flood(settings, "", repeated(&encode_frame(kind::PING, 0, 0, b"answer !"))).await;
-    flood(settings, "", repeated(&encode_frame(kind::SETTINGS, 0, 0, b""))).await;
+    flood(settings, NO_PRELUDE, repeated(&encode_frame(kind::PING, 0, 0, &[0; 8]))).await;
+    flood(settings, NO_PRELUDE, repeated(&encode_frame(kind::SETTINGS, 0, 0, b""))).await;
 }
 
 #[tokio::test]
 async fn unread_responses_close_connection() {
     let settings = "write_timeout = \"300ms\"\n";
     let extra = [("x-test-body-bytes", "60000")];
-    flood(settings, "", on_each_stream([get(1, &extra)])).await;
+    flood(settings, NO_PRELUDE, on_each_stream([get_frame(1, &extra)])).await;
 }
 
 #[tokio::test]
@@ -163,14 +168,14 @@ async fn empty_data_flood_closes_connection() {
 async fn flow_control_stall_resets_stream() -> io::Result<()> {
     let (_upstream, gateway) = setup("write_timeout = \"300ms\"\n").await;
     let mut client = FrameClient::connect(gateway.address).await?;
-    // Set the initial stream window to ten bytes.
+    // Set `INITIAL_WINDOW_SIZE` (setting 4) to ten bytes.
     client.send(kind::SETTINGS, 0, 0, [0, 4, 0, 0, 0, 10]).await?;
-    client.write(get(1, &[("x-test-body-bytes", "1000000")])).await?;
-    assert_eq!(client.reset_code(1).await?, Some(8));
-    client.write(get(3, &[("x-test-body", "none")])).await?;
+    client.write(get_frame(1, &[("x-test-body-bytes", "1000000")])).await?;
+    assert_eq!(client.reset_code(1).await?, Some(error_code::CANCEL));
+    client.write(get_frame(3, &[("x-test-body", "none")])).await?;
     assert_eq!(client.outcome(3).await?, StreamOutcome::Response(200));
     // A response that fits in the stream's send buffer can be dropped only by closing the connection.
-    client.write(get(5, &[("x-test-body-bytes", "1000")])).await?;
+    client.write(get_frame(5, &[("x-test-body-bytes", "1000")])).await?;
     while client.read().await?.is_some() {}
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     gateway.stop().await;
@@ -186,7 +191,7 @@ async fn content_length_does_not_preallocate() -> io::Result<()> {
     let (_upstream, gateway) = setup(settings).await;
     let before = gateway.process.memory()?.reserved;
     let mut client = FrameClient::connect(gateway.address).await?;
-    for stream in (0..STREAMS).map(|number| 2 * number + 1) {
+    for stream in (0..STREAMS).map(stream_id) {
         let key = stream.to_string();
         let head = encode_headers(&[
             (":method", "POST"),
@@ -197,7 +202,7 @@ async fn content_length_does_not_preallocate() -> io::Result<()> {
             ("idempotency-key", &key),
             ("content-length", &CONTENT_LENGTH.to_string()),
         ]);
-        client.head(stream, head, false).await?;
+        client.head(stream, head, EndStream::No).await?;
     }
     // No body is sent, so each stream gets an error response when `answer_timeout` passes.
     for _ in 0..STREAMS {

@@ -3,13 +3,11 @@
 //! The gateway derives its guarantee level from the server's durability settings; see
 //! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can state its value in
 //! the `[declare]` section.
-//!
-//! Exit code 64 means invalid arguments or configuration.
 
 use oncekey_testkit::{CountingUpstream, PostgresServer};
 
 use super::harness::{Gateway, order, serve_to_exit};
-use crate::command::{assert_failure, stdout};
+use crate::command::{EXIT_USAGE, assert_failure, stdout};
 use crate::server::start_postgres;
 
 const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once\"\n";
@@ -59,7 +57,7 @@ async fn unreadable_setting_can_be_declared() {
     let upstream = CountingUpstream::start().await;
     let server = start_postgres("fsync = on").await;
     let (database, store) = create_restricted_role(&server).await;
-    assert_failure(&serve_to_exit(&store, REQUIRED), 64, &["pg_monitor or declare `standbys`"]);
+    assert_failure(&serve_to_exit(&store, REQUIRED), EXIT_USAGE, &["pg_monitor or declare `standbys`"]);
 
     let declared = format!("[declare]\nstandbys = \"none\"\nsynchronous_commit = \"on\"\n{REQUIRED}");
     let gateway = Gateway::on_store(&store, &upstream.url(), &declared).await;
@@ -77,5 +75,5 @@ async fn unreadable_setting_can_be_declared() {
     // A declaration cannot override a setting that can be read.
     let weaker = format!("ALTER DATABASE {database} SET synchronous_commit = off");
     server.execute(&database, &weaker).await.expect("change setting");
-    assert_failure(&serve_to_exit(&store, &declared), 64, &["`synchronous_commit` is off"]);
+    assert_failure(&serve_to_exit(&store, &declared), EXIT_USAGE, &["`synchronous_commit` is off"]);
 }

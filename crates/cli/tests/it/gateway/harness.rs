@@ -14,6 +14,9 @@ use tokio::task::JoinSet;
 
 use crate::command::{oncekey, run, run_with_env};
 
+/// The `upstream` argument for a gateway whose settings name the upstream.
+pub(crate) const UPSTREAM_FROM_SETTINGS: &str = "";
+
 /// A running `oncekey serve` process, killed on drop. Uses SQLite by default.
 pub(crate) struct Gateway {
     pub(crate) process: Process,
@@ -27,8 +30,7 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    /// Starts a gateway with TOML `settings` and waits until it is ready. If `upstream` is empty,
-    /// the settings must provide it.
+    /// Starts a gateway with TOML `settings` and waits until it is ready.
     pub(crate) async fn start(upstream: &str, settings: &str) -> Self {
         Self::start_broken("", upstream, settings).await
     }
@@ -89,7 +91,7 @@ impl Gateway {
         let mut command = oncekey();
         command.arg("serve").arg("--config").arg(&file).args(["--store", store]);
         // The flag would override an upstream set in the file, even after a reload.
-        if !upstream.is_empty() {
+        if upstream != UPSTREAM_FROM_SETTINGS {
             command.args(["--upstream", upstream]);
         }
         command.args(["--listen", &address.to_string(), "--admin", &admin.to_string()]);
@@ -117,8 +119,9 @@ impl Gateway {
         self.process.hang_up().expect("SIGHUP");
         let poll = || {
             let lines = self.process.stderr().all().split_off(before);
-            let last = lines.iter().position(|line| line.contains("the configuration was "));
-            last.map(|last| (!lines[last].contains("was not reloaded"), lines[..=last].to_vec()))
+            let last = lines.iter().position(|line| line.contains("the configuration was "))?;
+            let reloaded = !lines[last].contains("was not reloaded");
+            Some((reloaded, lines[..=last].to_vec()))
         };
         wait_until("the reload to finish", async || poll()).await
     }

@@ -1,7 +1,6 @@
 //! HTTP/2 clients: concurrent streams, resets, early responses and shutdown.
 //!
-//! The `head` and `data` methods of `FrameClient` take a stream ID, the content and whether the frame
-//! ends the stream. Clients use odd stream IDs. Error code 0 is `NO_ERROR`.
+//! The `head` and `data` methods of `FrameClient` take the stream ID first. Clients use odd IDs.
 //!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
 //! `x-test-gate` holds the upstream's response until the test opens the named gate.
@@ -9,10 +8,12 @@
 
 use std::io;
 
-use oncekey_testkit::frames::{StreamOutcome, encode_headers, flag, kind};
+use oncekey_testkit::frames::{EndStream, StreamOutcome, encode_headers, error_code, flag, kind};
 use oncekey_testkit::{FrameClient, Http2Client, TEST_TIMEOUT, TestRequest};
 
 use super::harness::{Gateway, order, setup};
+
+const MAX_STREAM_ID: u32 = 0x7fff_ffff;
 
 impl Gateway {
     async fn http2(&self) -> Http2Client {
@@ -46,24 +47,24 @@ async fn no_error_reset_does_not_complete_body() {
     let (upstream, gateway) = setup("").await;
     for (key, length) in [("open", None), ("length", Some(("content-length", "15")))] {
         let mut client = gateway.frame_client().await;
-        client.head(1, order_head(key, length.as_slice()), false).await.expect("send");
-        client.data(1, "{\"amount\":12", false).await.expect("send");
+        client.head(1, order_head(key, length.as_slice()), EndStream::No).await.expect("send");
+        client.data(1, "{\"amount\":12", EndStream::No).await.expect("send");
         // Wait until the gateway has read the partial body.
         client.ping().await;
-        client.send(kind::RST_STREAM, 0, 1, 0_u32.to_be_bytes()).await.expect("send");
-        client.head(3, order_head(key, &[]), false).await.expect("send");
-        client.data(3, "{\"amount\":1200}", true).await.expect("send");
+        client.send(kind::RST_STREAM, 0, 1, error_code::NO_ERROR.to_be_bytes()).await.expect("send");
+        client.head(3, order_head(key, &[]), EndStream::No).await.expect("send");
+        client.data(3, "{\"amount\":1200}", EndStream::Yes).await.expect("send");
         assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(201), "{key}");
         assert_eq!(upstream.executions("acc-1", key), 1, "{:?}", upstream.requests());
     }
     // For an unprotected request, the upstream must see that the body is truncated.
     let mut client = gateway.frame_client().await;
     let put = [(":method", "PUT"), (":scheme", "http"), (":authority", "a"), (":path", "/f"), ("x-test-body", "none")];
-    client.head(1, encode_headers(&put), false).await.expect("send");
-    client.data(1, "half", false).await.expect("send");
+    client.head(1, encode_headers(&put), EndStream::No).await.expect("send");
+    client.data(1, "half", EndStream::No).await.expect("send");
     upstream.wait_for_requests(3).await;
-    client.send(kind::RST_STREAM, 0, 1, 0_u32.to_be_bytes()).await.expect("send");
-    client.head(3, encode_headers(&put), true).await.expect("send");
+    client.send(kind::RST_STREAM, 0, 1, error_code::NO_ERROR.to_be_bytes()).await.expect("send");
+    client.head(3, encode_headers(&put), EndStream::Yes).await.expect("send");
     assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(200));
     drop(client);
     gateway.stop().await;
@@ -74,8 +75,8 @@ async fn no_error_reset_does_not_complete_body() {
 async fn disconnect_during_body_creates_no_claim() {
     let (upstream, gateway) = setup("").await;
     let mut client = gateway.frame_client().await;
-    client.head(1, order_head("k", &[]), false).await.expect("send");
-    client.data(1, "{\"amount\":12", false).await.expect("send");
+    client.head(1, order_head("k", &[]), EndStream::No).await.expect("send");
+    client.data(1, "{\"amount\":12", EndStream::No).await.expect("send");
     drop(client);
     let response = gateway.send(&order("k")).await;
     assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
@@ -91,19 +92,19 @@ async fn early_response_resets_stream_with_no_error() {
     for (stream, key, length, status) in
         [(1, "long", Some("20000"), 413), (3, "chunks", None, 413), (5, "not a key", Some("15"), 400)]
     {
-        let length: Vec<_> = length.map(|length| ("content-length", length)).into_iter().collect();
-        client.head(stream, order_head(key, &length), false).await.expect("send");
+        let length = length.map(|length| ("content-length", length));
+        client.head(stream, order_head(key, length.as_slice()), EndStream::No).await.expect("send");
         if key == "chunks" {
-            client.data(stream, vec![b'x'; 9000], false).await.expect("send");
+            client.data(stream, vec![b'x'; 9000], EndStream::No).await.expect("send");
         }
         let outcome = client.outcome(stream).await.expect("frames");
         assert_eq!(outcome, StreamOutcome::Response(status), "{key}");
-        assert_eq!(client.reset_code(stream).await.expect("frames"), Some(0), "{key}");
+        assert_eq!(client.reset_code(stream).await.expect("frames"), Some(error_code::NO_ERROR), "{key}");
         // Data that was already in flight is ignored.
-        client.data(stream, "x", true).await.expect("send");
+        client.data(stream, "x", EndStream::Yes).await.expect("send");
     }
-    client.head(7, order_head("k", &[]), false).await.expect("send");
-    client.data(7, "{\"amount\":1200}", true).await.expect("send");
+    client.head(7, order_head("k", &[]), EndStream::No).await.expect("send");
+    client.data(7, "{\"amount\":1200}", EndStream::Yes).await.expect("send");
     assert_eq!(client.outcome(7).await.expect("frames"), StreamOutcome::Response(201));
     assert_eq!(upstream.total(), 1);
     drop(client);
@@ -140,17 +141,17 @@ async fn large_bodies_are_streamed() {
 async fn shutdown_sends_two_goaways_and_finishes_streams() {
     let (upstream, mut gateway) = setup("").await;
     let mut client = gateway.frame_client().await;
-    client.head(1, order_head("k", &[("x-test-gate", "k")]), false).await.expect("send");
-    client.data(1, "{\"amount\":1200}", true).await.expect("send");
+    client.head(1, order_head("k", &[("x-test-gate", "k")]), EndStream::No).await.expect("send");
+    client.data(1, "{\"amount\":1200}", EndStream::Yes).await.expect("send");
     upstream.wait_for_requests(1).await;
     let idle = gateway.http2().await;
     gateway.process.terminate().expect("SIGTERM");
-    assert_eq!(read_goaway(&mut client).await, (0x7fff_ffff, 0));
-    assert_eq!(read_goaway(&mut client).await, (1, 0));
+    assert_eq!(read_goaway(&mut client).await, MAX_STREAM_ID);
+    assert_eq!(read_goaway(&mut client).await, 1);
     assert!(idle.wait_for_close().await.is_none(), "idle connection should close cleanly");
     // Later streams are not processed, so the client can retry them elsewhere.
-    client.head(3, order_head("late", &[]), false).await.expect("send");
-    client.data(3, "{\"amount\":1200}", true).await.expect("send");
+    client.head(3, order_head("late", &[]), EndStream::No).await.expect("send");
+    client.data(3, "{\"amount\":1200}", EndStream::Yes).await.expect("send");
     upstream.open_gate("k");
     let mut responded = false;
     while let Some(frame) = client.read().await.expect("frames") {
@@ -162,14 +163,13 @@ async fn shutdown_sends_two_goaways_and_finishes_streams() {
     assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
 }
 
-/// Reads until the next GOAWAY. Returns its last stream ID and error code.
-async fn read_goaway(client: &mut FrameClient) -> (u32, u32) {
+/// Reads until the next GOAWAY, which must report no error. Returns its last stream ID.
+async fn read_goaway(client: &mut FrameClient) -> u32 {
     loop {
         let frame = client.read().await.expect("frames").expect("GOAWAY before close");
         if frame.kind == kind::GOAWAY {
-            let number =
-                |offset: usize| u32::from_be_bytes(frame.payload[offset..offset + 4].try_into().expect("four bytes"));
-            return (number(0), number(4));
+            assert_eq!(frame.error_code(), error_code::NO_ERROR);
+            return u32::from_be_bytes(*frame.payload.first_chunk().expect("stream ID"));
         }
     }
 }
@@ -192,11 +192,11 @@ async fn max_streams_is_enforced() -> io::Result<()> {
     let (upstream, gateway) = setup("max_streams = 3\n").await;
     let mut client = gateway.frame_client().await;
     for stream in [1, 3, 5, 7] {
-        client.head(stream, order_head(&stream.to_string(), &[("x-test-gate", "g")]), false).await?;
-        client.data(stream, "{}", true).await?;
+        client.head(stream, order_head(&stream.to_string(), &[("x-test-gate", "g")]), EndStream::No).await?;
+        client.data(stream, "{}", EndStream::Yes).await?;
     }
-    // `REFUSED_STREAM`: the request was not processed and can be retried.
-    assert_eq!(client.outcome(7).await?, StreamOutcome::Reset(7));
+    // The fourth request is not processed, so the client can retry it.
+    assert_eq!(client.outcome(7).await?, StreamOutcome::Reset(error_code::REFUSED_STREAM));
     upstream.wait_for_requests(3).await;
     upstream.open_gate("g");
     assert_eq!(client.outcome(5).await?, StreamOutcome::Response(201));

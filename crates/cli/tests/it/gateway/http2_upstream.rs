@@ -42,11 +42,11 @@ async fn replay_matches_with_any_framing() {
 async fn concurrent_keys_execute_once_each() {
     let upstream = CountingUpstream::start_http2().await;
     let gateway = Gateway::start(&upstream.url(), &format!("{HTTP2_CONFIG}[defaults]\nwait = \"50s\"\n")).await;
-    let calls: Vec<TestRequest> = (0..200).map(|number| order(&format!("k-{number}"))).collect();
-    let send_twice = async |call| tokio::join!(gateway.send(call), gateway.send(call));
-    for (one, other) in join_all(calls.iter().map(send_twice)).await {
-        assert_eq!([one.status, other.status], [201, 201]);
-        assert_eq!(one.body, other.body);
+    let requests: Vec<TestRequest> = (0..200).map(|number| order(&format!("k-{number}"))).collect();
+    let send_twice = async |request| tokio::join!(gateway.send(request), gateway.send(request));
+    for (first, duplicate) in join_all(requests.iter().map(send_twice)).await {
+        assert_eq!([first.status, duplicate.status], [201, 201]);
+        assert_eq!(first.body, duplicate.body);
     }
     assert_eq!(upstream.total(), 200);
     gateway.stop().await;

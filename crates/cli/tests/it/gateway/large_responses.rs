@@ -28,15 +28,16 @@ async fn response_within_limit_is_replayed() {
 async fn oversized_response_is_streamed_and_never_rerun() {
     let (upstream, gateway) = setup("").await;
     for (serial, framing) in [(1, "length"), (2, "chunked"), (3, "close")] {
-        let lines = [&*format!("X-Test-Body-Bytes: {TEN_MEGABYTES}"), &format!("X-Test-Framing: {framing}")];
-        let request = raw_order(framing, &lines);
+        let size_header = format!("X-Test-Body-Bytes: {TEN_MEGABYTES}");
+        let request = raw_order(framing, &[&size_header, &format!("X-Test-Framing: {framing}")]);
         let first = gateway.exchange(&request).await;
         assert_eq!(first.status, 201);
         assert!(first.body == payload(serial, TEN_MEGABYTES), "{framing}");
         let retry = gateway.exchange(&request).await;
         assert_eq!((retry.status, retry.values("oncekey-problem")), (409, vec!["response-not-stored"]));
         let problem: serde_json::Value = serde_json::from_slice(&retry.body).expect("JSON");
-        assert_eq!((&problem["original_status"], &problem["code"]), (&201.into(), &"response-not-stored".into()));
+        assert_eq!(problem["original_status"], 201);
+        assert_eq!(problem["code"], "response-not-stored");
         assert_eq!(retry.values("idempotency-key"), [framing]);
         assert_eq!(upstream.executions("acc-1", framing), 1);
     }
@@ -48,8 +49,9 @@ async fn max_response_is_inclusive() {
     let (_upstream, gateway) = setup("[defaults]\nmax_response = \"100KiB\"\n").await;
     for framing in ["length", "chunked"] {
         for (bytes, expected) in [(100 * 1024, 201), (100 * 1024 + 1, 409)] {
-            let lines = [&*format!("X-Test-Body-Bytes: {bytes}"), &format!("X-Test-Framing: {framing}")];
-            let request = raw_order(&format!("{framing}-{bytes}"), &lines);
+            let size_header = format!("X-Test-Body-Bytes: {bytes}");
+            let request =
+                raw_order(&format!("{framing}-{bytes}"), &[&size_header, &format!("X-Test-Framing: {framing}")]);
             let first = gateway.exchange(&request).await;
             assert_eq!((first.status, first.body.len()), (201, bytes));
             assert_eq!(gateway.exchange(&request).await.status, expected, "{framing}, {bytes} bytes");

@@ -102,14 +102,14 @@ async fn write_timeout_releases_connection_permit() {
     let (_upstream, gateway) = setup("write_timeout = \"300ms\"\nmax_connections = 1\n").await;
     let mut stalled = gateway.raw().await;
     stalled.write("GET / HTTP/1.1\r\nHost: a\r\nX-Test-Body-Bytes: 100000000\r\n\r\n").await.expect("send");
-    assert!(
-        String::from_utf8_lossy(&stalled.read_until("\r\n\r\n").await.expect("response head"))
-            .starts_with("HTTP/1.1 200")
-    );
+    let head = stalled.read_until("\r\n\r\n").await.expect("response head");
+    assert!(head.starts_with(b"HTTP/1.1 200"));
     // The stalled client holds the only connection permit, so this succeeds only after it times out.
     assert_eq!(gateway.send(&order("k")).await.status, 201);
-    let rest = stalled.read_to_end().await;
-    assert!(rest.as_ref().is_ok_and(|rest| rest.len() < 100_000_000) || rest.is_err(), "response should be truncated");
+    // The connection ends either with a reset or before the full body.
+    if let Ok(rest) = stalled.read_to_end().await {
+        assert!(rest.len() < 100_000_000, "response should be truncated");
+    }
     gateway.stop().await;
 }
 

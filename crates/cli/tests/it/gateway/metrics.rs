@@ -54,10 +54,11 @@ async fn counters(gateway: &Gateway, name: &str) -> Counters {
     values.collect()
 }
 
+/// Returns the route's counter that has `label` as the value of another label.
 fn find_counter(counters: &Counters, route: &str, label: &str) -> Option<u64> {
-    let has =
-        |labels: &&String| labels.contains(&format!("route=\"{route}\"")) && labels.contains(&format!("=\"{label}\""));
-    counters.keys().find(has).map(|labels| counters[labels])
+    let (route, label) = (format!("route=\"{route}\""), format!("=\"{label}\""));
+    let (_, count) = counters.iter().find(|(labels, _)| labels.contains(&route) && labels.contains(&label))?;
+    Some(*count)
 }
 
 #[tokio::test]
@@ -122,8 +123,8 @@ async fn counters_match_client_outcomes() {
         ("unguarded", None, TestRequest::get("/orders").key("a").scope("acc-1")),
         ("unguarded", None, TestRequest::post("/elsewhere").key("a").scope("acc-1")),
     ];
-    for (outcome, problem, call) in cases {
-        let response = gateway.send(&call).await;
+    for (outcome, problem, request) in cases {
+        let response = gateway.send(&request).await;
         assert_eq!(response.problem(), problem, "{outcome}: {response:?}");
         *expected.entry(outcome).or_default() += 1;
         if let Some(code) = problem {
@@ -151,7 +152,7 @@ async fn counters_match_client_outcomes() {
     let requests = counters(&gateway, "oncekey_requests_total").await;
     for outcome in OUTCOMES {
         // Unprotected requests count under the route `-`, and no request failed open.
-        let count = expected.get(outcome).copied().filter(|_| outcome != "unguarded").unwrap_or(0);
+        let count = if outcome == "unguarded" { 0 } else { expected.get(outcome).copied().unwrap_or(0) };
         assert_eq!(find_counter(&requests, "/orders", outcome), Some(count), "{outcome}");
     }
     assert_eq!(find_counter(&requests, "-", "unguarded"), Some(2));
@@ -206,16 +207,16 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
     let records = [("processing", 1), ("completed", 5), ("failed", 0), ("unknown", 1)];
     wait_until("the gauges", || async {
         let text = gateway.metrics().await;
-        let has = |line: &str| text.lines().any(|other| other == line);
+        let has_line = |line: &str| text.lines().any(|other| other == line);
         let counts_match =
-            records.iter().all(|(state, count)| has(&format!("oncekey_records{{state=\"{state}\"}} {count}")));
-        let value = |name: &str| -> f64 {
+            records.iter().all(|(state, count)| has_line(&format!("oncekey_records{{state=\"{state}\"}} {count}")));
+        let gauge = |name: &str| -> f64 {
             let line =
                 text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')).expect("value should exist");
             line.parse().expect("number")
         };
-        let nonzero = value("oncekey_processing_oldest_seconds") > 0.0 && value("oncekey_store_bytes") > 0.0;
-        (counts_match && nonzero && expected.iter().all(|line| has(line))).then_some(())
+        let nonzero = gauge("oncekey_processing_oldest_seconds") > 0.0 && gauge("oncekey_store_bytes") > 0.0;
+        (counts_match && nonzero && expected.iter().all(|line| has_line(line))).then_some(())
     })
     .await;
     upstream.open_gate("g");

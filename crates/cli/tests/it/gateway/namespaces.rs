@@ -10,7 +10,7 @@ fn settings(namespace: &str) -> String {
     format!("namespace = \"{namespace}\"\n[[route]]\npath = \"/orders\"\nasync = \"allowed\"\n")
 }
 
-async fn staging_cannot_affect_production(store: &str) {
+async fn assert_namespaces_are_isolated(store: &str) {
     let upstream = CountingUpstream::start().await;
     let production = Gateway::on_store(store, &upstream.url(), &settings("prod")).await;
     let staging_upstream = CountingUpstream::start().await;
@@ -19,6 +19,7 @@ async fn staging_cannot_affect_production(store: &str) {
     let id = first.header("oncekey-operation-id").expect("operation ID");
     assert!(!staging.send(&order("k")).await.is_replay());
 
+    // Staging can neither read nor purge the production record.
     let poll = TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1");
     for (gateway, status) in [(&production, 200), (&staging, 404)] {
         assert_eq!(gateway.admin_get(&format!("/api/records/{id}")).await.status, status);
@@ -48,16 +49,16 @@ async fn staging_cannot_affect_production(store: &str) {
 #[tokio::test]
 async fn namespaces_are_isolated_on_sqlite() {
     let directory = scratch_dir().expect("create directory");
-    staging_cannot_affect_production(&format!("sqlite:{}", directory.path().join("oncekey.db").display())).await;
+    assert_namespaces_are_isolated(&format!("sqlite:{}", directory.path().join("oncekey.db").display())).await;
 }
 
 #[tokio::test]
 async fn namespaces_are_isolated_on_postgres() {
     let database = POSTGRES_15.database().await.expect("create database");
-    staging_cannot_affect_production(&POSTGRES_15.url(&database)).await;
+    assert_namespaces_are_isolated(&POSTGRES_15.url(&database)).await;
 }
 
 #[tokio::test]
 async fn namespaces_are_isolated_on_redis() {
-    staging_cannot_affect_production(&format!("{}?prefix={}", REDIS_7.url(), key_prefix())).await;
+    assert_namespaces_are_isolated(&format!("{}?prefix={}", REDIS_7.url(), key_prefix())).await;
 }

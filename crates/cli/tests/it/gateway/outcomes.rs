@@ -1,13 +1,12 @@
 //! Responses that release a key, outcomes that stay unknown, and claims that reach the store late.
 //!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection. Exit code 64 means invalid
-//! arguments or configuration.
+//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 use oncekey_testkit::{CountingUpstream, Direction, FaultProxy, PythonUpstream, TestRequest, wait_until};
 
 use super::harness::{Gateway, assert_problem, keyed, order, serve_to_exit, setup};
-use crate::command::{assert_failure, stdout};
+use crate::command::{EXIT_USAGE, assert_failure, stdout};
 use crate::server::start_redis;
 
 #[tokio::test]
@@ -43,6 +42,7 @@ async fn unauthenticated_requests_occupy_neither_keys_nor_quota() {
 #[tokio::test]
 async fn rejected_retry_keeps_unknown_record_and_its_cause() {
     let (_upstream, gateway) = setup("[defaults]\non_unknown = \"retry\"\n").await;
+    // Each header makes the outcome unknown. Its name also serves as the key.
     for (fault, value, cause) in
         [("x-test-cut", "fin", "connection lost"), ("x-test-status", "502", "upstream status 502")]
     {
@@ -71,7 +71,7 @@ async fn retrying_gateway_errors_lowers_guarantee() {
     assert_eq!(upstream.total(), 2);
     gateway.stop().await;
     let required = format!("{settings}require = \"at_most_once\"\n");
-    assert_failure(&serve_to_exit("memory:", &required), 64, &["retry_status"]);
+    assert_failure(&serve_to_exit("memory:", &required), EXIT_USAGE, &["retry_status"]);
 }
 
 #[tokio::test]

@@ -1,14 +1,13 @@
 //! Gateways that share a PostgreSQL server.
 //!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. Exit code 64 means
-//! invalid arguments or configuration, and 69 an unavailable service.
+//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, wait_until};
 use tokio::task::JoinSet;
 
 use super::harness::{Gateway, assert_problem, order};
-use crate::command::{assert_failure, oncekey, run, stderr, stdout, stdout_json};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stderr, stdout, stdout_json};
 use crate::server;
 use crate::server::{blocking, postgres_url, start_postgres};
 
@@ -19,25 +18,27 @@ async fn killed_node_leaves_outcome_unknown() {
     let upstream = CountingUpstream::start().await;
     let store = postgres_url().await;
     let settings = format!("lease = \"1s\"\n{SETTINGS}");
-    let mut one = Gateway::on_store(&store, &upstream.url(), &settings).await;
-    let two = Gateway::on_store(&store, &upstream.url(), &settings).await;
+    let mut owner = Gateway::on_store(&store, &upstream.url(), &settings).await;
+    let peer = Gateway::on_store(&store, &upstream.url(), &settings).await;
     let slow = order("slow").header("x-test-gate", "slow");
-    let client = one.client();
+    let client = owner.client();
     let mut requests = JoinSet::new();
-    let call = slow.clone();
-    requests.spawn(async move { client.call(&call).await });
+    let request = slow.clone();
+    requests.spawn(async move { client.call(&request).await });
     upstream.wait_for_requests(1).await;
-    one.process.kill9().await.expect("SIGKILL");
-    let response = two.send(&slow).await;
+    owner.process.kill9().await.expect("SIGKILL");
+    let response = peer.send(&slow).await;
     assert_problem(&response, 504, "outcome-unknown");
     upstream.open_gate("slow");
     assert_eq!(upstream.executions("acc-1", "slow"), 1);
-    let listed = stdout_json(&two.run_cli(&["records", "list", "--state", "unknown", "--json"]));
+
+    // Once an operator resolves the record as failed, a retry executes again.
+    let listed = stdout_json(&peer.run_cli(&["records", "list", "--state", "unknown", "--json"]));
     let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
-    let resolved = two.run_cli(&["records", "resolve", &id, "--as", "failed", "--yes"]);
+    let resolved = peer.run_cli(&["records", "resolve", &id, "--as", "failed", "--yes"]);
     assert!(resolved.status.success(), "{}", stderr(&resolved));
     wait_until("the resolved operation to execute", || async {
-        (two.send(&order("slow")).await.status == 201).then_some(())
+        (peer.send(&order("slow")).await.status == 201).then_some(())
     })
     .await;
     assert_eq!(upstream.executions("acc-1", "slow"), 2);
@@ -75,7 +76,7 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     let printed = run(&["migrate", "--store", &store, "--print-sql"]);
     assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
-    assert_eq!(stats.status.code(), Some(69), "--print-sql should not migrate: {}", stderr(&stats));
+    assert_eq!(stats.status.code(), Some(EXIT_UNAVAILABLE), "--print-sql should not migrate: {}", stderr(&stats));
     for expected in ["created schema version 9", "version 9 is up to date"] {
         let migrated = run(&["migrate", "--store", &store]);
         assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
@@ -84,7 +85,7 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     assert!(run(&["stats", "--store", &store]).status.success());
     assert!(run(&["sweep", "--store", &store]).status.success());
     let sqlite = run(&["migrate", "--store", "sqlite:x.db", "--print-sql"]);
-    assert_eq!(sqlite.status.code(), Some(64));
+    assert_eq!(sqlite.status.code(), Some(EXIT_USAGE));
 }
 
 #[tokio::test]
@@ -94,10 +95,10 @@ async fn unusable_store_fails_startup_with_reason() {
     let closed_port = free_address().expect("address");
     let empty = postgres_url().await;
     for (store, code, expected) in [
-        (POSTGRES_15.url(&foreign), 64, "`idempotency_keys`"),
-        (POSTGRES_15.url("no_such_database"), 64, "no_such_database"),
-        (PostgresServer::url_at(closed_port, "x"), 69, "connect"),
-        (empty, 69, "oncekey migrate"),
+        (POSTGRES_15.url(&foreign), EXIT_USAGE, "`idempotency_keys`"),
+        (POSTGRES_15.url("no_such_database"), EXIT_USAGE, "no_such_database"),
+        (PostgresServer::url_at(closed_port, "x"), EXIT_UNAVAILABLE, "connect"),
+        (empty, EXIT_UNAVAILABLE, "oncekey migrate"),
     ] {
         let mut command = oncekey();
         command.args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--store", &store]);

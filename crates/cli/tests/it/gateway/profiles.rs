@@ -16,13 +16,15 @@ fn problem_type(response: &TestResponse) -> String {
 #[tokio::test]
 async fn profile_selects_statuses() {
     let upstream = CountingUpstream::start().await;
-    for (profile, reused, running) in [("default", 409, 202), ("ietf", 422, 409), ("stripe", 400, 409)] {
+    for (profile, reused_status, in_progress_status) in
+        [("default", 409, 202), ("ietf", 422, 409), ("stripe", 400, 409)]
+    {
         let settings = format!("profile = \"{profile}\"\n[defaults]\nscope = ['header:X-Account-Id']\nwait = \"0s\"\n");
         let gateway = Gateway::start(&upstream.url(), &settings).await;
         gateway.send(&order("\"used\"")).await;
         let other = keyed("\"used\"").json("{}");
         let rejected = gateway.send(&other).await;
-        assert_eq!((rejected.status.as_u16(), rejected.problem()), (reused, Some("key-reused")), "{profile}");
+        assert_eq!((rejected.status.as_u16(), rejected.problem()), (reused_status, Some("key-reused")), "{profile}");
 
         let before = upstream.total();
         let slow = order("\"slow\"").header("x-test-gate", profile);
@@ -30,9 +32,10 @@ async fn profile_selects_statuses() {
         let (first, ()) = tokio::join!(client.call(&slow), async {
             upstream.wait_for_requests(before + 1).await;
             let retry = gateway.send(&slow).await;
-            assert_eq!((retry.status.as_u16(), retry.problem()), (running, Some("in-progress")), "{profile}");
+            assert_eq!(retry.status.as_u16(), in_progress_status, "{profile}");
+            assert_eq!(retry.problem(), Some("in-progress"), "{profile}");
             assert_eq!(retry.header("retry-after"), Some("2"), "{profile}");
-            let media_type = if running == 202 { "application/json" } else { "application/problem+json" };
+            let media_type = if in_progress_status == 202 { "application/json" } else { "application/problem+json" };
             assert_eq!(retry.header("content-type"), Some(media_type), "{profile}");
             upstream.open_gate(profile);
         });

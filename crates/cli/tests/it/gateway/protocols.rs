@@ -7,12 +7,12 @@ mod grpc;
 mod lifecycle;
 mod resets;
 
-use oncekey_testkit::frames::{encode_headers, kind};
+use oncekey_testkit::frames::{EndStream, encode_headers, error_code, kind};
 use oncekey_testkit::tls::TlsProxy;
 use oncekey_testkit::{CountingUpstream, FrameClient, Http2Client, TestRequest, TestResponse};
 
-use super::harness::{Gateway, assert_problem, order};
-use super::tls::{TestCa, TlsFixture, client};
+use super::harness::{Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, order};
+use super::tls::{TestCa, TlsFixture, tls_client};
 
 #[derive(Clone, Copy, Debug)]
 struct UpstreamKind {
@@ -23,7 +23,7 @@ struct UpstreamKind {
     setting: &'static str,
 }
 
-const KINDS: [UpstreamKind; 5] = [
+const UPSTREAM_KINDS: [UpstreamKind; 5] = [
     UpstreamKind { http2: false, alpn: None, setting: "auto" },
     UpstreamKind { http2: true, alpn: None, setting: "2" },
     UpstreamKind { http2: false, alpn: Some(&[]), setting: "auto" },
@@ -47,7 +47,7 @@ impl TestUpstream {
             tls_proxy = Some(TlsProxy::start(upstream.address(), config).await);
         }
         let url = tls_proxy.as_ref().map_or_else(|| upstream.url(), TlsProxy::local_url);
-        let ca = if tls_proxy.is_some() { certs.upstream_tls() } else { String::new() };
+        let ca = if tls_proxy.is_some() { certs.upstream_settings() } else { String::new() };
         let settings = format!("upstream = \"{url}\"\nupstream_http = \"{}\"\n{ca}", kind.setting);
         Self { upstream, _tls_proxy: tls_proxy, settings }
     }
@@ -67,37 +67,40 @@ impl Clients {
                 Self { http1: gateway.client(), http2 }
             }
             Some(certs) => {
-                let http2 = Http2Client::over_tls(gateway.address, &certs.trust()).await.expect("negotiate HTTP/2");
-                Self { http1: client(gateway, &certs.trust()), http2 }
+                let http2 = Http2Client::over_tls(gateway.address, &certs.connector()).await.expect("negotiate HTTP/2");
+                Self { http1: tls_client(gateway, &certs.connector()), http2 }
             }
         }
     }
 
-    async fn call(&self, http2: bool, call: &TestRequest) -> TestResponse {
-        if http2 { self.http2.call(call).await } else { self.http1.call(call).await }.expect("response")
+    async fn call(&self, http2: bool, request: &TestRequest) -> TestResponse {
+        let response = if http2 { self.http2.call(request).await } else { self.http1.call(request).await };
+        response.expect("response")
     }
 }
 
 #[tokio::test]
 async fn replay_matches_for_all_protocol_combinations() {
     let certs = TlsFixture::new();
-    for (kind, use_tls) in KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+    for (kind, use_tls) in UPSTREAM_KINDS.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let backend = TestUpstream::start(kind, &certs).await;
-        let tls = if use_tls { certs.tls() } else { String::new() };
-        let gateway = Gateway::start("", &format!("{}{tls}", backend.settings)).await;
+        let tls = if use_tls { certs.listener_settings() } else { String::new() };
+        let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("{}{tls}", backend.settings)).await;
         let clients = Clients::connect(&gateway, use_tls.then_some(&certs)).await;
         for http2 in [false, true] {
             let label = format!("{kind:?}, TLS: {use_tls}, first request over HTTP/2: {http2}");
             let key = format!("k-{http2}");
-            let call = order(&key).header("te", "trailers").header("x-test-framing", "chunked");
-            let call = call.header("x-test-trailer", "X-Sum: 42").header("x-test-header", "Set-Cookie: s=1");
+            let request = order(&key).header("te", "trailers").header("x-test-framing", "chunked");
+            let request = request.header("x-test-trailer", "X-Sum: 42").header("x-test-header", "Set-Cookie: s=1");
             // HTTP/2 clients may split cookies over several headers, which the gateway must join.
-            let call = if http2 {
-                call.header("cookie", "a=1").header("cookie", "b=2")
+            let request = if http2 {
+                request.header("cookie", "a=1").header("cookie", "b=2")
             } else {
-                call.header("cookie", "a=1; b=2").header("connection", "te")
+                request.header("cookie", "a=1; b=2").header("connection", "te")
             };
-            let first = clients.call(http2, &call).await;
+
+            // The retry uses the other HTTP version.
+            let first = clients.call(http2, &request).await;
             let replay = clients.call(!http2, &order(&key).header("te", "trailers")).await;
             assert_eq!((first.status.as_u16(), first.is_replay()), (201, false), "{label}: {first:?}");
             assert_eq!((replay.status.as_u16(), replay.is_replay()), (201, true), "{label}: {replay:?}");
@@ -106,6 +109,8 @@ async fn replay_matches_for_all_protocol_combinations() {
             assert_eq!(first.trailers["x-sum"], "42", "{label}");
             assert_eq!(replay.trailers["x-sum"], "42", "{label}");
             assert_eq!(backend.upstream.executions("acc-1", &key), 1, "{label}");
+
+            // The upstream sees the same request, whatever the protocols.
             let arrival = backend.upstream.requests().pop().expect("at least one item");
             let authority = gateway.address.to_string();
             let host = arrival.headers.get("host").map_or(&*arrival.target, |host| host.to_str().expect("string"));
@@ -120,6 +125,7 @@ async fn replay_matches_for_all_protocol_combinations() {
             ] {
                 assert!(arrival.headers.get_all(name).iter().eq([value]), "{label}: {name}: {arrival:?}");
             }
+
             // An unprotected request streams in both directions, with trailers.
             let put = TestRequest::new(http::Method::PUT, "/f").body(vec![7; 300_000]).header("x-test-body", "echo");
             let put = put.header("x-test-framing", "chunked").header("te", "trailers");
@@ -142,7 +148,7 @@ async fn tls_upgrade_does_not_offer_http2() {
     let upgrade = "GET /socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n";
     let http1 =
         TestUpstream::start(UpstreamKind { http2: false, alpn: Some(&[b"http/1.1"]), setting: "auto" }, &certs).await;
-    let gateway = Gateway::start("", &http1.settings).await;
+    let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &http1.settings).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     let mut raw = gateway.raw().await;
     raw.write(upgrade).await.expect("send");
@@ -154,7 +160,7 @@ async fn tls_upgrade_does_not_offer_http2() {
     gateway.stop().await;
 
     let http2 = TestUpstream::start(UpstreamKind { http2: true, alpn: Some(&[b"h2"]), setting: "auto" }, &certs).await;
-    let gateway = Gateway::start("", &http2.settings).await;
+    let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &http2.settings).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     let rejected = gateway.exchange(upgrade).await;
     assert_eq!((rejected.status, rejected.values("oncekey-problem")), (502, vec!["upstream-unreachable"]));
@@ -169,7 +175,7 @@ async fn failed_http2_negotiation_sends_nothing() {
     let certs = TlsFixture::new();
     for alpn in ALPN_LISTS {
         let backend = TestUpstream::start(UpstreamKind { http2: false, alpn: Some(alpn), setting: "2" }, &certs).await;
-        let gateway = Gateway::start("", &backend.settings).await;
+        let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &backend.settings).await;
         let response = gateway.send(&order("k")).await;
         assert_problem(&response, 502, "upstream-unreachable");
         assert_eq!(backend.upstream.total(), 0);
@@ -183,7 +189,6 @@ async fn failed_http2_negotiation_sends_nothing() {
 /// or `CANCEL` as complete, and `REFUSED_STREAM` would imply that nothing ran.
 #[tokio::test]
 async fn truncated_response_resets_with_internal_error() {
-    const INTERNAL_ERROR: u32 = 2;
     let upstream = CountingUpstream::start_http2().await;
     let gateway = Gateway::start(&upstream.url(), "upstream_http = \"2\"\n[defaults]\nstream = true\n").await;
     let aborts = [
@@ -209,10 +214,10 @@ async fn truncated_response_resets_with_internal_error() {
             (name, value),
         ]);
         let mut client = FrameClient::connect(gateway.address).await.expect("connect");
-        client.head(1, head, true).await.expect("send");
+        client.head(1, head, EndStream::Yes).await.expect("send");
         while client.read().await.expect("frames").expect("partial response").kind != kind::DATA {}
         upstream.open_gate(&gate);
-        assert_eq!(client.reset_code(1).await.expect("frames"), Some(INTERNAL_ERROR), "{gate}");
+        assert_eq!(client.reset_code(1).await.expect("frames"), Some(error_code::INTERNAL_ERROR), "{gate}");
     }
     gateway.stop().await;
 }

@@ -30,9 +30,9 @@ fn settings(upstream: &CountingUpstream, issuer: &Issuer) -> String {
          [[route]]\npath = \"/token\"\nscope = [\"jwt:sub\"]\n
          [[route]]\npath = \"/cookie\"\nscope = [\"cookie:session\"]\n
          [[route]]\npath = \"/authorized\"\nscope = [\"authorization\"]\nforward_key_as = [\"Provider-Key\"]\n
-         [[route]]\npath = \"/asked\"\non_unknown = \"probe\"\nprobe_url = \"{probe_url}\"\n
-         [[route]]\npath = \"/unclear\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{{scope}}/{{key}}\"\n
-         [[route]]\npath = \"/again\"\non_unknown = \"retry\"\n
+         [[route]]\npath = \"/probed\"\non_unknown = \"probe\"\nprobe_url = \"{probe_url}\"\n
+         [[route]]\npath = \"/probe-fails\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{{scope}}/{{key}}\"\n
+         [[route]]\npath = \"/retried\"\non_unknown = \"retry\"\n
          [[route]]\npath = \"/small\"\nmax_request = \"64\"\nmax_response = \"64\"\n
          [[route]]\npath = \"/open\"\non_store_error = \"open\"\n",
         jwt = issuer.jwt_config(),
@@ -54,32 +54,36 @@ fn canary_request(path: &str, key: &str) -> TestRequest {
 /// Exercises every request path that does not need a store failure.
 async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
     let seen = RefCell::new(BTreeSet::new());
-    let send = async |call: TestRequest| {
-        let response = gateway.send(&call).await;
-        seen.borrow_mut()
-            .insert(response.problem().unwrap_or(if response.is_replay() { "replay" } else { "" }).to_owned());
+    let send = async |request: TestRequest| {
+        let response = gateway.send(&request).await;
+        let outcome = match response.problem() {
+            Some(code) => code,
+            None if response.is_replay() => "replay",
+            None => "original",
+        };
+        seen.borrow_mut().insert(outcome.to_owned());
     };
-    for path in ["/orders", "/cookie", "/authorized", "/again", "/asked", "/unclear", "/small", "/open", "/unguarded"] {
+    let upstream_faults = [
+        ("x-test-cut", "rst"),
+        ("x-test-cut", "fin"),
+        ("x-test-status", "503"),
+        ("x-test-status", "504"),
+        ("x-test-status", "429"),
+        ("x-test-framing", "close"),
+        ("x-test-header", "Oncekey-Outcome: canary"),
+        ("x-test-header", "Content-Encoding: canary"),
+        ("x-test-framing", "chunked"),
+    ];
+    for path in
+        ["/orders", "/cookie", "/authorized", "/retried", "/probed", "/probe-fails", "/small", "/open", "/unguarded"]
+    {
         // Execution, replay and mismatch.
         send(canary_request(path, "a")).await;
         send(canary_request(path, "a")).await;
         send(canary_request(path, "a").json(r#"{"secret":"another canary"}"#)).await;
-        for (number, script) in [
-            ("x-test-cut", "rst"),
-            ("x-test-cut", "fin"),
-            ("x-test-status", "503"),
-            ("x-test-status", "504"),
-            ("x-test-status", "429"),
-            ("x-test-framing", "close"),
-            ("x-test-header", "Oncekey-Outcome: canary"),
-            ("x-test-header", "Content-Encoding: canary"),
-            ("x-test-framing", "chunked"),
-        ]
-        .into_iter()
-        .enumerate()
-        {
+        for (number, (name, value)) in upstream_faults.into_iter().enumerate() {
             for _ in 0..2 {
-                send(canary_request(path, &number.to_string()).header(script.0, script.1)).await;
+                send(canary_request(path, &number.to_string()).header(name, value)).await;
             }
         }
     }
@@ -87,6 +91,7 @@ async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
     send(canary_request("/orders", "short").header("x-test-cut", "fin").header("x-test-cut-after", "3")).await;
     send(canary_request("/small", "large").json(r#"{"s":"canary"}"#).header("x-test-body-bytes", "4096")).await;
     send(canary_request("/small", "large").json(r#"{"s":"canary"}"#).header("x-test-body-bytes", "4096")).await;
+    // An invalid key, a keyed upgrade and a missing scope.
     send(canary_request("/orders", &"long".repeat(100))).await;
     send(canary_request("/orders", "upgrade").header("connection", "upgrade").header("upgrade", "canary")).await;
     send(TestRequest::post("/orders?q=canary").key("canary-without-a-scope").json("canary")).await;
@@ -98,10 +103,9 @@ async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
             TestRequest::post("/token").key("canary-token").header("authorization", &format!("Bearer {token}"));
         send(authorized.json("\"canary\"")).await;
     }
-    // Check that each outcome occurred, because code that never ran could hide a leak. The empty string
-    // stands for an original response from the upstream.
+    // Check that each outcome occurred, because code that never ran could hide a leak.
     let expected = [
-        "",
+        "original",
         "replay",
         "key-reused",
         "outcome-unknown",
@@ -142,9 +146,12 @@ async fn collect_leaks(mut gateway: Gateway, collector: &Collector) -> Vec<Strin
     assert!(log.iter().any(|line| line.contains("\"level\":\"DEBUG\"")), "debug logging should be enabled: {log:?}");
     let spans = collector.spans();
     assert!(["claim", "execute", "record", "replay"].iter().all(|name| spans.iter().any(|span| span.name == *name)));
-    let output =
-        log.into_iter().chain(gateway.process.stdout().wait_for_eof().await).chain(metrics.lines().map(str::to_owned));
-    output.chain([collector.text()]).filter(|output| output.contains(CANARY)).collect()
+    let mut output = log;
+    output.extend(gateway.process.stdout().wait_for_eof().await);
+    output.extend(metrics.lines().map(str::to_owned));
+    output.push(collector.text());
+    output.retain(|text| text.contains(CANARY));
+    output
 }
 
 fn environment<'a>(collector: &'a str, broken_rules: &'a str) -> [(&'a str, &'a str); 5] {
@@ -181,9 +188,9 @@ async fn start_tap(gateway: &Gateway) -> Process {
     tap
 }
 
-async fn admin_call(gateway: &Gateway, call: TestRequest, token: &str) -> TestResponse {
-    let call = call.header("authorization", &format!("Bearer {token}"));
-    gateway.admin_send(&call).await
+async fn admin_call(gateway: &Gateway, request: TestRequest, token: &str) -> TestResponse {
+    let request = request.header("authorization", &format!("Bearer {token}"));
+    gateway.admin_send(&request).await
 }
 
 /// Sends admin requests with each role and a wrong token, then checks the audit log and tap output
@@ -214,8 +221,8 @@ async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
 
     let audit_log = admin_call(gateway, TestRequest::get("/api/audit?limit=1000"), READ_TOKEN).await;
     let audit_log = String::from_utf8(audit_log.body.to_vec()).expect("string");
-    gateway.send(&TestRequest::get("/the-last")).await;
-    tap.stdout().wait_for("/the-last").await.expect("tap event");
+    gateway.send(&TestRequest::get("/last")).await;
+    tap.stdout().wait_for("/last").await.expect("tap event");
     tap.kill9().await.expect("SIGKILL");
     let tap_output = tap.stdout().wait_for_eof().await.join("\n");
     assert!(
@@ -253,7 +260,7 @@ async fn no_leaks_on_sqlite() {
     let listed = gateway.run_cli(&["records", "list", "--json", "--log-level", "trace"]);
     assert!(stdout(&listed).contains("canary-key-orders-a"), "listing should show keys");
     assert!(!stderr(&listed).contains(CANARY));
-    assert_eq!(collect_leaks(gateway, &collector).await, [""; 0]);
+    assert_eq!(collect_leaks(gateway, &collector).await, Vec::<String>::new());
 }
 
 /// Like the SQLite test, with store connection resets and timeouts. Returns the leaks.
@@ -273,9 +280,9 @@ async fn leaks_on_postgres(broken_rules: &str) -> Vec<String> {
     proxy.cut(CloseMode::Rst);
     gateway.send(&canary_request("/orders", "cut")).await;
     proxy.blackhole();
-    assert_eq!(gateway.send(&canary_request("/orders", "away")).await.status, 503);
+    assert_eq!(gateway.send(&canary_request("/orders", "outage")).await.status, 503);
     assert_eq!(
-        gateway.send(&canary_request("/open", "away")).await.header("oncekey-unguarded"),
+        gateway.send(&canary_request("/open", "outage")).await.header("oncekey-unguarded"),
         Some("store-unavailable")
     );
     proxy.cut(CloseMode::Rst);
@@ -285,7 +292,7 @@ async fn leaks_on_postgres(broken_rules: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn no_leaks_on_postgres() {
-    assert_eq!(leaks_on_postgres("").await, [""; 0]);
+    assert_eq!(leaks_on_postgres("").await, Vec::<String>::new());
 }
 
 #[cfg(feature = "fault-points")]

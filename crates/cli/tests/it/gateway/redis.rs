@@ -4,14 +4,13 @@
 //! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can state its value in
 //! the `[declare]` section.
 //!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. Exit code 64 means
-//! invalid arguments or configuration.
+//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, TestRequest};
 
 use super::harness::{Gateway, order, raw_order, serve_to_exit};
-use crate::command::{assert_failure, oncekey, stderr};
+use crate::command::{EXIT_USAGE, assert_failure, oncekey, stderr};
 use crate::server::{blocking, database, start_redis};
 
 const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once_until_failover\"\n";
@@ -24,10 +23,14 @@ async fn weak_durability_fails_required_guarantee() {
         ("appendonly yes\nappendfsync always\nmaxmemory-policy allkeys-lru", "`maxmemory-policy` is not noeviction"),
     ] {
         let server = start_redis(settings).await;
-        assert_failure(&serve_to_exit(&server.url(), REQUIRED), 64, &[expected]);
+        assert_failure(&serve_to_exit(&server.url(), REQUIRED), EXIT_USAGE, &[expected]);
     }
     let server = start_redis("appendonly yes\nappendfsync always").await;
-    assert_failure(&serve_to_exit(&server.url(), "[defaults]\nrequire = \"at_most_once\"\n"), 64, &["asynchronously"]);
+    assert_failure(
+        &serve_to_exit(&server.url(), "[defaults]\nrequire = \"at_most_once\"\n"),
+        EXIT_USAGE,
+        &["asynchronously"],
+    );
 }
 
 #[tokio::test]
@@ -53,7 +56,7 @@ async fn unreadable_setting_can_be_declared() {
     server.command(&user).expect("create user");
     let url = server.url().replace("redis://", "redis://managed:s3cret@");
     let output = serve_to_exit(&url, REQUIRED);
-    assert_failure(&output, 64, &["`appendfsync` cannot be read"]);
+    assert_failure(&output, EXIT_USAGE, &["`appendfsync` cannot be read"]);
     assert!(!stderr(&output).contains("s3cret"), "{output:?}");
     let declared = format!("[declare]\nappendfsync = \"always\"\n{REQUIRED}");
     let gateway = Gateway::on_store(&url, &upstream.url(), &declared).await;
@@ -62,7 +65,7 @@ async fn unreadable_setting_can_be_declared() {
     gateway.stop().await;
     // Negative control: declaring weaker settings fails the requirement.
     let output = serve_to_exit(&url, &format!("[declare]\nappendonly = \"no\"\nappendfsync = \"always\"\n{REQUIRED}"));
-    assert_failure(&output, 64, &[]);
+    assert_failure(&output, EXIT_USAGE, &[]);
 }
 
 #[tokio::test]
@@ -76,7 +79,7 @@ async fn settings_for_other_store_are_rejected() {
             "declare.appendonly: only applies to a Redis store",
         ),
     ] {
-        assert_failure(&serve_to_exit(store, settings), 64, &[expected]);
+        assert_failure(&serve_to_exit(store, settings), EXIT_USAGE, &[expected]);
     }
 }
 

@@ -13,9 +13,9 @@ use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_
 use rustix::fs::{CWD, FileType, Mode, OFlags, mknodat, openat};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, keyed, order, setup};
+use super::harness::{Gateway, UPSTREAM_FROM_SETTINGS, keyed, order, setup};
 
-const GAUGE: &str = "oncekey_config_last_reload_successful";
+const LAST_RELOAD_OK: &str = "oncekey_config_last_reload_successful";
 
 /// Returns the value of the `/metrics` line that starts with `prefix`.
 async fn metric(gateway: &Gateway, prefix: &str) -> Option<String> {
@@ -23,15 +23,15 @@ async fn metric(gateway: &Gateway, prefix: &str) -> Option<String> {
     text.lines().find_map(|line| Some(line.strip_prefix(prefix)?.trim().to_owned()))
 }
 
-fn traced(key: &str, trace: &str) -> TestRequest {
+fn order_with_trace(key: &str, trace: &str) -> TestRequest {
     order(key).header("x-trace", trace)
 }
 
 #[tokio::test]
 async fn reload_applies_to_open_connections() {
-    let (one, other) = (CountingUpstream::start().await, CountingUpstream::start().await);
-    let mut gateway = Gateway::start("", &format!("upstream = \"{}\"\n", one.url())).await;
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
+    let (old_upstream, new_upstream) = (CountingUpstream::start().await, CountingUpstream::start().await);
+    let mut gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("upstream = \"{}\"\n", old_upstream.url())).await;
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("1"));
     let client = gateway.client();
     let used = order("\"used\"");
     client.call(&used).await.expect("response");
@@ -40,10 +40,10 @@ async fn reload_applies_to_open_connections() {
 
     let settings = format!(
         "upstream = \"{}\"\nprofile = \"ietf\"\n[defaults]\nkey = \"required\"\n[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/refunds\"\n",
-        other.url()
+        new_upstream.url()
     );
     gateway.reload(&settings).await;
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("1"));
     for route in ["/orders", "/refunds"] {
         let counter = format!("oncekey_requests_total{{route=\"{route}\",outcome=\"executed\"}}");
         assert_eq!(metric(&gateway, &counter).await.as_deref(), Some("0"), "{route}");
@@ -56,12 +56,12 @@ async fn reload_applies_to_open_connections() {
     let keyless = client.call(&TestRequest::post("/refunds").json("{}")).await.expect("response");
     assert_eq!(keyless.problem(), Some("key-missing"));
     assert_eq!(client.call(&order("\"new\"")).await.expect("response").status, 201);
-    assert_eq!((one.total(), other.total()), (1, 1));
+    assert_eq!((old_upstream.total(), new_upstream.total()), (1, 1));
 
     // Without routes, every path is protected again and the key is optional.
-    gateway.reload(&format!("upstream = \"{}\"\n", one.url())).await;
+    gateway.reload(&format!("upstream = \"{}\"\n", old_upstream.url())).await;
     assert_eq!(client.call(&TestRequest::post("/refunds").json("{}")).await.expect("response").status, 201);
-    assert_eq!(one.total(), 2);
+    assert_eq!(old_upstream.total(), 2);
     gateway.stop().await;
 }
 
@@ -75,14 +75,14 @@ async fn invalid_config_is_rejected_with_all_errors() {
     for diagnostic in ["oncekey.toml:3:8: defaults.wait: 3 needs a unit", "oncekey.toml:6:8: route.path: `orders`"] {
         assert!(log.contains(diagnostic), "{log}");
     }
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("0"));
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("0"));
     gateway.send(&order("\"used\"")).await;
     let mismatch = keyed("\"used\"").json("{}");
     assert_eq!(gateway.send(&mismatch).await.status, 409);
     assert_eq!(gateway.send(&TestRequest::post("/orders").json("{}")).await.status, 201);
 
     gateway.reload("profile = \"ietf\"\n").await;
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("1"));
     assert_eq!(gateway.send(&mismatch).await.status, 422);
     gateway.stop().await;
 }
@@ -108,7 +108,7 @@ async fn unmet_guarantee_rejects_reload() {
     let (reloaded, log) = gateway.try_reload(settings).await;
     let log = log.join("\n");
     assert!(!reloaded && log.contains("route /orders: require = "), "{log}");
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("0"));
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("0"));
     assert_eq!(
         gateway.send(&TestRequest::post("/orders").json("{}")).await.status,
         201,
@@ -125,20 +125,20 @@ async fn unmet_guarantee_rejects_reload() {
 async fn record_keeps_recipe_across_reloads() {
     let upstream = CountingUpstream::start().await;
     // Disable the cache so that each retry is compared with the stored record.
-    let (plain, traces) =
-        ("cache_for = \"0s\"\n", "cache_for = \"0s\"\n[defaults]\nfingerprint.headers = [\"X-Trace\"]\n");
-    let mut gateway = Gateway::start(&upstream.url(), plain).await;
-    assert_eq!(gateway.send(&traced("\"old\"", "1")).await.status, 201);
-    gateway.reload(traces).await;
-    assert!(gateway.send(&traced("\"old\"", "2")).await.is_replay());
+    let without_header = "cache_for = \"0s\"\n";
+    let with_header = "cache_for = \"0s\"\n[defaults]\nfingerprint.headers = [\"X-Trace\"]\n";
+    let mut gateway = Gateway::start(&upstream.url(), without_header).await;
+    assert_eq!(gateway.send(&order_with_trace("\"old\"", "1")).await.status, 201);
+    gateway.reload(with_header).await;
+    assert!(gateway.send(&order_with_trace("\"old\"", "2")).await.is_replay());
     // New records use the new recipe.
-    assert_eq!(gateway.send(&traced("\"new\"", "1")).await.status, 201);
-    assert_eq!(gateway.send(&traced("\"new\"", "2")).await.problem(), Some("key-reused"));
+    assert_eq!(gateway.send(&order_with_trace("\"new\"", "1")).await.status, 201);
+    assert_eq!(gateway.send(&order_with_trace("\"new\"", "2")).await.problem(), Some("key-reused"));
 
-    gateway.reload(plain).await;
-    assert!(gateway.send(&traced("\"new\"", "1")).await.is_replay());
-    assert_eq!(gateway.send(&traced("\"new\"", "2")).await.problem(), Some("key-reused"));
-    assert!(gateway.send(&traced("\"old\"", "3")).await.is_replay());
+    gateway.reload(without_header).await;
+    assert!(gateway.send(&order_with_trace("\"new\"", "1")).await.is_replay());
+    assert_eq!(gateway.send(&order_with_trace("\"new\"", "2")).await.problem(), Some("key-reused"));
+    assert!(gateway.send(&order_with_trace("\"old\"", "3")).await.is_replay());
     assert_eq!(upstream.total(), 2);
     gateway.stop().await;
 }
@@ -167,10 +167,10 @@ async fn running_request_keeps_original_policy() {
 #[tokio::test]
 async fn reload_applies_node_limits() {
     let (upstream, mut gateway) = setup("max_inflight = 1\n").await;
-    let (one, other) = (gateway.client(), gateway.client());
+    let (first_client, second_client) = (gateway.client(), gateway.client());
     let gated = |key| order(key).header("x-test-gate", "end");
     let (first, second) = (gated("\"first\""), gated("\"second\""));
-    let (first, second, ()) = tokio::join!(one.call(&first), other.call(&second), async {
+    let (first, second, ()) = tokio::join!(first_client.call(&first), second_client.call(&second), async {
         // One request holds the only permit, so the other can start only if the reload adds one.
         upstream.wait_for_requests(1).await;
         let log = gateway.reload("max_inflight = 2\n").await;
@@ -190,8 +190,8 @@ async fn admin_token_is_reloaded_and_validated() {
     let (_upstream, mut gateway) = setup(&settings).await;
     let client = Client::new(gateway.admin);
     let status_with = async |token: &str| {
-        let call = TestRequest::get("/api/stats").header("authorization", &format!("Bearer {token}"));
-        client.call(&call).await.expect("response").status.as_u16()
+        let request = TestRequest::get("/api/stats").header("authorization", &format!("Bearer {token}"));
+        client.call(&request).await.expect("response").status.as_u16()
     };
     assert_eq!((status_with("first").await, status_with("second").await), (200, 401));
     std::fs::write(token_file.path(), "second").expect("write file");
@@ -200,7 +200,9 @@ async fn admin_token_is_reloaded_and_validated() {
     std::fs::write(token_file.path(), "").expect("write file");
     let (reloaded, log) = gateway.try_reload(&settings).await;
     assert!(!reloaded && log.iter().any(|line| line.contains("admin.token: file:")), "{log:?}");
-    assert_eq!((status_with("first").await, status_with("second").await, status_with("").await), (401, 200, 401));
+    assert_eq!(status_with("first").await, 401);
+    assert_eq!(status_with("second").await, 200);
+    assert_eq!(status_with("").await, 401);
     gateway.stop().await;
 }
 
@@ -208,6 +210,7 @@ async fn admin_token_is_reloaded_and_validated() {
 struct TestConfig {
     profile: &'static str,
     status: u16,
+    /// The value of `fingerprint.headers`, without the brackets.
     headers: &'static str,
 }
 
@@ -227,10 +230,10 @@ impl TestConfig {
     }
 
     fn matches(&self, response: &TestResponse) -> bool {
-        let type_ = format!("/{}/key-reused", self.profile);
+        let problem_type = format!("/{}/key-reused", self.profile);
         let body = response.json();
         response.status == self.status
-            && body["type"] == *type_
+            && body["type"] == *problem_type
             && body["status"] == self.status
             && response.header("x-profile") == Some(self.profile)
     }
@@ -238,15 +241,15 @@ impl TestConfig {
 
 /// Sends an operation, its retry, a mismatch and an unprotected request, and checks each response.
 async fn check_requests(client: &Client, key: &str) -> Result<(), String> {
-    let first = client.call(&traced(key, "1")).await.map_err(|error| format!("{key}, first: {error}"))?;
-    let retry = client.call(&traced(key, "1")).await.map_err(|error| format!("{key}, retry: {error}"))?;
+    let first = client.call(&order_with_trace(key, "1")).await.map_err(|error| format!("{key}, first: {error}"))?;
+    let retry = client.call(&order_with_trace(key, "1")).await.map_err(|error| format!("{key}, retry: {error}"))?;
     if first.status != 201 || first.is_replay() || !retry.is_replay() || first.body != retry.body {
         return Err(format!("{key}: {first:?}, then {retry:?}"));
     }
-    let other = keyed(key).json("{}");
-    let other = client.call(&other).await.map_err(|error| format!("{key}, other: {error}"))?;
-    if CONFIGS.iter().filter(|config| config.matches(&other)).count() != 1 {
-        return Err(format!("{key}: response matches neither configuration: {other:?}"));
+    let mismatch = keyed(key).json("{}");
+    let mismatch = client.call(&mismatch).await.map_err(|error| format!("{key}, mismatch: {error}"))?;
+    if CONFIGS.iter().filter(|config| config.matches(&mismatch)).count() != 1 {
+        return Err(format!("{key}: response matches neither configuration: {mismatch:?}"));
     }
     let unprotected =
         client.call(&TestRequest::get("/anything")).await.map_err(|error| format!("{key}, unprotected: {error}"))?;
@@ -257,15 +260,15 @@ async fn check_requests(client: &Client, key: &str) -> Result<(), String> {
 #[tokio::test]
 async fn control_mixed_config_and_lost_requests() {
     let upstream = CountingUpstream::start().await;
-    for (torn, original) in [
+    for (mixed, original) in [
         ("problem_type_base = \"/stripe/\"", "problem_type_base = \"/default/\""),
         ("X-Profile = \"stripe\"", "X-Profile = \"default\""),
         ("profile = \"stripe\"", "profile = \"default\""),
     ] {
         let settings = CONFIGS[0].settings();
         assert!(settings.contains(original), "{settings}");
-        let gateway = Gateway::start(&upstream.url(), &settings.replacen(original, torn, 1)).await;
-        let error = check_requests(&gateway.client(), "\"torn\"").await.expect_err(torn);
+        let gateway = Gateway::start(&upstream.url(), &settings.replacen(original, mixed, 1)).await;
+        let error = check_requests(&gateway.client(), "\"mixed\"").await.expect_err(mixed);
         assert!(error.contains("matches neither configuration"), "{error}");
     }
     let mut gateway = Gateway::start(&upstream.url(), &CONFIGS[0].settings()).await;
@@ -311,7 +314,7 @@ async fn reloads_under_load_are_atomic() {
         }
     }
     assert!(operations > 60, "{operations}");
-    assert_eq!(metric(&gateway, GAUGE).await.as_deref(), Some("1"));
+    assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("1"));
     gateway.stop().await;
 }
 

@@ -32,16 +32,16 @@ async fn assert_wakes_waiter(server: SocketAddr) {
     let upstream = CountingUpstream::start().await;
     let database = database().await;
     let proxy = CommitFaultProxy::start(server).await;
-    let one = Gateway::on_store(&PostgresServer::url_at(server, &database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
+    let owner = Gateway::on_store(&PostgresServer::url_at(server, &database), &upstream.url(), SETTINGS).await;
+    let peer = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
     for number in 0..wake_up_count() {
-        let call = order(&format!("key-{number}"));
+        let request = order(&format!("key-{number}"));
         let gate = format!("gate-{number}");
-        let gated = call.clone().header("x-test-gate", &gate);
-        let first = one.send_in_background(&gated);
+        let gated = request.clone().header("x-test-gate", &gate);
+        let first = owner.send_in_background(&gated);
         upstream.wait_for_requests(number + 1).await;
         let before = proxy.statements(POLL_SQL);
-        let duplicate = two.send_in_background(&call);
+        let duplicate = peer.send_in_background(&request);
         wait_until("a poll", async || (proxy.statements(POLL_SQL) > before).then_some(())).await;
         // Vary the delay to cover the whole poll interval. Multiplying by a prime scatters the delays.
         tokio::time::sleep(Duration::from_micros(u64::from(number) * 7919 % 25_000)).await;
@@ -72,19 +72,19 @@ async fn waiters_share_one_poll() {
     let upstream = CountingUpstream::start().await;
     let database = database().await;
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
-    let one = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
-    let two = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
+    let owner = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), SETTINGS).await;
+    let peer = Gateway::on_store(&proxy.url(&database), &upstream.url(), SETTINGS).await;
     let polls = || proxy.statements(POLL_SQL);
-    let calls: Vec<_> = (0..KEYS).map(|number| order(&format!("key-{number}"))).collect();
-    let first = join_all(calls.iter().map(|call| one.send(&call.clone().header("x-test-gate", "shut"))));
+    let orders: Vec<_> = (0..KEYS).map(|number| order(&format!("key-{number}"))).collect();
+    let first = join_all(orders.iter().map(|request| owner.send(&request.clone().header("x-test-gate", "response"))));
     let monitor = async {
         // Each duplicate first tries to claim. After ten polls with no other statement, all of them
         // are waiting.
-        let others = || proxy.statements("") - polls();
+        let other_statements = || proxy.statements("") - polls();
         wait_until("all duplicates to be waiting", async || {
-            let (polls_before, others_before) = (polls(), others());
+            let (polls_before, other_before) = (polls(), other_statements());
             wait_until("ten polls", async || (polls() >= polls_before + 10).then_some(())).await;
-            (others() == others_before).then_some(())
+            (other_statements() == other_before).then_some(())
         })
         .await;
         let start = Instant::now();
@@ -100,12 +100,13 @@ async fn waiters_share_one_poll() {
         let check_connections = "DO $$ BEGIN ASSERT (SELECT count(*) FROM pg_stat_activity \
             WHERE datname = current_database() AND application_name = 'oncekey') <= 8; END $$";
         POSTGRES_15.execute(&database, check_connections).await.expect("at most four connections per gateway");
-        upstream.open_gate("shut");
+        upstream.open_gate("response");
     };
     let duplicates = async {
         upstream.wait_for_requests(u32::try_from(KEYS).expect("value should fit")).await;
-        let requests = calls.iter().chain(&calls).map(|call| two.send(call));
-        tokio::join!(join_all(requests), monitor).0
+        let requests = orders.iter().chain(&orders).map(|request| peer.send(request));
+        let (responses, ()) = tokio::join!(join_all(requests), monitor);
+        responses
     };
     let (first, duplicates) = tokio::join!(first, duplicates);
     for (responses, replay) in [(first, false), (duplicates, true)] {

@@ -46,10 +46,9 @@ async fn send_and_replay(gateway: &Gateway, request: &[u8]) -> (RawResponse, Raw
 #[tokio::test]
 async fn body_is_replayed_with_any_framing() {
     let (upstream, gateway) = setup("").await;
-    for (number, framing) in ["length", "chunked", "close"].into_iter().enumerate() {
+    for (serial, framing) in (1..).zip(["length", "chunked", "close"]) {
         let lines = ["X-Test-Body-Bytes: 70000", &format!("X-Test-Framing: {framing}")];
         let (first, _) = send_and_replay(&gateway, &raw_order(framing, &lines)).await;
-        let serial = u32::try_from(number + 1).expect("value should fit");
         assert!(first.body == payload(serial, 70_000), "{framing}");
         assert_eq!(first.values("content-length"), ["70000"]);
         assert_eq!(upstream.executions("acc-1", framing), 1);
@@ -178,6 +177,7 @@ async fn transient_headers_are_not_replayed() {
     }
     assert!(first.values("idempotent-replayed").is_empty());
 
+    // A route with `store_set_cookie` does replay cookies.
     let cookies =
         String::from_utf8(request).expect("string").replace("/orders", "/cookies").replace("Key: k", "Key: c");
     gateway.exchange(&cookies).await;
@@ -262,13 +262,12 @@ async fn only_retryable_statuses_allow_reexecution() {
     }
     // These statuses leave the outcome unknown. That includes 503 when it has no `Retry-After`.
     for status in [502, 503, 504] {
-        let key = format!("status-{status}");
-        let key = if status == 503 { "guess" } else { &key };
-        let ambiguous = gateway.exchange(raw_order(key, &[&format!("X-Test-Status: {status}")])).await;
+        let key = format!("unknown-{status}");
+        let ambiguous = gateway.exchange(raw_order(&key, &[&format!("X-Test-Status: {status}")])).await;
         assert_eq!((ambiguous.status, ambiguous.values("oncekey-problem").len()), (status, 0));
-        let retried = gateway.exchange(raw_order(key, &[])).await;
+        let retried = gateway.exchange(raw_order(&key, &[])).await;
         assert_eq!((retried.status, retried.values("oncekey-problem")), (504, vec!["outcome-unknown"]));
-        assert_eq!(upstream.executions("acc-1", key), 1);
+        assert_eq!(upstream.executions("acc-1", &key), 1);
     }
     gateway.stop().await;
 }

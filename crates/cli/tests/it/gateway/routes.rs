@@ -68,6 +68,7 @@ async fn connection_header_cannot_hide_authenticated_headers() {
                    Cookie: s=1\r\nX-Hop: 1\r\nConnection: close, x-tenant, cookie, x-hop\r\nContent-Length: 0\r\n\r\n";
     assert_eq!(gateway.exchange(request).await.status, 201);
     let received = upstream.requests().remove(0).headers;
-    assert_eq!(["x-tenant", "cookie", "x-hop"].map(|name| received.contains_key(name)), [true, true, false]);
+    assert!(received.contains_key("x-tenant") && received.contains_key("cookie"), "{received:?}");
+    assert!(!received.contains_key("x-hop"), "other headers named in `Connection` should be removed");
     gateway.stop().await;
 }

@@ -1,6 +1,4 @@
 //! Scopes from verified JWTs and cookies, JWKS rotation, derived keys, quotas and fail-open routes.
-//!
-//! Exit code 64 means invalid arguments or configuration, and 69 an unavailable service.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -15,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::harness::{Gateway, assert_problem, order, serve_to_exit, setup};
-use crate::command::{assert_failure, stdout_json};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, stdout_json};
 
 /// A JWT issuer that serves its JWKS until dropped.
 pub(super) struct Issuer {
@@ -86,6 +84,7 @@ fn bearer_order(token: &str, key: &str) -> TestRequest {
     TestRequest::post("/orders").key(key).header("authorization", &format!("Bearer {token}")).json("{}")
 }
 
+/// Returns the scope source and the scope of each record.
 fn stored_scopes(gateway: &Gateway) -> Vec<(String, String)> {
     let listed = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
     let text = |record: &Value, name: &str| record[name].as_str().expect(name).to_owned();
@@ -104,25 +103,26 @@ async fn jwt_scope_survives_token_renewal() {
         "renewed token should have the same scope"
     );
     assert!(!gateway.send(&bearer_order(&issuer.token("acc-2", 600), "k")).await.is_replay());
+
+    // An invalid token is rejected, even if the next scope source has a value.
     let forged = bearer_order(&format!("{}x", issuer.token("acc-1", 600)), "k").scope("acc-1");
     let expired = bearer_order(&issuer.token("acc-1", -1), "k").scope("acc-1");
-    for (call, expected) in [(forged, "does not match any known key"), (expired, "the token has expired")] {
-        let response = gateway.send(&call).await;
+    for (request, expected) in [(forged, "does not match any known key"), (expired, "the token has expired")] {
+        let response = gateway.send(&request).await;
         assert_eq!(response.problem(), Some("scope-invalid"), "should not fall back to the header");
         assert!(response.json()["detail"].as_str().expect("detail should exist").contains(expected));
         assert_eq!(response.json()["retry"], "same-key", "client should retry with the same key");
     }
     assert!(!gateway.send(&order("k")).await.is_replay(), "header scope should be separate");
     assert_eq!(upstream.total(), 3);
+
     let mut scopes = stored_scopes(&gateway);
     scopes.sort();
     let named = |source: &str, scope: &str| (source.to_owned(), scope.to_owned());
     assert_eq!(scopes, [named("header:X-Account-Id", "acc-1"), named("jwt:sub", "acc-1"), named("jwt:sub", "acc-2")]);
     let logs = gateway.process.stderr().all().join("\n");
-    assert!(
-        !logs.contains(&token) && !logs.contains(token.rsplit('.').next().expect("signature should exist")),
-        "{logs}"
-    );
+    let (_, signature) = token.rsplit_once('.').expect("signature should exist");
+    assert!(!logs.contains(&token) && !logs.contains(signature), "{logs}");
 }
 
 #[tokio::test]
@@ -156,28 +156,30 @@ async fn reload_keeps_jwks_until_replacement_loads() {
     let token = issuer.token("acc-1", 600);
     assert!(!gateway.send(&bearer_order(&token, "k")).await.is_replay());
     let settings = issuer.settings();
-    let other = Issuer::start().await;
+    let new_issuer = Issuer::start().await;
     drop(issuer);
     let (reloaded, log) = gateway.try_reload(&format!("{settings}wait = \"3s\"\n")).await;
     assert!(reloaded, "issuer outage should not block the reload: {log:?}");
     assert!(gateway.send(&bearer_order(&token, "k")).await.is_replay());
-    gateway.reload(&other.settings()).await;
+    gateway.reload(&new_issuer.settings()).await;
     assert_eq!(
         gateway.send(&bearer_order(&token, "k")).await.problem(),
         Some("scope-invalid"),
         "old issuer should no longer be trusted"
     );
-    assert!(gateway.send(&bearer_order(&other.token("acc-1", 600), "k")).await.is_replay());
+    assert!(gateway.send(&bearer_order(&new_issuer.token("acc-1", 600), "k")).await.is_replay());
     let (reloaded, log) =
         gateway.try_reload("[jwt]\njwks = \"file:absent\"\n[defaults]\nscope = [\"jwt:sub\"]\n").await;
     assert!(!reloaded && log.iter().any(|line| line.contains("jwt.jwks: file:absent")), "{log:?}");
-    assert!(gateway.send(&bearer_order(&other.token("acc-1", 600), "k")).await.is_replay());
+    assert!(gateway.send(&bearer_order(&new_issuer.token("acc-1", 600), "k")).await.is_replay());
 }
 
 #[test]
 fn missing_jwks_fails_startup() {
     let closed_port = free_address().expect("allocate port");
-    for (jwks, code) in [(format!("http://{closed_port}/jwks"), 69), ("file:absent.json".to_owned(), 64)] {
+    for (jwks, code) in
+        [(format!("http://{closed_port}/jwks"), EXIT_UNAVAILABLE), ("file:absent.json".to_owned(), EXIT_USAGE)]
+    {
         let settings = format!("start_timeout = \"0s\"\n[jwt]\njwks = \"{jwks}\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
         assert_failure(&serve_to_exit("sqlite:oncekey.db", &settings), code, &[&format!("jwt.jwks: {jwks}: ")]);
     }
@@ -202,8 +204,8 @@ async fn cookie_scope_is_hashed_and_cannot_be_stripped() {
 #[tokio::test]
 async fn derived_key_cannot_be_forged_or_stripped() {
     let (upstream, gateway) = setup("[defaults]\nforward_key_as = [\"Idempotence-Key\"]\n").await;
-    let call = order("abc").header("idempotence-key", "mine").header("connection", "idempotence-key");
-    assert_eq!(gateway.send(&call).await.problem(), None);
+    let request = order("abc").header("idempotence-key", "mine").header("connection", "idempotence-key");
+    assert_eq!(gateway.send(&request).await.problem(), None);
     let headers = &upstream.requests()[0].headers;
     let keys: Vec<_> = headers.get_all("idempotence-key").iter().collect();
     assert_eq!(keys, ["0461b51f-6dcf-4c20-a31d-d3b5d0381b4e"]);
@@ -213,7 +215,7 @@ async fn derived_key_cannot_be_forged_or_stripped() {
 #[tokio::test]
 async fn scope_quota_is_enforced() {
     let (upstream, gateway) = setup("max_records_per_scope = 2\n").await;
-    let problem = async |call: TestRequest| gateway.send(&call).await.problem().map(str::to_owned);
+    let problem = async |request: TestRequest| gateway.send(&request).await.problem().map(str::to_owned);
     assert_eq!((problem(order("a")).await, problem(order("b")).await), (None, None));
     let rejected = gateway.send(&order("c")).await;
     assert_problem(&rejected, 429, "quota-exceeded");

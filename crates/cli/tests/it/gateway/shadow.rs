@@ -89,19 +89,21 @@ async fn responses_match_plain_proxy() {
     assert_eq!(shadowed.total(), plain.total());
     assert_eq!(shadowed.executions("acc-1", "k-1"), 3, "every duplicate should be forwarded");
     // The forwarded requests also match.
-    for (one, other) in shadowed.requests().iter().zip(plain.requests()) {
-        assert_eq!((&one.method, &one.target, &one.headers), (&other.method, &other.target, &other.headers));
+    for (actual, expected) in shadowed.requests().iter().zip(plain.requests()) {
+        assert_eq!(actual.method, expected.method);
+        assert_eq!(actual.target, expected.target);
+        assert_eq!(actual.headers, expected.headers);
     }
     shadow.stop().await;
     proxy.stop().await;
 }
 
 /// Sends a fixed sequence of requests to two gateways and returns the expected report.
-async fn send_mixed_traffic(one: &Gateway, two: &Gateway, upstream: &CountingUpstream) -> Value {
-    let (first, other) = (one.client(), two.client());
+async fn send_mixed_traffic(gateway: &Gateway, peer: &Gateway, upstream: &CountingUpstream) -> Value {
+    let (client, peer_client) = (gateway.client(), peer.client());
     let other_body = |key: &str| keyed(key).json("{\"amount\":1}");
     let status = |key: &str, status: &str| order(key).header("x-test-status", status);
-    for (call, outcome, count) in [
+    for (request, outcome, count) in [
         // Each row gives a request, its outcome, and that outcome's total so far.
         (order("a"), "shadow_executed", 1),
         (order("a"), "shadow_replayed", 1),
@@ -118,25 +120,25 @@ async fn send_mixed_traffic(one: &Gateway, two: &Gateway, upstream: &CountingUps
         (TestRequest::post("/orders").key("a").json("{}"), "shadow_rejected", 2),
         (order("large").json("1".repeat(2000)), "shadow_rejected", 3),
     ] {
-        first.call(&call).await.expect("response");
-        wait_for_count(one, outcome, count).await;
+        client.call(&request).await.expect("response");
+        wait_for_count(gateway, outcome, count).await;
     }
-    for (call, outcome, count) in [(order("a"), "shadow_replayed", 1), (other_body("a"), "shadow_mismatch", 1)] {
-        other.call(&call).await.expect("response");
-        wait_for_count(two, outcome, count).await;
+    for (request, outcome, count) in [(order("a"), "shadow_replayed", 1), (other_body("a"), "shadow_mismatch", 1)] {
+        peer_client.call(&request).await.expect("response");
+        wait_for_count(peer, outcome, count).await;
     }
     // Hold one request at the upstream, so that its duplicate on the other gateway finds a running
     // claim.
     let before = upstream.total();
     let slow = order("race").header("x-test-gate", "race");
-    let running = one.send_in_background(&slow);
+    let running = gateway.send_in_background(&slow);
     upstream.wait_for_requests(before + 1).await;
-    wait_until("a claim", async || (one.stats().await["records"]["processing"] == 1).then_some(())).await;
-    assert_eq!(other.call(&order("race")).await.expect("response").status, 201, "duplicate should not wait");
-    wait_for_count(two, "shadow_waited", 1).await;
+    wait_until("a claim", async || (gateway.stats().await["records"]["processing"] == 1).then_some(())).await;
+    assert_eq!(peer_client.call(&order("race")).await.expect("response").status, 201, "duplicate should not wait");
+    wait_for_count(peer, "shadow_waited", 1).await;
     upstream.open_gate("race");
     running.await;
-    wait_for_count(one, "shadow_executed", 4).await;
+    wait_for_count(gateway, "shadow_executed", 4).await;
     json!({
         "route": "/orders", "requests": 17, "executed": 4, "replayed": 3, "waited": 1, "mismatch": 2, "unknown": 2,
         "failed": 1, "other_scope": 1, "no_key": 1,
@@ -145,51 +147,53 @@ async fn send_mixed_traffic(one: &Gateway, two: &Gateway, upstream: &CountingUps
 }
 
 /// Checks the report with two gateways, and again after one is killed and replaced.
-async fn assert_report(mut one: Gateway, two: Gateway, upstream: &CountingUpstream, settings: &str) {
+async fn assert_report(mut gateway: Gateway, peer: Gateway, upstream: &CountingUpstream, settings: &str) {
     let url = upstream.url();
-    let mut expected = send_mixed_traffic(&one, &two, upstream).await;
+    let mut expected = send_mixed_traffic(&gateway, &peer, upstream).await;
     let keyless = TestRequest::post("/payments").scope("acc-1").json("{}");
-    assert_eq!(one.send(&keyless).await.status, 201);
+    assert_eq!(gateway.send(&keyless).await.status, 201);
     assert_eq!(upstream.total(), 18, "each request was executed");
-    wait_for_report(&two, &expected).await;
-    let all: Vec<_> = outcomes(&one).await.into_iter().chain(outcomes(&two).await).collect();
-    let total = |prefix| all.iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, count)| count).sum::<u64>();
+    wait_for_report(&peer, &expected).await;
+    let counters: Vec<_> = outcomes(&gateway).await.into_iter().chain(outcomes(&peer).await).collect();
+    let total =
+        |prefix| counters.iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, count)| count).sum::<u64>();
     // Of the 17 requests to `/orders`, only the `no_key` one has no shadow outcome.
     assert_eq!((total(""), total("shadow_")), (17, 16));
     let payments = json!({"key-missing": 1});
     // Wait for the counts to be saved, or the kill would lose them.
-    wait_until("the counts to be saved", async || (report(&two)["routes"][1]["refused"] == payments).then_some(()))
+    wait_until("the counts to be saved", async || (report(&peer)["routes"][1]["refused"] == payments).then_some(()))
         .await;
 
-    one.process.kill9().await.expect("SIGKILL");
-    let third = one.start_peer(&url, settings).await;
-    third.send(&order("a")).await;
-    wait_for_count(&third, "shadow_replayed", 1).await;
+    gateway.process.kill9().await.expect("SIGKILL");
+    let replacement = gateway.start_peer(&url, settings).await;
+    replacement.send(&order("a")).await;
+    wait_for_count(&replacement, "shadow_replayed", 1).await;
     expected["replayed"] = json!(4);
     expected["requests"] = json!(18);
-    wait_for_report(&third, &expected).await;
-    assert_eq!(report(&third)["routes"][1]["refused"], payments);
-    let output = third.run_cli(&["report"]);
+    wait_for_report(&replacement, &expected).await;
+    assert_eq!(report(&replacement)["routes"][1]["refused"], payments);
+    let output = replacement.run_cli(&["report"]);
     let text = stdout(&output);
     assert!(text.lines().nth(1).is_some_and(|line| line.starts_with("18 ") && line.ends_with(" /orders")), "{text}");
     // Four requests would have been replayed, and one would have waited.
     assert!(stderr(&output).contains("5 were duplicates"), "{output:?}");
-    third.stop().await;
-    two.stop().await;
+    replacement.stop().await;
+    peer.stop().await;
 }
 
 #[tokio::test]
 async fn report_is_exact_on_sqlite() {
-    let (upstream, one) = setup(SHADOW).await;
-    let two = one.start_peer(&upstream.url(), SHADOW).await;
-    assert_report(one, two, &upstream, SHADOW).await;
+    let (upstream, gateway) = setup(SHADOW).await;
+    let peer = gateway.start_peer(&upstream.url(), SHADOW).await;
+    assert_report(gateway, peer, &upstream, SHADOW).await;
 }
 
 async fn assert_report_on(store: &str, settings: &str) {
     let upstream = CountingUpstream::start().await;
     let url = upstream.url();
-    let (one, two) = tokio::join!(Gateway::on_store(store, &url, settings), Gateway::on_store(store, &url, settings));
-    assert_report(one, two, &upstream, settings).await;
+    let (gateway, peer) =
+        tokio::join!(Gateway::on_store(store, &url, settings), Gateway::on_store(store, &url, settings));
+    assert_report(gateway, peer, &upstream, settings).await;
 }
 
 #[tokio::test]
@@ -243,9 +247,18 @@ fn try_report(gateway: &Gateway) -> Option<Value> {
     output.status.success().then(|| serde_json::from_slice(&output.stdout).expect("JSON"))
 }
 
-/// Sends a key twice in shadow mode and twice after enforcement starts. Returns the execution count
-/// and whether each enforced request found an existing record.
-async fn switch_to_enforce(rules: &str) -> (u32, [bool; 2]) {
+#[derive(Debug, PartialEq)]
+struct AfterSwitch {
+    executions: u32,
+    /// Whether each enforced request found an existing record.
+    found_record: [bool; 2],
+}
+
+/// Both shadow requests and the first enforced one execute. Only the last request is a duplicate.
+const SHADOW_RECORDS_IGNORED: AfterSwitch = AfterSwitch { executions: 3, found_record: [false, true] };
+
+/// Sends a key twice in shadow mode and twice after enforcement starts.
+async fn switch_to_enforce(rules: &str) -> AfterSwitch {
     let upstream = CountingUpstream::start().await;
     let mut gateway = Gateway::start_broken(rules, &upstream.url(), SHADOW).await;
     gateway.send(&order("k")).await;
@@ -255,25 +268,25 @@ async fn switch_to_enforce(rules: &str) -> (u32, [bool; 2]) {
     assert_eq!(gateway.stats().await["shadow"], json!(["/orders", "/payments"]));
     gateway.reload(ENFORCE).await;
     assert_eq!(gateway.stats().await.get("shadow"), None);
-    let mut replays = [false; 2];
-    for replay in &mut replays {
+    let mut found_record = [false; 2];
+    for found in &mut found_record {
         let response = gateway.send(&order("k")).await;
-        *replay = response.is_replay() || response.problem().is_some();
+        *found = response.is_replay() || response.problem().is_some();
     }
     gateway.stop().await;
-    (upstream.executions("acc-1", "k"), replays)
+    AfterSwitch { executions: upstream.executions("acc-1", "k"), found_record }
 }
 
 #[tokio::test]
 async fn enforcement_ignores_shadow_records() {
-    assert_eq!(switch_to_enforce("").await, (3, [false, true]));
+    assert_eq!(switch_to_enforce("").await, SHADOW_RECORDS_IGNORED);
 }
 
 /// With this deliberate bug, the first enforced request finds the record that shadow mode created.
 #[cfg(feature = "fault-points")]
 #[tokio::test]
 async fn control_shadow_claims_in_real_namespace() {
-    assert_ne!(switch_to_enforce("shadow_claims_are_real").await, (3, [false, true]));
+    assert_ne!(switch_to_enforce("shadow_claims_are_real").await, SHADOW_RECORDS_IGNORED);
 }
 
 #[tokio::test]
@@ -283,7 +296,8 @@ async fn shadow_route_is_reported_without_guarantee() {
     gateway.wait_for_log("shadow mode: requests are observed but not protected").await;
     let stats = gateway.stats().await;
     // `classes` lists the guarantee level of each route, and must leave out the shadow route.
-    assert_eq!((&stats["classes"], &stats["shadow"]), (&json!({"/refunds": "at_most_once"}), &json!(["/orders"])));
+    assert_eq!(stats["classes"], json!({"/refunds": "at_most_once"}));
+    assert_eq!(stats["shadow"], json!(["/orders"]));
     assert_eq!(gateway.admin_get("/api/status").await.json()["shadow"], json!(["/orders"]));
     let output = oncekey().args(["check-config", gateway.config_file()]).output().expect("run command");
     assert!(output.status.success(), "{output:?}");

@@ -8,7 +8,7 @@
 mod cases;
 mod http2;
 
-use oncekey_testkit::CountingUpstream;
+use oncekey_testkit::{CountingUpstream, RecordedRequest};
 
 use self::cases::{Case, NextRequest, cases};
 use super::harness::{Gateway, order, raw_order};
@@ -40,10 +40,10 @@ impl Prelude {
         let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key";
         match self {
             Self::Nothing => (Vec::new(), None),
-            Self::Replay => (raw_order("seed", &[]), Some(201)),
+            Self::Replay => (raw_order("completed", &[]), Some(201)),
             Self::Reused => {
                 let body = &body[..body.len() / 2];
-                let head = format!("{head}: seed\r\nContent-Length: {}\r\n\r\n", body.len());
+                let head = format!("{head}: completed\r\nContent-Length: {}\r\n\r\n", body.len());
                 ([head.as_bytes(), body.as_bytes()].concat(), Some(409))
             }
             Self::TooLarge => {
@@ -59,8 +59,8 @@ impl Prelude {
 async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String> {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start_broken(broken_rules, &upstream.url(), SETTINGS).await;
-    // The preludes need a completed key (`seed`) and a running one (`slow`).
-    gateway.exchange(raw_order("seed", &[])).await;
+    // The preludes need a completed key (`completed`) and a running one (`slow`).
+    gateway.exchange(raw_order("completed", &[])).await;
     let running = gateway.send_in_background(&order("slow").header("x-test-gate", "slow"));
     upstream.wait_for_requests(2).await;
     let mut violations = Vec::new();
@@ -106,31 +106,33 @@ async fn check_case(
         received.split("HTTP/1.").skip(1).filter_map(|response| response.get(2..5)?.parse().ok()).collect();
     let arrivals = upstream.requests_after(baseline);
     let targets: Vec<_> = arrivals.iter().map(|arrival| arrival.target.as_str()).collect();
-    let mut expected = Vec::new();
-    expected.extend(case.forwarded_len.map(|_| "/orders"));
-    expected.extend((case.next == NextRequest::Served).then_some("/poison"));
-    if targets != expected {
-        return Some(format!("upstream received {targets:?}, expected {expected:?}; statuses: {statuses:?}"));
+    let mut expected_targets = Vec::new();
+    if case.forwarded_len.is_some() {
+        expected_targets.push("/orders");
     }
-    if let (Some(length), Some(arrival)) = (case.forwarded_len, arrivals.first())
-        && (arrival.headers.get_all("content-length").iter().ne([&*length.to_string()])
-            || arrival.headers.contains_key("transfer-encoding")
-            || arrival.key != key
-            || arrival.scope != "acc-1")
-    {
-        return Some(format!("expected {length} bytes with the original key and scope, got {:?}", arrival.headers));
+    if case.next == NextRequest::Served {
+        expected_targets.push("/poison");
     }
-    // Responses arrive in order for the prelude, the case and `POISON`. Each of them may be absent.
-    let expected_count = usize::from(prelude_status.is_some())
-        + usize::from(!case.no_response)
-        + usize::from(case.next == NextRequest::Served);
-    let status = statuses.get(usize::from(prelude_status.is_some())).copied().filter(|_| !case.no_response);
-    let status_ok =
-        status.is_none_or(|status| if case.forwarded_len.is_some() { status == 201 } else { status == 400 });
-    if statuses.len() != expected_count
-        || statuses.first().copied().filter(|_| prelude_status.is_some()) != prelude_status
-        || !status_ok
-    {
+    if targets != expected_targets {
+        return Some(format!("upstream received {targets:?}, expected {expected_targets:?}; statuses: {statuses:?}"));
+    }
+
+    if let Some(length) = case.forwarded_len {
+        let RecordedRequest { headers, key: forwarded_key, scope, .. } = &arrivals[0];
+        let has_one_length = headers.get_all("content-length").iter().eq([&*length.to_string()]);
+        let is_unambiguous = has_one_length && !headers.contains_key("transfer-encoding");
+        if !is_unambiguous || forwarded_key != key || scope != "acc-1" {
+            return Some(format!("expected {length} bytes with the original key and scope, got {headers:?}"));
+        }
+    }
+
+    // Responses arrive in order for the prelude, the case and `POISON`, whose status does not matter.
+    let mut expected_statuses = Vec::from_iter(prelude_status);
+    if !case.no_response {
+        expected_statuses.push(if case.forwarded_len.is_some() { 201 } else { 400 });
+    }
+    let expected_count = expected_statuses.len() + usize::from(case.next == NextRequest::Served);
+    if statuses.len() != expected_count || !statuses.starts_with(&expected_statuses) {
         return Some(format!("unexpected statuses: {statuses:?}"));
     }
     None

@@ -1,18 +1,18 @@
-//! Startup failures and their exit codes (64: invalid configuration, 69: service unavailable).
+//! Startup failures and their exit codes.
 
 use std::net::TcpListener;
 
 use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, free_address, scratch_dir};
 
 use super::harness::serve_in;
-use crate::command::{assert_failure, oncekey, stderr};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stderr};
 
 #[test]
 fn rejects_store_below_required_guarantee() {
     let directory = scratch_dir().expect("create directory");
     let settings = "[[route]]\npath = \"/orders\"\nrequire = \"at_most_once\"\n";
     let output = serve_in(directory.path(), settings, &["--store", "memory:"], &[]);
-    assert_failure(&output, 64, &["route /orders", "require = \"at_most_once\"", "best_effort", "memory"]);
+    assert_failure(&output, EXIT_USAGE, &["route /orders", "require = \"at_most_once\"", "best_effort", "memory"]);
 }
 
 #[test]
@@ -24,7 +24,11 @@ fn rejects_policy_below_required_guarantee() {
     ] {
         let settings = format!("[[route]]\npath = \"/orders\"\n{policy}\nrequire = \"{required}\"\n");
         let output = serve_in(directory.path(), &settings, &["--store", "sqlite:oncekey.db"], &[]);
-        assert_failure(&output, 64, &["oncekey.toml", "route.require", required, policy.lines().next().expect("line")]);
+        assert_failure(
+            &output,
+            EXIT_USAGE,
+            &["oncekey.toml", "route.require", required, policy.lines().next().expect("line")],
+        );
     }
 }
 
@@ -34,7 +38,11 @@ fn missing_probe_secret_is_reported_with_location() {
     let settings = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://api/{scope}/{key}\"\n\
                     probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
     let output = serve_in(directory.path(), settings, &[], &[]);
-    assert_failure(&output, 64, &["oncekey.toml:4:17: route.probe_headers: `authorization`: PROBE_TOKEN is not set"]);
+    assert_failure(
+        &output,
+        EXIT_USAGE,
+        &["oncekey.toml:4:17: route.probe_headers: `authorization`: PROBE_TOKEN is not set"],
+    );
 }
 
 #[test]
@@ -43,7 +51,7 @@ fn local_store_in_kubernetes_requires_single_node() {
     let kubernetes = [("KUBERNETES_SERVICE_HOST", "10.0.0.1")];
     for store in ["memory:", "sqlite:oncekey.db"] {
         let output = serve_in(directory.path(), "", &["--store", store], &kubernetes);
-        assert_failure(&output, 64, &["single_node"]);
+        assert_failure(&output, EXIT_USAGE, &["single_node"]);
     }
     assert!(!directory.path().join("oncekey.db").exists(), "failed startup should not create a store");
     // With `single_node`, startup proceeds to the next error.
@@ -63,7 +71,7 @@ fn rejects_non_database_file_without_modifying_it() {
     let text = directory.path().join("notes.txt");
     std::fs::write(&text, "This is not a database. ".repeat(100)).expect("write file");
     let output = serve_in(directory.path(), "start_timeout = \"0s\"\n", &["--store", "sqlite:notes.txt"], &[]);
-    assert_failure(&output, 64, &["notes.txt"]);
+    assert_failure(&output, EXIT_USAGE, &["notes.txt"]);
     assert!(std::fs::read_to_string(&text).expect("read file").starts_with("This is not a database."));
     for command in [&["records", "list"][..], &["stats"], &["sweep"], &["migrate"]] {
         let output = oncekey().args(command).arg("--store").arg(format!("sqlite:{}", text.display())).output();
@@ -100,7 +108,7 @@ fn rejects_foreign_database_without_modifying_it() {
     drop(shop);
     let before = std::fs::read(&file).expect("read file");
     let output = serve_in(directory.path(), "", &["--store", "sqlite:shop.db"], &[]);
-    assert_failure(&output, 64, &["shop.db"]);
+    assert_failure(&output, EXIT_USAGE, &["shop.db"]);
     assert!(std::fs::read(&file).expect("read file") == before, "the file has changed");
 }
 
@@ -108,14 +116,14 @@ fn rejects_foreign_database_without_modifying_it() {
 fn missing_store_directory_is_config_error() {
     let directory = scratch_dir().expect("create directory");
     let output = serve_in(directory.path(), "", &["--store", "sqlite:absent/oncekey.db"], &[]);
-    assert_failure(&output, 64, &["absent/oncekey.db"]);
+    assert_failure(&output, EXIT_USAGE, &["absent/oncekey.db"]);
 }
 
 #[test]
 fn unmigrated_store_is_unavailable_without_auto_migrate() {
     let directory = scratch_dir().expect("create directory");
     let output = serve_in(directory.path(), "auto_migrate = false\nstart_timeout = \"0s\"\n", &[], &[]);
-    assert_failure(&output, 69, &["oncekey.db"]);
+    assert_failure(&output, EXIT_UNAVAILABLE, &["oncekey.db"]);
 }
 
 #[test]

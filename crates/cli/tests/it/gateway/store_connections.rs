@@ -41,16 +41,18 @@ impl Certificates {
         fs::read(self.path(name)).expect("read file")
     }
 
-    /// Asserts that connecting fails with a message that contains `error`, or succeeds if it is empty.
-    fn assert_connection(&self, url: &str, error: &str) {
+    /// Asserts that connecting succeeds, or fails with a message that contains the expected text.
+    fn assert_connection(&self, url: &str, expected: Result<(), &str>) {
         let mut command = oncekey();
         command.current_dir(&self.0).env("PGPASSWORD", "secret").args(["migrate", "--store", url]);
-        if !error.is_empty() {
+        if expected.is_err() {
             command.env("ONCEKEY_STORE_TIMEOUT", "2s");
         }
         let output = command.output().expect("run oncekey");
-        assert_eq!(output.status.success(), error.is_empty(), "{url}: {output:?}");
-        assert!(stderr(&output).contains(error), "{url}: {output:?}");
+        assert_eq!(output.status.success(), expected.is_ok(), "{url}: {output:?}");
+        if let Err(message) = expected {
+            assert!(stderr(&output).contains(message), "{url}: {output:?}");
+        }
     }
 }
 
@@ -74,17 +76,17 @@ async fn postgres_accepts_client_certificate_and_url_from_environment() {
     server.stop().and_then(|()| server.restart()).expect("restart PostgreSQL");
     let url = format!("postgres://app@localhost:{}/postgres", server.address().port());
     let verified = format!("{url}?sslmode=verify-full&sslrootcert=root.pem&sslcert=client.pem&sslkey=client.key");
-    files.assert_connection(&url, "client certificate");
-    for (parameters, error) in [
-        ("", ""),
-        ("host=127.0.0.1&sslmode=verify-ca", ""),
-        ("host=127.0.0.1", "NotValidForName"),
-        ("sslrootcert=impostor.pem", "invalid peer certificate"),
-        ("sslkey=server.key", "does not match client.pem"),
-        ("sslcert=absent.pem", "absent.pem"),
-        ("password=wrong", "password authentication failed"),
+    files.assert_connection(&url, Err("client certificate"));
+    for (parameters, expected) in [
+        ("", Ok(())),
+        ("host=127.0.0.1&sslmode=verify-ca", Ok(())),
+        ("host=127.0.0.1", Err("NotValidForName")),
+        ("sslrootcert=impostor.pem", Err("invalid peer certificate")),
+        ("sslkey=server.key", Err("does not match client.pem")),
+        ("sslcert=absent.pem", Err("absent.pem")),
+        ("password=wrong", Err("password authentication failed")),
     ] {
-        files.assert_connection(&format!("{verified}&{parameters}"), error);
+        files.assert_connection(&format!("{verified}&{parameters}"), expected);
     }
 
     let upstream = CountingUpstream::start().await;
@@ -110,21 +112,21 @@ fn redis_accepts_self_signed_and_client_certificates_and_sockets() {
     // Redis retries a rejected certificate until the timeout, so the cases run concurrently. A failed
     // connection is reported as "store operation was not applied".
     std::thread::scope(|threads| {
-        for (server, parameters, error) in [
-            (&server, "tls_ca=root.pem", ""),
-            (&server, "tls_verify=none", ""),
-            (&server, "tls_ca=root.pem&tls_verify=full", "was not applied"),
-            (&server, "tls_ca=impostor.pem", "was not applied"),
-            (&expired, "tls_verify=none", ""),
-            (&expired, "tls_ca=expired.pem", "was not applied"),
+        for (server, parameters, expected) in [
+            (&server, "tls_ca=root.pem", Ok(())),
+            (&server, "tls_verify=none", Ok(())),
+            (&server, "tls_ca=root.pem&tls_verify=full", Err("was not applied")),
+            (&server, "tls_ca=impostor.pem", Err("was not applied")),
+            (&expired, "tls_verify=none", Ok(())),
+            (&expired, "tls_ca=expired.pem", Err("was not applied")),
         ] {
             let url =
                 format!("rediss://secret@{}?tls_cert=client.pem&tls_key=client.key&{parameters}", server.address());
             let files = &files;
-            threads.spawn(move || files.assert_connection(&url, error));
+            threads.spawn(move || files.assert_connection(&url, expected));
         }
     });
     fs::write(files.path("url"), format!("redis+unix://secret@{}/s\n", server.directory().display()))
         .expect("write file");
-    files.assert_connection("file:url", "");
+    files.assert_connection("file:url", Ok(()));
 }

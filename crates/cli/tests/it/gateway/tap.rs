@@ -1,8 +1,7 @@
 //! Live request events from `oncekey tap` and `GET /api/tap`.
 //!
 //! The tests cause each outcome with `x-test-*` headers, which tell `CountingUpstream` how to respond.
-//! A final request to `/last` shows when all earlier events have arrived. `tap` exits with 64 for
-//! invalid arguments or credentials, and with 69 if the gateway is unavailable.
+//! A final request to `/last` shows when all earlier events have arrived.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
@@ -12,17 +11,17 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::harness::{Gateway, connect_with_small_buffers, order, setup};
-use crate::command::{assert_failure, oncekey, stderr};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stderr};
 
 /// Starts `oncekey tap` and waits until it has subscribed.
 async fn start_tap(gateway: &Gateway, arguments: &[&str]) -> Process {
-    let mut tap = command(gateway, arguments);
+    let mut tap = tap_command(gateway, arguments);
     let tap = Process::start(&mut tap).expect("start oncekey");
     tap.stderr().wait_for("Streaming requests from").await.expect("subscribe to tap");
     tap
 }
 
-fn command(gateway: &Gateway, arguments: &[&str]) -> Command {
+fn tap_command(gateway: &Gateway, arguments: &[&str]) -> Command {
     let mut tap = oncekey();
     tap.args(["tap", &gateway.admin.to_string()]).args(arguments);
     tap
@@ -32,6 +31,12 @@ fn command(gateway: &Gateway, arguments: &[&str]) -> Command {
 async fn events_until(tap: &Process, path: &str) -> Vec<Value> {
     tap.stdout().wait_for(&format!("\"path\":\"{path}\"")).await.expect("tap event");
     tap.stdout().all().iter().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+}
+
+/// Keeps only the fields that describe an event's outcome and are not null.
+fn summarize(event: &Value) -> Value {
+    let names = ["outcome", "status", "problem", "attempt", "follows", "key"];
+    names.into_iter().filter(|name| !event[name].is_null()).map(|name| (name, event[name].clone())).collect()
 }
 
 const SETTINGS: &str =
@@ -54,38 +59,28 @@ async fn events_describe_each_outcome() {
     gateway.send(&TestRequest::post("/small").scope("acc-1").key("k").json("{\"larger\":1}")).await;
     gateway.send(&TestRequest::get("/last?secret=1")).await;
     let events = events_until(&tap, "/last").await;
-    let actual: Vec<_> = events
-        .iter()
-        .map(|line| {
-            let text = |name| line[name].as_str().unwrap_or("-");
-            let number = |name| line[name].as_u64().unwrap_or(0);
-            (text("outcome"), number("status"), text("problem"), number("attempt"), text("follows"), text("key"))
-        })
-        .collect();
-    assert_eq!(
-        actual,
-        [
-            // (outcome, status, problem, attempt, the record's previous state, key). "-" and 0 mean
-            // that the event has no such field.
-            ("executed", 201, "-", 1, "-", "k"),
-            ("replayed", 201, "-", 0, "-", "k"),
-            ("mismatch", 409, "key-reused", 0, "-", "k"),
-            ("unknown", 504, "outcome-unknown", 1, "-", "lost"),
-            ("executed", 201, "-", 2, "unknown", "lost"),
-            ("failed", 503, "-", 1, "-", "busy"),
-            ("executed", 201, "-", 2, "failed", "busy"),
-            ("no_key", 0, "-", 0, "-", "-"),
-            ("rejected", 400, "scope-missing", 0, "-", "-"),
-            ("rejected", 413, "body-too-large", 0, "-", "k"),
-            ("unguarded", 0, "-", 0, "-", "-"),
-        ]
-    );
+    let actual: Vec<_> = events.iter().map(summarize).collect();
+    // `follows` is the state of the record before this attempt.
+    let expected = [
+        json!({"outcome": "executed", "status": 201, "attempt": 1, "key": "k"}),
+        json!({"outcome": "replayed", "status": 201, "key": "k"}),
+        json!({"outcome": "mismatch", "status": 409, "problem": "key-reused", "key": "k"}),
+        json!({"outcome": "unknown", "status": 504, "problem": "outcome-unknown", "attempt": 1, "key": "lost"}),
+        json!({"outcome": "executed", "status": 201, "attempt": 2, "follows": "unknown", "key": "lost"}),
+        json!({"outcome": "failed", "status": 503, "attempt": 1, "key": "busy"}),
+        json!({"outcome": "executed", "status": 201, "attempt": 2, "follows": "failed", "key": "busy"}),
+        json!({"outcome": "no_key"}),
+        json!({"outcome": "rejected", "status": 400, "problem": "scope-missing"}),
+        json!({"outcome": "rejected", "status": 413, "problem": "body-too-large", "key": "k"}),
+        json!({"outcome": "unguarded"}),
+    ];
+    assert_eq!(actual, expected);
+
     let executed = &events[0];
     assert_eq!(executed["id"], first.header("oncekey-operation-id").expect("operation ID"));
-    assert_eq!(
-        (&executed["scope"], &executed["route"], &executed["method"]),
-        (&json!("acc-1"), &json!("/orders"), &json!("POST"))
-    );
+    assert_eq!(executed["scope"], "acc-1");
+    assert_eq!(executed["route"], "/orders");
+    assert_eq!(executed["method"], "POST");
     let record = gateway.admin_get(&format!("/api/records/{}", executed["id"].as_str().expect("string"))).await.json();
     for name in ["id", "namespace", "scope", "scope_source", "key", "route", "method", "path"] {
         assert_eq!(executed[name], record[name], "event and record should have the same {name}");
@@ -113,9 +108,12 @@ async fn waiter_event_includes_wait_time() {
     let find_event =
         |outcome: &str| events.iter().find(|line| line["outcome"] == outcome).unwrap_or_else(|| panic!("{events:?}"));
     let (waited, executed) = (find_event("waited"), find_event("executed"));
-    assert_eq!((&waited["status"], &waited["attempt"], &waited["id"]), (&json!(201), &Value::Null, &executed["id"]));
+    assert_eq!(waited["status"], 201);
+    assert_eq!(waited["attempt"], Value::Null);
+    assert_eq!(waited["id"], executed["id"]);
     assert!(waited["waited_ms"].as_f64().expect("number") > 0.0, "{waited}");
-    assert_eq!((&executed["attempt"], &executed["waited_ms"]), (&json!(1), &json!(0.0)));
+    assert_eq!(executed["attempt"], 1);
+    assert_eq!(executed["waited_ms"], json!(0.0));
 }
 
 #[tokio::test]
@@ -144,8 +142,8 @@ async fn filters_events_and_escapes_text_output() {
         assert!(line.contains(r#""scope":"acc-1""#) && line.contains(r#""mismatch""#), "{line}");
     }
 
-    let invalid = command(&gateway, &["--outcome", "replyed"]).output().expect("run command");
-    assert_failure(&invalid, 64, &["replayed", "shadow_mismatch"]);
+    let invalid = tap_command(&gateway, &["--outcome", "replyed"]).output().expect("run command");
+    assert_failure(&invalid, EXIT_USAGE, &["replayed", "shadow_mismatch"]);
     let invalid = gateway.admin_get("/api/tap?outcome=replyed").await;
     assert_eq!(invalid.status, 400);
     assert!(invalid.json()["detail"].as_str().expect("string").contains("allowed: executed, replayed"), "{invalid:?}");
@@ -167,7 +165,8 @@ async fn slow_subscriber_skips_events_without_blocking() {
         client.write(format!("GET /{path} HTTP/1.1\r\nHost: a\r\n\r\n")).await.expect("send");
         assert_eq!(client.read_response().await.expect("response").status, 200);
     }
-    let (mut received, mut skipped, mut unread) = (0, 0, Vec::new());
+    let (mut received, mut skipped) = (0, 0);
+    let mut unread = Vec::new();
     while received + skipped < REQUESTS {
         let read = tokio::time::timeout(TEST_TIMEOUT, reader.read_buf(&mut unread))
             .await
@@ -195,9 +194,10 @@ async fn taps_are_limited_and_exit_on_shutdown() {
     for _ in 0..8 {
         taps.push(start_tap(&gateway, &["--json"]).await);
     }
-    let rejected = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(rejected.status.code(), Some(69), "{rejected:?}");
+    let rejected = tap_command(&gateway, &[]).output().expect("run command");
+    assert_eq!(rejected.status.code(), Some(EXIT_UNAVAILABLE), "{rejected:?}");
     assert!(stderr(&rejected).contains("8 taps are open"));
+
     let mut killed = taps.pop().expect("at least one item");
     killed.kill9().await.expect("SIGKILL");
     wait_until("the killed tap's permit to be released", async || {
@@ -206,6 +206,7 @@ async fn taps_are_limited_and_exit_on_shutdown() {
         client.read_until("\r\n").await.expect("status line").starts_with(b"HTTP/1.1 200").then_some(())
     })
     .await;
+
     // Subscribers receive events during the drain, then a shutdown notice.
     let slow = order("k").header("x-test-gate", "g");
     let client = gateway.client();
@@ -219,12 +220,12 @@ async fn taps_are_limited_and_exit_on_shutdown() {
     let (response, ()) = tokio::join!(client.call(&slow), shutdown);
     assert_eq!(response.expect("response").status, 201);
     for mut tap in taps {
-        assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(69));
+        assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(EXIT_UNAVAILABLE));
         assert!(tap.stderr().wait_for_eof().await.iter().any(|line| line.contains("has shut down")));
         assert!(tap.stdout().wait_for_eof().await[0].contains("\"executed\""));
     }
-    let unavailable = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(unavailable.status.code(), Some(69), "{unavailable:?}");
+    let unavailable = tap_command(&gateway, &[]).output().expect("run command");
+    assert_eq!(unavailable.status.code(), Some(EXIT_UNAVAILABLE), "{unavailable:?}");
 }
 
 #[tokio::test]
@@ -232,18 +233,18 @@ async fn exit_code_distinguishes_gateway_crash_from_closed_pipe() {
     let (_upstream, mut gateway) = setup("").await;
     let mut tap = start_tap(&gateway, &[]).await;
     // Imitate `oncekey tap | head -1`: read one line and close the pipe.
-    let mut head =
-        command(&gateway, &["--json"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("run command");
-    let mut stderr = BufReader::new(head.stderr.take().expect("piped"));
+    let mut piped =
+        tap_command(&gateway, &["--json"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("run command");
+    let mut stderr = BufReader::new(piped.stderr.take().expect("piped"));
     stderr.read_line(&mut String::new()).expect("subscribe to tap");
     gateway.send(&TestRequest::get("/1")).await;
-    let mut stdout = BufReader::new(head.stdout.take().expect("piped"));
+    let mut stdout = BufReader::new(piped.stdout.take().expect("piped"));
     stdout.read_line(&mut String::new()).expect("line");
     drop(stdout);
     gateway.send(&TestRequest::get("/2")).await;
-    assert!(head.wait().expect("process should exit").success(), "closed stdout should not be an error");
+    assert!(piped.wait().expect("process should exit").success(), "closed stdout should not be an error");
     gateway.process.kill9().await.expect("SIGKILL");
-    assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(69));
+    assert_eq!(tap.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").code(), Some(EXIT_UNAVAILABLE));
     assert!(tap.stderr().wait_for_eof().await.iter().any(|line| line.contains("lost the connection")));
 }
 
@@ -259,8 +260,8 @@ async fn tap_uses_read_token_from_config() {
         read_token.display()
     );
     let (_upstream, gateway) = setup(&settings).await;
-    let rejected = command(&gateway, &[]).output().expect("run command");
-    assert_eq!(rejected.status.code(), Some(64), "{rejected:?}");
+    let rejected = tap_command(&gateway, &[]).output().expect("run command");
+    assert_eq!(rejected.status.code(), Some(EXIT_USAGE), "{rejected:?}");
     let tap = start_tap(&gateway, &["--config", gateway.config_file(), "--json"]).await;
     let read_request = TestRequest::get("/api/records").header("authorization", "Bearer read-secret");
     assert_eq!(gateway.admin_send(&read_request).await.status, 200);

@@ -24,7 +24,7 @@ pub(super) struct TlsFixture {
 impl TlsFixture {
     pub(super) fn new() -> Self {
         let directory = oncekey_testkit::scratch_dir().expect("create directory");
-        let certs = Self { directory, authority: TestCa::new("the shop's root") };
+        let certs = Self { directory, authority: TestCa::new("Test CA") };
         certs.write("ca.pem", &certs.authority.pem());
         certs.write_cert("server", &certs.authority.issue(&["localhost", "127.0.0.1"]));
         certs
@@ -48,24 +48,25 @@ impl TlsFixture {
     }
 
     /// Returns a `[tls]` section with the server certificate.
-    pub(super) fn tls(&self) -> String {
+    pub(super) fn listener_settings(&self) -> String {
         format!("[tls]\n{}{}", self.path_setting("cert", "server.pem"), self.path_setting("key", "server.key"))
     }
 
     /// Returns an `[upstream_tls]` section that trusts the authority.
-    pub(super) fn upstream_tls(&self) -> String {
+    pub(super) fn upstream_settings(&self) -> String {
         format!("[upstream_tls]\n{}", self.path_setting("ca", "ca.pem"))
     }
 
-    pub(super) fn trust(&self) -> TestConnector {
+    /// Returns a client configuration that trusts the authority.
+    pub(super) fn connector(&self) -> TestConnector {
         self.authority.connector("localhost")
     }
 }
 
-pub(super) fn client(gateway: &Gateway, trust: &TestConnector) -> Client {
-    Client::over_tls(gateway.address, trust.clone())
+pub(super) fn tls_client(gateway: &Gateway, connector: &TestConnector) -> Client {
+    Client::over_tls(gateway.address, connector.clone())
 }
 
-async fn raw(gateway: &Gateway, trust: &TestConnector) -> RawClient {
-    RawClient::connect_tls(gateway.address, trust).await.expect("TLS handshake")
+async fn raw_tls_client(gateway: &Gateway, connector: &TestConnector) -> RawClient {
+    RawClient::connect_tls(gateway.address, connector).await.expect("TLS handshake")
 }

@@ -1,8 +1,7 @@
 //! Span export, trace context propagation and collector outages.
 //!
 //! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection. Exit code 64 means invalid arguments or
-//! configuration.
+//! the upstream execute and then drop the connection.
 
 pub(crate) mod collector;
 
@@ -10,16 +9,15 @@ use std::net::TcpListener;
 
 use futures_util::future::select;
 use oncekey_testkit::{CountingUpstream, TestRequest, free_address, wait_until};
+use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
 use rusqlite::{Connection, OpenFlags};
 
 use super::harness::{Gateway, order, setup};
-use crate::command::{assert_failure, oncekey};
+use crate::command::{EXIT_USAGE, assert_failure, oncekey};
 use collector::{Collector, ExportedSpan};
 
-const TRACEPARENTS: [&str; 2] = [
-    "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
-    "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
-];
+const FIRST_TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+const SECOND_TRACEPARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
 /// Allowed span attributes. Any addition must not expose bodies, credentials or keys.
 const ATTRIBUTES: [&str; 7] = [
@@ -56,6 +54,11 @@ fn parse_traceparent(parent: &str) -> (&str, &str) {
     (parts.next().expect("trace ID"), parts.next().expect("span ID"))
 }
 
+fn trace_id(traceparent: &str) -> &str {
+    let (trace, _) = parse_traceparent(traceparent);
+    trace
+}
+
 fn single_span<'a>(spans: &'a [ExportedSpan], name: &str, trace: &str) -> &'a ExportedSpan {
     let found: Vec<_> = spans.iter().filter(|span| span.name == name && span.trace == trace).collect();
     assert_eq!(found.len(), 1, "expected one {name} span in trace {trace}: {spans:#?}");
@@ -77,23 +80,27 @@ async fn replay_span_links_to_remote_execution() {
     let collector = Collector::http().await;
     let url = collector.url();
     let settings = "[[route]]\npath = \"/orders\"\n";
-    let one = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
-    let two = one.start_peer_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
-    let first = one.send(&order("k").header("traceparent", TRACEPARENTS[0]).header("tracestate", "vendor=1")).await;
-    let replay = two.send(&order("k").header("traceparent", TRACEPARENTS[1])).await;
+    let gateway = Gateway::start_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let peer = gateway.start_peer_with_env(&exporter_env(&url, "http/protobuf"), &upstream.url(), settings).await;
+    let first =
+        gateway.send(&order("k").header("traceparent", FIRST_TRACEPARENT).header("tracestate", "vendor=1")).await;
+    let replay = peer.send(&order("k").header("traceparent", SECOND_TRACEPARENT)).await;
     assert_eq!((first.is_replay(), replay.is_replay()), (false, true));
     assert_eq!(first.header("traceparent").or(replay.header("traceparent")), None);
     let id = first.header("oncekey-operation-id").expect("operation ID").to_owned();
-    one.stop().await;
-    two.stop().await;
+    gateway.stop().await;
+    peer.stop().await;
 
     // Shutdown has flushed all spans.
     let spans = collector.spans();
-    let ((trace, client), (retry_trace, retry_parent)) =
-        (parse_traceparent(TRACEPARENTS[0]), parse_traceparent(TRACEPARENTS[1]));
+    let (trace, parent) = parse_traceparent(FIRST_TRACEPARENT);
+    let (retry_trace, retry_parent) = parse_traceparent(SECOND_TRACEPARENT);
+
+    // The first request has a server span, with a child for each step.
     let request = single_span(&spans, "POST", trace);
-    // Kind 2 is a server span in OTLP.
-    assert_eq!((request.parent.as_str(), request.kind, request.is_error), (client, 2, false));
+    assert_eq!(request.parent, parent);
+    assert_eq!(request.kind, SpanKind::Server);
+    assert!(!request.is_error);
     for (name, value) in [
         ("http.request.method", "POST"),
         ("http.response.status_code", "201"),
@@ -109,15 +116,14 @@ async fn replay_span_links_to_remote_execution() {
         assert_eq!(step.attribute("oncekey.operation_id"), Some(id.as_str()), "{name}");
     }
     let execution = single_span(&spans, "execute", trace);
-    assert_eq!(
-        (execution.attribute("oncekey.attempt"), execution.attribute("oncekey.route")),
-        (Some("1"), Some("/orders"))
-    );
+    assert_eq!(execution.attribute("oncekey.attempt"), Some("1"));
+    assert_eq!(execution.attribute("oncekey.route"), Some("/orders"));
     let arrivals = upstream.requests();
     assert_eq!(arrivals.len(), 1);
     assert_eq!(arrivals[0].headers["traceparent"], format!("00-{trace}-{}-01", execution.span));
     assert_eq!(arrivals[0].headers["tracestate"], "vendor=1");
 
+    // The retry has a trace of its own, which links to the execution on the other gateway.
     let repeated = single_span(&spans, "POST", retry_trace);
     assert_eq!((repeated.parent.as_str(), repeated.attribute("oncekey.outcome")), (retry_parent, Some("replayed")));
     let replayed = single_span(&spans, "replay", retry_trace);
@@ -135,8 +141,8 @@ async fn replay_span_links_to_remote_execution() {
 async fn waiter_span_links_to_execution() {
     let settings = "[defaults]\nwait = \"60s\"\nmax_waiters = 1\n";
     let (upstream, collector, gateway) = setup_traced(settings).await;
-    let call = |client: &str| order("k").header("x-test-gate", "g").header("traceparent", client);
-    let (slow, duplicate) = (call(TRACEPARENTS[0]), call(TRACEPARENTS[1]));
+    let traced = |traceparent: &str| order("k").header("x-test-gate", "g").header("traceparent", traceparent);
+    let (slow, duplicate) = (traced(FIRST_TRACEPARENT), traced(SECOND_TRACEPARENT));
     let duplicates = async {
         upstream.wait_for_requests(1).await;
         // Only one may wait, so the other's in-progress response shows that a waiter exists.
@@ -151,14 +157,17 @@ async fn waiter_span_links_to_execution() {
     gateway.stop().await;
 
     let spans = collector.spans();
-    let ((trace, _), (retry_trace, _)) = (parse_traceparent(TRACEPARENTS[0]), parse_traceparent(TRACEPARENTS[1]));
+    let (trace, _) = parse_traceparent(FIRST_TRACEPARENT);
+    let (retry_trace, _) = parse_traceparent(SECOND_TRACEPARENT);
     let find_span = |outcome: &str| {
         let found =
             spans.iter().find(|span| span.trace == retry_trace && span.attribute("oncekey.outcome") == Some(outcome));
         found.unwrap_or_else(|| panic!("no {outcome} in {spans:#?}"))
     };
     let (wait, request) = (find_span("answered"), find_span("waited"));
-    assert_eq!((wait.name.as_str(), request.name.as_str(), &wait.parent), ("wait", "POST", &request.span));
+    assert_eq!(wait.name.as_str(), "wait");
+    assert_eq!(request.name.as_str(), "POST");
+    assert_eq!(wait.parent, request.span);
     let (execution, replay) = (single_span(&spans, "execute", trace), single_span(&spans, "replay", retry_trace));
     assert_eq!(replay.links, [(execution.trace.clone(), execution.span.clone())]);
     assert_eq!(replay.parent, request.span);
@@ -168,23 +177,24 @@ async fn waiter_span_links_to_execution() {
 async fn only_request_logs_include_trace_id() {
     let settings = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n";
     let (upstream, _collector, mut gateway) = setup_traced(settings).await;
-    gateway.send(&order("k").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
-    gateway.send(&order("k").header("traceparent", TRACEPARENTS[1])).await;
+    gateway.send(&order("k").header("x-test-cut", "fin").header("traceparent", FIRST_TRACEPARENT)).await;
+    gateway.send(&order("k").header("traceparent", SECOND_TRACEPARENT)).await;
     gateway.terminate().await;
     let log = gateway.process.stderr().wait_for_eof().await;
-    let trace = |message: &str| {
+    let logged_trace = |message: &str| {
         let line = log.iter().find(|line| line.contains(message)).unwrap_or_else(|| panic!("{message}: {log:?}"));
         serde_json::from_str::<serde_json::Value>(line).expect("JSON")["trace_id"].as_str().map(str::to_owned)
     };
-    assert_eq!(trace("the outcome is unknown").as_deref(), Some(parse_traceparent(TRACEPARENTS[0]).0));
+    assert_eq!(logged_trace("the outcome is unknown").as_deref(), Some(trace_id(FIRST_TRACEPARENT)));
     assert_eq!(
-        trace("taking over an operation with an unknown outcome").as_deref(),
-        Some(parse_traceparent(TRACEPARENTS[1]).0)
+        logged_trace("taking over an operation with an unknown outcome").as_deref(),
+        Some(trace_id(SECOND_TRACEPARENT))
     );
-    assert_eq!(trace("drained"), None);
+    assert_eq!(logged_trace("drained"), None);
 
+    // Without an exporter, no log line has a trace ID.
     let gateway = Gateway::start(&upstream.url(), settings).await;
-    gateway.send(&order("off").header("x-test-cut", "fin").header("traceparent", TRACEPARENTS[0])).await;
+    gateway.send(&order("off").header("x-test-cut", "fin").header("traceparent", FIRST_TRACEPARENT)).await;
     gateway.wait_for_log("the outcome is unknown").await;
     assert!(gateway.process.stderr().all().iter().all(|line| !line.contains("trace_id")));
 }
@@ -202,24 +212,23 @@ async fn keyless_and_unprotected_requests_are_traced() {
     ]
     .concat();
     let gateway = Gateway::start_with_env(&environment, &upstream.url(), settings).await;
-    let no_key = TestRequest::post("/orders").header("traceparent", TRACEPARENTS[0]);
-    let unprotected = TestRequest::get("/orders/7?q=1").header("traceparent", TRACEPARENTS[1]);
-    for call in [&no_key, &unprotected] {
-        assert!(gateway.send(call).await.status.is_success());
+    let no_key = TestRequest::post("/orders").header("traceparent", FIRST_TRACEPARENT);
+    let unprotected = TestRequest::get("/orders/7?q=1").header("traceparent", SECOND_TRACEPARENT);
+    for request in [&no_key, &unprotected] {
+        assert!(gateway.send(request).await.status.is_success());
     }
     let malformed = TestRequest::get("/orders/7").header("traceparent", "00-xyz-1-01").header("tracestate", "a=1");
     assert!(gateway.send(&malformed).await.status.is_success());
     gateway.stop().await;
     let spans = collector.spans();
     let arrivals = upstream.requests();
-    for (client, (method, route, outcome), arrival) in
-        [(TRACEPARENTS[0], ("POST", "/orders", "no_key"), 0), (TRACEPARENTS[1], ("GET", "-", "unguarded"), 1)]
-    {
-        let (trace, parent) = parse_traceparent(client);
+    let expected = [(FIRST_TRACEPARENT, "POST", "/orders", "no_key"), (SECOND_TRACEPARENT, "GET", "-", "unguarded")];
+    for (index, (traceparent, method, route, outcome)) in expected.into_iter().enumerate() {
+        let (trace, parent) = parse_traceparent(traceparent);
         let request = single_span(&spans, method, trace);
         assert_eq!((request.parent.as_str(), request.attribute("oncekey.route")), (parent, Some(route)));
         assert_eq!(request.attribute("oncekey.outcome"), Some(outcome));
-        assert_eq!(arrivals[arrival].headers["traceparent"], format!("00-{trace}-{}-01", request.span));
+        assert_eq!(arrivals[index].headers["traceparent"], format!("00-{trace}-{}-01", request.span));
         assert_eq!(request.service, "shop");
     }
     // An invalid `traceparent` starts a new trace and drops `tracestate`.
@@ -232,9 +241,9 @@ async fn keyless_and_unprotected_requests_are_traced() {
 #[tokio::test]
 async fn context_passes_through_without_exporter() {
     let (upstream, gateway) = setup("").await;
-    gateway.send(&order("k").header("traceparent", TRACEPARENTS[0]).header("tracestate", "vendor=1")).await;
+    gateway.send(&order("k").header("traceparent", FIRST_TRACEPARENT).header("tracestate", "vendor=1")).await;
     let arrivals = upstream.requests();
-    assert_eq!(arrivals[0].headers["traceparent"], TRACEPARENTS[0]);
+    assert_eq!(arrivals[0].headers["traceparent"], FIRST_TRACEPARENT);
     assert_eq!(arrivals[0].headers["tracestate"], "vendor=1");
     assert!(stored_head(&gateway).starts_with("1 201 stored\n"), "{}", stored_head(&gateway));
 }
@@ -243,8 +252,8 @@ async fn context_passes_through_without_exporter() {
 #[tokio::test]
 async fn unsampled_trace_is_not_exported_or_stored() {
     let (upstream, collector, gateway) = setup_traced("").await;
-    let (trace, _) = parse_traceparent(TRACEPARENTS[0]);
-    gateway.send(&order("k").header("traceparent", &TRACEPARENTS[0].replace("-01", "-00"))).await;
+    let (trace, _) = parse_traceparent(FIRST_TRACEPARENT);
+    gateway.send(&order("k").header("traceparent", &FIRST_TRACEPARENT.replace("-01", "-00"))).await;
     assert!(stored_head(&gateway).starts_with("1 201 stored\n"), "{}", stored_head(&gateway));
     let traceparent = upstream.requests()[0].headers["traceparent"].to_str().expect("string").to_owned();
     assert!(traceparent.starts_with(&format!("00-{trace}-")) && traceparent.ends_with("-00"), "{traceparent}");
@@ -258,10 +267,10 @@ async fn spans_are_exported_over_grpc() {
     let collector = Collector::grpc().await;
     let url = collector.url();
     let gateway = Gateway::start_with_env(&exporter_env(&url, "grpc"), &upstream.url(), "").await;
-    gateway.send(&order("k").header("traceparent", TRACEPARENTS[0])).await;
+    gateway.send(&order("k").header("traceparent", FIRST_TRACEPARENT)).await;
     let execution =
         wait_until("a span", async || collector.spans().into_iter().find(|span| span.name == "execute")).await;
-    assert_eq!(execution.trace, parse_traceparent(TRACEPARENTS[0]).0);
+    assert_eq!(execution.trace, trace_id(FIRST_TRACEPARENT));
     gateway.stop().await;
 }
 
@@ -278,8 +287,7 @@ async fn collector_outage_does_not_affect_requests_or_shutdown() {
             let environment = [&exporter_env(&url, protocol)[..], &small_queue[..]].concat();
             let mut gateway = Gateway::start_with_env(&environment, &upstream.url(), "").await;
             for n in 0..40 {
-                // The length distinguishes the two protocols in the key.
-                let key = format!("{address}-{}-{n}", protocol.len());
+                let key = format!("{address}-{protocol}-{n}");
                 assert_eq!(gateway.send(&order(&key)).await.status, 201);
             }
             if address == closed_port {
@@ -299,7 +307,7 @@ fn invalid_exporter_config_fails_startup() {
         let mut serve = oncekey();
         serve.args(["serve", "--upstream", "http://127.0.0.1:1", "--store", "memory:"]).env(name, value);
         let rejected = serve.output().expect("run command");
-        assert_failure(&rejected, 64, &["OTEL_"]);
+        assert_failure(&rejected, EXIT_USAGE, &["OTEL_"]);
     }
     // Other commands do not export spans and ignore these variables.
     let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("run command");

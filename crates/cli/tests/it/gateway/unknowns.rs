@@ -14,7 +14,7 @@ use super::harness::{Gateway, order, setup};
 use crate::command::stdout_json;
 
 const ROUTES: &str = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n\
-                      [[route]]\npath = \"/asked\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
+                      [[route]]\npath = \"/probed\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
                       [[route]]\npath = \"/held\"\n";
 
 #[tokio::test]
@@ -22,10 +22,13 @@ async fn route_policy_lowers_guarantee_level() {
     let (upstream, gateway) = setup(ROUTES).await;
     let baseline = Gateway::start(&upstream.url(), "[[route]]\npath = \"/held\"\n").await;
     // The store's own guarantee level depends on the test machine's file system.
-    let store = baseline.stats().await["class"].as_str().expect("guarantee level").to_owned();
+    let store_level = baseline.stats().await["class"].as_str().expect("guarantee level").to_owned();
     let stats = gateway.stats().await;
-    let lowered = if store == "at_most_once" { "at_most_once_until_failover" } else { store.as_str() };
-    assert_eq!(stats["classes"], serde_json::json!({"/orders": "best_effort", "/asked": lowered, "/held": store}));
+    let lowered = if store_level == "at_most_once" { "at_most_once_until_failover" } else { store_level.as_str() };
+    assert_eq!(
+        stats["classes"],
+        serde_json::json!({"/orders": "best_effort", "/probed": lowered, "/held": store_level})
+    );
     assert_eq!(stats["class"], "best_effort");
     for (route, class) in stats["classes"].as_object().expect("classes") {
         let line = format!("\"message\":\"guarantee level\",\"route\":\"{route}\",\"class\":{class}");
@@ -44,13 +47,14 @@ async fn retry_policy_reexecutes_and_counts_takeover() {
         CountingUpstream::start_with(Options { idempotent: true, ..Options::default() }).await.expect("allocate port");
     let gateway = Gateway::start(&upstream.url(), ROUTES).await;
     let cut = gateway.send(&order("k").header("x-test-cut", "rst")).await;
-    assert_eq!(
-        (cut.status.as_u16(), cut.problem(), cut.header("retry-after")),
-        (504, Some("outcome-unknown"), Some("2"))
-    );
+    assert_eq!(cut.status, 504);
+    assert_eq!(cut.problem(), Some("outcome-unknown"));
+    assert_eq!(cut.header("retry-after"), Some("2"));
     // The upstream is idempotent, so it repeats its first response, including `x-serial`.
     let retry = gateway.send(&order("k")).await;
-    assert_eq!((retry.status.as_u16(), retry.is_replay(), retry.header("x-serial")), (201, false, Some("1")));
+    assert_eq!(retry.status, 201);
+    assert!(!retry.is_replay());
+    assert_eq!(retry.header("x-serial"), Some("1"));
     assert!(gateway.send(&order("k")).await.is_replay());
     assert_eq!((upstream.executions("acc-1", "k"), upstream.effects("acc-1", "k")), (2, 1));
     let attempts: Vec<_> =
@@ -71,7 +75,9 @@ async fn probe_response_becomes_outcome() {
     let cut = gateway.send(&order("k").header("x-test-cut", "rst")).await;
     assert_eq!((cut.problem(), cut.header("retry-after")), (Some("outcome-unknown"), Some("2")));
     let probed = gateway.send(&order("k")).await;
-    assert_eq!((probed.status.as_u16(), probed.is_replay(), probed.header("x-serial")), (201, true, Some("1")));
+    assert_eq!(probed.status, 201);
+    assert!(probed.is_replay());
+    assert_eq!(probed.header("x-serial"), Some("1"));
     assert_eq!((probed.header("idempotency-key"), probed.header("oncekey-operation-id").is_some()), (Some("k"), true));
     assert!(gateway.send(&order("k")).await.is_replay());
     assert_eq!((upstream.total(), upstream.probes()), (1, 1));
@@ -85,11 +91,13 @@ async fn trusted_outcome_header_is_applied_and_stripped() {
         order(key).header("x-test-header", &format!("Oncekey-Outcome: {outcome}")).header("x-test-status", "200")
     };
     // A retry is replayed after `completed`, executes after `failed`, and gets an error after `unknown`.
-    for (key, outcome, executions) in [("done", "completed", 1), ("not", "failed", 2), ("who", "unknown", 1)] {
+    for (outcome, executions) in [("completed", 1), ("failed", 2), ("unknown", 1)] {
+        let key = outcome;
         let first = gateway.send(&request(key, outcome)).await;
         assert_eq!((first.status.as_u16(), first.header("oncekey-outcome")), (200, None));
         let retry = gateway.send(&request(key, outcome)).await;
-        assert_eq!((retry.problem().is_some(), retry.is_replay()), (key == "who", key == "done"), "{key}");
+        assert_eq!(retry.is_replay(), outcome == "completed", "{key}");
+        assert_eq!(retry.problem().is_some(), outcome == "unknown", "{key}");
         assert_eq!(upstream.executions("acc-1", key), executions, "{key}");
     }
 }

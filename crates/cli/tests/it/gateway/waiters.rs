@@ -23,7 +23,8 @@ async fn fill_waiters(gateway: &Gateway, upstream: &CountingUpstream, waiters: u
     assert_problem(&overflow, 202, "in-progress");
     assert_eq!(overflow.header("retry-after"), Some("2"));
     let body = overflow.json();
-    assert_eq!((&body["detail"], &body["status"]), (&"Processing".into(), &"processing".into()));
+    assert_eq!(body["detail"], "Processing");
+    assert_eq!(body["status"], "processing");
     assert_eq!(body["operation_id"].as_str(), overflow.header("oncekey-operation-id"));
     clients
 }

@@ -102,7 +102,7 @@ fn identity(key: &str) -> Identity {
     Identity::new(Namespace::default(), scope, Key::from_decoded(key).expect("valid key"))
 }
 
-pub(super) fn id(key: &str) -> RecordId {
+pub(super) fn record_id(key: &str) -> RecordId {
     identity(key).id()
 }
 
@@ -114,19 +114,29 @@ fn route(path: &str, on_unknown: OnUnknown) -> Route {
     })
 }
 
-/// Responds as instructed by the `X-Do` header.
+/// What the upstream does with a request. It travels in the request's extensions.
+#[derive(Clone, Copy)]
+pub(super) enum Behavior {
+    Respond(u16),
+    /// Fails after the request may have run.
+    LoseConnection,
+    /// Fails before the request runs.
+    RefuseConnection,
+    /// Responds with 201 after [`Fixture::open_gate`].
+    WaitForGate,
+}
+
 async fn upstream(request: Request<RequestBody>, gate: Arc<Semaphore>, arrivals: watch::Sender<u64>) -> UpstreamResult {
-    let status = match request.headers()["x-do"].as_bytes() {
-        b"busy" => 429,
-        b"gateway" => 502,
-        b"cut" => return Err("the connection broke".into()),
-        b"refuse" => return Err(NotExecuted::because("refused").into()),
-        b"gate" => {
+    let behavior = *request.extensions().get::<Behavior>().expect("every request has a behavior");
+    let status = match behavior {
+        Behavior::Respond(status) => status,
+        Behavior::LoseConnection => return Err("the connection broke".into()),
+        Behavior::RefuseConnection => return Err(NotExecuted::because("refused").into()),
+        Behavior::WaitForGate => {
             arrivals.send_modify(|arrived| *arrived += 1);
             gate.acquire().await?.forget();
             201
         }
-        _ => 201,
     };
     Ok(Response::builder().status(status).body(Full::new(Bytes::from_static(b"{}")))?)
 }
@@ -166,22 +176,27 @@ impl Fixture {
     }
 
     /// Sends a request and returns the response status.
-    pub(super) fn send(&self, route: &str, key: &str, script: &str) -> impl Future<Output = u16> + Send + 'static {
-        self.send_with_body(route, key, script, "{}")
+    pub(super) fn send(
+        &self,
+        route: &str,
+        key: &str,
+        behavior: Behavior,
+    ) -> impl Future<Output = u16> + Send + 'static {
+        self.send_with_body(route, key, behavior, "{}")
     }
 
     pub(super) fn send_with_body(
         &self,
         route: &str,
         key: &str,
-        script: &str,
+        behavior: Behavior,
         body: &str,
     ) -> impl Future<Output = u16> + Send + 'static {
         let request = Request::post(route)
             .header("Idempotency-Key", key)
             .header("X-Account-Id", "acc-1")
             .header("Content-Type", "application/json")
-            .header("X-Do", script)
+            .extension(behavior)
             .body(Full::new(Bytes::copy_from_slice(body.as_bytes())))
             .expect("valid request");
         let response = (self.send)(request);

@@ -38,7 +38,9 @@ const EXPECTED_METRICS: [(&str, &str, &[&str]); 26] = [
 
 /// Parsed Prometheus text output.
 pub(super) struct Exposition {
+    /// The type of each metric, such as `counter`.
     kinds: BTreeMap<String, String>,
+    /// The label names of each metric, except for the `le` of histogram buckets.
     labels: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -47,8 +49,8 @@ impl Exposition {
     pub(super) async fn scrape_gateway() -> (Self, String) {
         let upstream = CountingUpstream::start().await;
         let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = \"/orders\"\n").await;
-        for call in [order("a"), order("a"), order("b").header("x-test-cut", "rst"), TestRequest::get("/orders")] {
-            gateway.send(&call).await;
+        for request in [order("a"), order("a"), order("b").header("x-test-cut", "rst"), TestRequest::get("/orders")] {
+            gateway.send(&request).await;
         }
         let text = gateway.metrics().await;
         gateway.stop().await;
@@ -60,6 +62,7 @@ impl Exposition {
         let kinds: BTreeMap<_, _> = kinds.map(|(name, kind)| (name.to_owned(), kind.to_owned())).collect();
         let mut labels: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for line in text.lines().filter(|line| !line.starts_with('#') && !line.is_empty()) {
+            // A sample is `NAME VALUE` or `NAME{LABEL="…",LABEL="…"} VALUE`.
             let end = line.find(['{', ' ']).expect("line has a name and a value");
             let metric_labels = labels.entry(base_name(&kinds, &line[..end]).to_owned()).or_default();
             let label_text = line[end..]

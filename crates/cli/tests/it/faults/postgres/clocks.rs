@@ -44,12 +44,12 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
     let fixture = Fixture::on_store(url.clone()).await;
     // Disable the in-memory replay cache, which could answer retries and hide a deleted record.
     let builder = fixture.gateway().set("lease", "1m").set("sweep_every", "100ms").set("cache_for", "0s");
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..KEYS).map(|number| format!("key-{number}")).collect();
     for key in &keys {
-        fixture.send(one.address, key, &[]).await;
+        fixture.send(gateway_a.address, key, &[]).await;
     }
-    let mut fresh = Vec::new();
+    let mut fresh_keys = Vec::new();
     // Jump ahead by more than `ttl`, back to the present, then into the past.
     for offset in [3 * DAY, 0, -3 * DAY] {
         server.set_clock(offset).expect("set clock");
@@ -57,7 +57,7 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
         // Request it at once, to show that it does not depend on a heartbeat having noticed the jump.
         let rejected = offset > 0;
         let sweep = TestRequest::post("/api/sweep").json("");
-        for gateway in [&one, &two] {
+        for gateway in [&gateway_a, &gateway_b] {
             let response = gateway.admin(&sweep).await;
             assert_eq!(response.status.as_u16(), if rejected { 503 } else { 200 }, "{offset}: {response:?}");
             gateway.wait_for_clock_ahead(rejected).await;
@@ -72,17 +72,17 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
             // Add a key unless the clock is behind. A record created then would get an expiry time in
             // the real past, and would expire as soon as the clock was corrected.
             let key = format!("fresh-{offset}");
-            for gateway in [&one, &two] {
+            for gateway in [&gateway_a, &gateway_b] {
                 fixture.send(gateway.address, &key, &[]).await;
             }
-            fresh.push(key);
+            fresh_keys.push(key);
         }
     }
     server.set_clock(0).expect("set clock");
-    for key in keys.iter().chain(&fresh) {
-        fixture.send(two.address, key, &[]).await;
+    for key in keys.iter().chain(&fresh_keys) {
+        fixture.send(gateway_b.address, key, &[]).await;
     }
-    let stats = fixture.check(&two.records().await)?;
+    let stats = fixture.check(&gateway_b.records().await)?;
     stats.all_completed()
 }
 

@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, Pooler, by_tier};
 
-use crate::faults::concurrency::{assert_executes_once, run_rounds};
-use crate::faults::fixture::Fixture;
+use crate::faults::concurrency::{Workload, assert_executes_once, run_rounds};
+use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
 use crate::faults::history::assert_caught;
 use crate::server::{blocking, database};
 
@@ -22,20 +22,20 @@ fn key_count() -> usize {
 
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
-    let keys = key_count();
-    // Two gateways and 128 clients, with no broken rules.
-    assert_executes_once(&Fixture::on_postgres().await, 2, 128, keys, "").await;
+    let workload = Workload { gateways: 2, clients: 128, rounds: key_count() };
+    assert_executes_once(&Fixture::on_postgres().await, workload, NO_BROKEN_RULES).await;
 }
 
 #[tokio::test]
 async fn store_deduplicates_without_single_flight() {
-    let keys = by_tier(6, 20);
-    assert_executes_once(&Fixture::on_postgres().await, 2, 32, keys, "disable_single_flight").await;
+    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(6, 20) };
+    assert_executes_once(&Fixture::on_postgres().await, workload, "disable_single_flight").await;
 }
 
 #[tokio::test]
 async fn control_granting_every_claim() {
-    assert_caught(run_rounds(&Fixture::on_postgres().await, 2, 64, 10, "grant_every_claim").await, "executed ");
+    let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
+    assert_caught(run_rounds(&Fixture::on_postgres().await, workload, "grant_every_claim").await, "executed ");
 }
 
 /// Half of the clients share one key. All get a response, and new claims do not starve outcome writes.
@@ -46,11 +46,11 @@ async fn two_connections_serve_500_clients() {
     let database = database().await;
     let fixture = Fixture::on_store(pooler.url(&database)).await;
     let builder = fixture.gateway().set("lease", "30s").set("max_waiters", "1000");
-    let (one, two) = tokio::join!(builder.start(), builder.start());
+    let (gateway_a, gateway_b) = tokio::join!(builder.start(), builder.start());
     let requests = (0..CLIENTS).map(|number| {
         // Switch gateways every two clients, so that both receive the shared key and unique keys.
-        let address = if number / 2 % 2 == 0 { one.address } else { two.address };
-        let key = if number % 2 == 0 { "hot".to_owned() } else { format!("own-{number}") };
+        let address = if number / 2 % 2 == 0 { gateway_a.address } else { gateway_b.address };
+        let key = if number % 2 == 0 { "shared".to_owned() } else { format!("unique-{number}") };
         let history = &fixture.history;
         async move {
             let client = Client::new(address);
@@ -77,5 +77,7 @@ async fn two_connections_serve_500_clients() {
         }
     }
     let stats = fixture.check(&fixture.records()).expect("history should be consistent");
-    assert_eq!((stats.completed, stats.executions as usize), (CLIENTS / 2 + 1, CLIENTS / 2 + 1));
+    let distinct_keys = CLIENTS / 2 + 1;
+    assert_eq!(stats.completed, distinct_keys);
+    assert_eq!(stats.executions as usize, distinct_keys);
 }

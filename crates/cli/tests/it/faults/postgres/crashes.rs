@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use oncekey_testkit::{PostgresServer, by_tier};
 
 use super::load;
-use crate::command::assert_failure;
+use crate::command::{EXIT_USAGE, assert_failure};
 use crate::faults::fixture::Fixture;
 use crate::faults::history::{Stats, assert_eventually_duplicates};
 use crate::gateway::harness::serve_to_exit;
@@ -34,26 +34,26 @@ async fn crash(server: &Arc<PostgresServer>) {
     blocking(move || server.crash()).await.expect("crash and restart server");
 }
 
-async fn fixture(server: &PostgresServer) -> Fixture {
+async fn new_fixture(server: &PostgresServer) -> Fixture {
     Fixture::on_store(server.url(&server.database().await.expect("create database"))).await
 }
 
 #[tokio::test]
 async fn crashes_under_load_preserve_outcomes() {
     let server = start_server("").await;
-    let fixture = fixture(&server).await;
+    let fixture = new_fixture(&server).await;
     // `lease` and `record_timeout` outlast a restart. Otherwise, a claim could expire or a response
     // could be sent unrecorded, and a correct gateway could fail the check.
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("require", "at_most_once");
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let crashes = async {
         for _ in 0..crash_count() {
             fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_CRASH).await;
             crash(&server).await;
         }
     };
-    let keys = load::run_during(&fixture, &[one.address, two.address], crashes).await;
-    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], crashes).await;
+    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
     let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!(stats.executions as usize, stats.keys);
     stats.all_completed().expect("all operations should complete");
@@ -65,36 +65,39 @@ const ASYNC_COMMIT: &str = "synchronous_commit = off\nwal_writer_delay = 10s\nwa
 #[tokio::test]
 async fn async_commit_fails_required_guarantee() {
     let server = start_server(ASYNC_COMMIT).await;
-    let fixture = fixture(&server).await;
+    let fixture = new_fixture(&server).await;
     let output = serve_to_exit(&fixture.store(), "[defaults]\nrequire = \"at_most_once\"\n");
-    // Exit code 64 means invalid configuration.
-    assert_failure(&output, 64, &["`synchronous_commit` is off"]);
+    assert_failure(&output, EXIT_USAGE, &["`synchronous_commit` is off"]);
 }
+
+/// Number of operations running when the server crashes.
+const RUNNING: u32 = 64;
 
 /// Crashes the server during execution and retries after it restarts.
 async fn crash_during_execution(settings: &'static str) -> Result<Stats, String> {
     let server = start_server(settings).await;
-    let fixture = fixture(&server).await;
+    let fixture = new_fixture(&server).await;
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
-    let (one, two) = (builder.start().await, builder.start().await);
-    let keys: Vec<_> = (0..64).map(|number| format!("key-{number}")).collect();
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
+    let keys: Vec<_> = (0..RUNNING).map(|number| format!("key-{number}")).collect();
     // The upstream holds these requests until the gate opens, so all are running at the crash.
-    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, &[("x-test-gate", "shut")])));
+    let requests =
+        join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, &[("x-test-gate", "response")])));
     let retries = async {
-        fixture.upstream.wait_for_requests(64).await;
+        fixture.upstream.wait_for_requests(RUNNING).await;
         crash(&server).await;
-        let retries = join_all(keys.iter().map(|key| fixture.send(two.address, key, &[])));
+        let retries = join_all(keys.iter().map(|key| fixture.send(gateway_b.address, key, &[])));
         let open = async {
             // After these round trips, each retry is either waiting or has executed again.
-            two.wait_for_status("/readyz?store", 200).await;
-            fixture.send(two.address, "other", &[]).await;
-            fixture.upstream.open_gate("shut");
+            gateway_b.wait_for_status("/readyz?store", 200).await;
+            fixture.send(gateway_b.address, "other", &[]).await;
+            fixture.upstream.open_gate("response");
         };
         tokio::join!(retries, open);
     };
-    tokio::join!(first, retries);
+    tokio::join!(requests, retries);
     for key in keys.iter().chain([&"other".to_owned()]) {
-        fixture.send(two.address, key, &[]).await;
+        fixture.send(gateway_b.address, key, &[]).await;
     }
     fixture.check(&fixture.records())?.all_completed()
 }
@@ -102,8 +105,8 @@ async fn crash_during_execution(settings: &'static str) -> Result<Stats, String>
 #[tokio::test]
 async fn crash_during_execution_causes_no_duplicates() {
     let stats = crash_during_execution("").await.expect("history should be consistent");
-    // The 64 interrupted keys and `other`.
-    assert_eq!(stats.executions, 65);
+    // The interrupted keys and `other`.
+    assert_eq!(stats.executions, RUNNING + 1);
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, CutPoint, by_tier};
 
 use super::load;
-use crate::faults::fixture::Fixture;
+use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
 use crate::faults::history::{Stats, assert_caught};
 use crate::server::database;
 
@@ -17,9 +17,9 @@ use crate::server::database;
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const OUTCOME: &str = "status = o.state";
 /// The sweep statement that marks expired claims unknown.
-const MARK: &str = "FROM lapsed";
+const MARK_UNKNOWN: &str = "FROM lapsed";
 /// The sweep statement that deletes expired records.
-const DELETE: &str = "USING expired";
+const DELETE_EXPIRED: &str = "USING expired";
 
 /// `by_tier` picks the larger number under `cargo xtask test --full`.
 fn cut_count() -> u32 {
@@ -30,7 +30,7 @@ fn cut_count() -> u32 {
 const CONTROL_CUTS: u32 = 8;
 
 /// Runs load on two gateways and cuts every third matching statement.
-async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> Result<Stats, String> {
+async fn cut_under_load(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> Result<Stats, String> {
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_store(proxy.url(&database().await)).await;
     let mut builder = fixture.gateway().set("lease", "30s").set("sweep_every", "100ms").break_rules(broken_rules);
@@ -42,13 +42,13 @@ async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> R
         cuts = CONTROL_CUTS;
     }
     // Start the gateways sequentially, before any cuts are enabled.
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     for statement in statements {
         proxy.cut_every(3, statement, at);
     }
-    let keys = load::run_during(&fixture, &[one.address, two.address], proxy.wait_for_cuts(cuts)).await;
+    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], proxy.wait_for_cuts(cuts)).await;
     proxy.clear_faults();
-    let retried = load::retry(&fixture, &[&one, &two], &keys).await;
+    let retried = load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await;
     // A history violation is a more useful error than a missing response.
     let stats = fixture.check(&fixture.records())?;
     retried?;
@@ -58,7 +58,7 @@ async fn cut(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> R
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_claim_executes_once() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut(&[CLAIM], at, "").await.expect("history should be consistent");
+        let stats = cut_under_load(&[CLAIM], at, NO_BROKEN_RULES).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -66,7 +66,7 @@ async fn interrupted_claim_executes_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_outcome_is_recorded() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut(&[OUTCOME], at, "").await.expect("history should be consistent");
+        let stats = cut_under_load(&[OUTCOME], at, NO_BROKEN_RULES).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -74,7 +74,9 @@ async fn interrupted_outcome_is_recorded() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_sweep_preserves_records() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut(&[MARK, DELETE], at, "").await.expect("history should be consistent");
+        let stats = cut_under_load(&[MARK_UNKNOWN, DELETE_EXPIRED], at, NO_BROKEN_RULES)
+            .await
+            .expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -86,7 +88,7 @@ async fn control_sweeping_live_records() {
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     // Disable the in-memory replay cache, which could answer retries and hide the deletion.
     let builder = fixture.gateway().set("lease", "30s").set("cache_for", "0s");
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;
         POSTGRES_15
@@ -94,26 +96,29 @@ async fn control_sweeping_live_records() {
             .await
             .expect("delete records");
     };
-    let keys = load::run_during(&fixture, &[one.address, two.address], sweep).await;
-    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], sweep).await;
+    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
     assert_caught(fixture.check(&fixture.records()), "executed 2 times");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_assuming_unacknowledged_claim_succeeded() {
-    assert_caught(cut(&[CLAIM], CutPoint::BeforeCommit, "grant_lost_claims").await, "executed 2 times");
+    assert_caught(cut_under_load(&[CLAIM], CutPoint::BeforeCommit, "grant_lost_claims").await, "executed 2 times");
 }
 
 /// With a new token, the gateway mistakes its own committed claim for another's and never executes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_retrying_claim_with_new_token() {
-    assert_caught(cut(&[CLAIM], CutPoint::AfterCommit, "retry_with_new_token").await, "some did not complete");
+    assert_caught(
+        cut_under_load(&[CLAIM], CutPoint::AfterCommit, "retry_with_new_token").await,
+        "some did not complete",
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_dropping_unacknowledged_outcome() {
     assert_caught(
-        cut(&[OUTCOME], CutPoint::BeforeCommit, "forget_outcomes").await,
+        cut_under_load(&[OUTCOME], CutPoint::BeforeCommit, "forget_outcomes").await,
         "unknown after a response was sent",
     );
 }

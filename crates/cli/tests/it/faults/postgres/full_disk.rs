@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 
-use crate::faults::fixture::{Fixture, Gateway};
+use crate::faults::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
 use crate::faults::history::{Stats, all_created, assert_caught};
 use crate::gateway::harness::assert_problem;
 
@@ -20,7 +20,8 @@ const DISK_BYTES: u64 = 24 << 20;
 /// Number of operations running when the disk fills.
 const RUNNING: u32 = 8;
 /// Requests a response too large for the free space in existing pages, so that recording it fails.
-const LARGE: &[(&str, &str)] = &[("x-test-gate", "shut"), ("x-test-status", "201"), ("x-test-body-bytes", "65536")];
+const LARGE_RESPONSE: &[(&str, &str)] =
+    &[("x-test-gate", "response"), ("x-test-status", "201"), ("x-test-body-bytes", "65536")];
 
 /// Claims to try before giving up. Even on a full disk, claims succeed until the table's existing pages
 /// are full.
@@ -31,16 +32,16 @@ async fn claim_until_rejected(fixture: &Fixture, gateway: &Gateway) -> Result<Ve
     let mut keys = Vec::new();
     for number in 0..MAX_CLAIMS {
         let key = format!("claimed-{number}");
-        let executed = fixture.upstream.total();
+        let executions_before = fixture.upstream.total();
         let response = fixture.send(gateway.address, &key, &[]).await.expect("response");
-        if fixture.upstream.total() > executed && gateway.records().await.state(&key) == "absent" {
+        if fixture.upstream.total() > executions_before && gateway.records().await.state(&key) == "absent" {
             return Err("executed without a claim".to_owned());
         }
         keys.push(key);
         if response.status != 201 {
             assert_problem(&response, 503, "store-unavailable");
             assert!(response.header("retry-after").is_some());
-            return if fixture.upstream.total() > executed {
+            return if fixture.upstream.total() > executions_before {
                 Err("rejected request was executed".to_owned())
             } else {
                 Ok(keys)
@@ -58,34 +59,40 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
     // `record_timeout` lets the gateway respond while it cannot record the outcome.
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
 
     let mut keys: Vec<_> = (0..RUNNING).map(|number| format!("running-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, LARGE)));
+    let requests = join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, LARGE_RESPONSE)));
     let fill = async {
         fixture.upstream.wait_for_requests(RUNNING).await;
         server.fill_disk(true).await.expect("fill disk");
-        let claimed = claim_until_rejected(&fixture, &two).await;
-        fixture.upstream.open_gate("shut");
+        let claimed = claim_until_rejected(&fixture, &gateway_b).await;
+        fixture.upstream.open_gate("response");
         claimed
     };
-    let (responses, claimed) = tokio::join!(first, fill);
+    let (responses, claimed) = tokio::join!(requests, fill);
     keys.extend(claimed?);
     assert!(all_created(&responses), "responses should be sent");
-    let records = two.records().await;
+    let records = gateway_b.records().await;
     let pending = keys.iter().take(RUNNING as usize).filter(|key| records.state(key) == "processing").count();
     assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");
 
     server.fill_disk(false).await.expect("free disk space");
     if !broken_rules.is_empty() {
         // Stop the owner so that its unrecorded claims expire.
-        drop(one);
+        drop(gateway_a);
     }
     for key in &keys {
-        let retry =
-            async { while fixture.send(two.address, key, &[]).await.is_none_or(|response| response.status == 503) {} };
+        let retry = async {
+            loop {
+                let response = fixture.send(gateway_b.address, key, &[]).await;
+                if response.is_some_and(|response| response.status != 503) {
+                    break;
+                }
+            }
+        };
         tokio::time::timeout(TEST_TIMEOUT, retry).await.map_err(|_| format!("{key}: no final response"))?;
-        fixture.send(two.address, key, &[]).await;
+        fixture.send(gateway_b.address, key, &[]).await;
     }
     let stats = fixture.check(&fixture.records())?;
     stats.all_completed()
@@ -94,7 +101,7 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
 #[tokio::test]
 async fn full_disk_rejects_claims_and_preserves_outcomes() {
     for release in Release::for_tier() {
-        let stats = run_with_full_disk(release, "").await.expect("history should be consistent");
+        let stats = run_with_full_disk(release, NO_BROKEN_RULES).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{release:?}");
     }
 }

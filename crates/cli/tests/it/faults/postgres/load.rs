@@ -24,7 +24,7 @@ pub(super) async fn run_during(
     let stopped = Cell::new(false);
     // The delay ensures that a fault finds requests at every step.
     let script = &[("x-test-delay-ms", "5")];
-    let client = async |client| {
+    let run_client = async |client| {
         let mut keys = Vec::new();
         while !stopped.get() {
             let key = format!("{client}-{}", keys.len());
@@ -43,7 +43,8 @@ pub(super) async fn run_during(
         fault.await;
         stopped.set(true);
     };
-    tokio::join!(join_all((0..CLIENTS).map(&client)), fault).0.concat()
+    let (keys_per_client, ()) = tokio::join!(join_all((0..CLIENTS).map(&run_client)), fault);
+    keys_per_client.concat()
 }
 
 /// Retries each key on every gateway until the response is final.

@@ -8,7 +8,7 @@
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::faults::fixture::Fixture;
+use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
 use crate::faults::history::{Stats, all_created, assert_caught};
 use crate::server::database;
 
@@ -24,7 +24,7 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     // `record_timeout` lets the gateway respond while it cannot record the outcome.
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // The role owns the tables it created. Change the owner so that access depends on grants.
     sql(format!(
         "ALTER TABLE idempotency_keys OWNER TO postgres; GRANT ALL ON idempotency_keys, idempotency_claims TO {role}"
@@ -32,32 +32,35 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     .await;
 
     let keys: Vec<_> = (0..8).map(|number| format!("key-{number}")).collect();
-    let first = join_all(keys.iter().map(|key| fixture.send(one.address, key, &[("x-test-gate", "shut")])));
+    let requests =
+        join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, &[("x-test-gate", "response")])));
     let revoke = async {
         fixture.upstream.wait_for_requests(8).await;
         sql(format!("REVOKE UPDATE ON idempotency_keys FROM {role}")).await;
-        fixture.upstream.open_gate("shut");
+        fixture.upstream.open_gate("response");
     };
-    let (responses, ()) = tokio::join!(first, revoke);
+    let (responses, ()) = tokio::join!(requests, revoke);
     assert!(all_created(&responses), "{responses:?}");
     for key in &keys {
-        assert_eq!(one.records().await.state(key), "processing", "nothing was recorded yet");
+        assert_eq!(gateway_a.records().await.state(key), "processing", "nothing was recorded yet");
     }
     sql(format!("GRANT UPDATE ON idempotency_keys TO {role}")).await;
     if !broken_rules.is_empty() {
         // Stop the gateway that dropped the outcomes, so that its claims expire and become unknown.
-        drop(one);
+        drop(gateway_a);
     }
     for key in &keys {
-        fixture.send(two.address, key, &[]).await;
+        fixture.send(gateway_b.address, key, &[]).await;
     }
-    fixture.check(&two.records().await)?.all_completed()
+    fixture.check(&gateway_b.records().await)?.all_completed()
 }
 
 #[tokio::test]
 async fn outcomes_are_recorded_after_privilege_is_restored() {
-    let stats = revoke_before_recording("").await.expect("history should be consistent");
-    assert_eq!((stats.executions, stats.completed, stats.replays), (8, 8, 8));
+    let stats = revoke_before_recording(NO_BROKEN_RULES).await.expect("history should be consistent");
+    assert_eq!(stats.executions, 8);
+    assert_eq!(stats.completed, 8);
+    assert_eq!(stats.replays, 8);
 }
 
 #[tokio::test]

@@ -48,12 +48,13 @@ async fn pause_past_lease_preserves_outcomes() {
     // If `record_timeout` passed during a pause, the owner could respond before recording. The peer
     // could then report `outcome-unknown` after that response, which the checker rejects.
     let builder = fixture.gateway().set("record_timeout", "1m");
-    let (mut one, mut two) = (builder.start().await, builder.start().await);
-    let addresses = [one.address, two.address];
+    let (mut gateway_a, mut gateway_b) = (builder.start().await, builder.start().await);
+    let addresses = [gateway_a.address, gateway_b.address];
     let mut blocked_keys = Vec::new();
     let pauses = async {
         for number in 0..fault_count() {
-            let (owner, peer) = if number % 2 == 0 { (&mut one, &two) } else { (&mut two, &one) };
+            let (owner, peer) =
+                if number % 2 == 0 { (&mut gateway_a, &gateway_b) } else { (&mut gateway_b, &gateway_a) };
             let key = format!("held-{number}");
             let address = owner.address;
             // The upstream holds this request until the gate opens, so the owner is paused with a
@@ -77,7 +78,7 @@ async fn pause_past_lease_preserves_outcomes() {
     };
     let mut keys = load::run_during(&fixture, &addresses, pauses).await;
     keys.extend(blocked_keys);
-    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
     let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert!(stats.unknown_responses >= fault_count() as usize, "{stats:?}");
     stats.all_completed().expect("all operations should complete");
@@ -90,7 +91,9 @@ async fn late_outcome_is_recorded_after_pause() {
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
         let result = retry_during_pause_on(Fixture::on_postgres().await, point, BrokenRules::default()).await;
         let stats = result.unwrap_or_else(|error| panic!("{point}: {error}"));
-        assert_eq!((stats.executions, stats.completed, stats.unknown_responses), (1, 1, 1), "{point}");
+        assert_eq!(stats.executions, 1, "{point}");
+        assert_eq!(stats.completed, 1, "{point}");
+        assert_eq!(stats.unknown_responses, 1, "{point}");
     }))
     .await;
 }

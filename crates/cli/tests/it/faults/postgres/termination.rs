@@ -10,7 +10,7 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{by_tier, wait_until};
 
 use super::load;
-use crate::faults::fixture::Fixture;
+use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
 use crate::faults::history::{Stats, assert_caught};
 use crate::server::database;
 
@@ -26,7 +26,7 @@ const TERMINATE_ALL: &str = "DO $$ BEGIN IF (SELECT count(pg_terminate_backend(p
     WHERE datname = current_database() AND pid <> pg_backend_pid()) = 0 THEN RAISE 'no connections'; END IF; END $$";
 
 /// Returns a fixture and its database name.
-async fn fixture() -> (Fixture, String) {
+async fn new_fixture() -> (Fixture, String) {
     let database = database().await;
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     (fixture, database)
@@ -34,18 +34,18 @@ async fn fixture() -> (Fixture, String) {
 
 #[tokio::test]
 async fn repeated_termination_preserves_outcomes() {
-    let (fixture, database) = fixture().await;
+    let (fixture, database) = new_fixture().await;
     // Both settings outlast a reconnect, so no claim expires and no response is sent unrecorded.
     let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let terminate = async {
         for _ in 0..round_count() {
             fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_ROUND).await;
             POSTGRES_15.execute(&database, TERMINATE_ALL).await.expect("terminate connections");
         }
     };
-    let keys = load::run_during(&fixture, &[one.address, two.address], terminate).await;
-    load::retry(&fixture, &[&one, &two], &keys).await.expect("retries should get a final response");
+    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], terminate).await;
+    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
     let stats = fixture.check(&fixture.records()).expect("history should be consistent");
     assert_eq!(stats.executions as usize, stats.keys);
     stats.all_completed().expect("all operations should complete");
@@ -73,54 +73,55 @@ enum Write {
 
 /// Terminates the connection before `write` commits.
 async fn terminate_before_commit(write: Write, broken_rules: &str) -> Result<Stats, String> {
-    let (fixture, database) = fixture().await;
+    let (fixture, database) = new_fixture().await;
     // A lost outcome shows only when its claim expires, so the controls use a short lease.
     let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
     let builder = fixture.gateway().set("lease", lease).set("record_timeout", "1s").break_rules(broken_rules);
-    let (one, two) = (builder.start().await, builder.start().await);
+    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // Make the gateway prepare its statements with another key. If it lost the connection while
     // preparing, it would know that nothing was written, and this test needs it to be unsure.
     for _ in 0..2 {
-        fixture.send(one.address, "before", &[]).await;
+        fixture.send(gateway_a.address, "warm-up", &[]).await;
     }
     let terminate =
         async { POSTGRES_15.execute(&database, TERMINATE_BLOCKED_WRITER).await.expect("terminate connection") };
     let locked = async { POSTGRES_15.execute(&database, WAIT_FOR_LOCK).await.expect("table should be locked") };
     // The upstream holds its response until this gate opens, which delays the outcome write.
-    let script = [("x-test-gate", "shut")];
+    let script = [("x-test-gate", "response")];
     if write == Write::Claim {
-        fixture.upstream.open_gate("shut");
+        fixture.upstream.open_gate("response");
         let claim = async {
             locked.await;
             // A lock timeout results in 503, so retry.
-            let retry =
-                async || fixture.send(one.address, "key", &script).await.filter(|response| response.status != 503);
+            let retry = async || {
+                fixture.send(gateway_a.address, "key", &script).await.filter(|response| response.status != 503)
+            };
             wait_until("the claim to succeed", retry).await;
         };
         tokio::join!(terminate, claim);
     } else {
         let record = async {
-            // The first execution was `before`. The second shows that the claim of `key` has committed.
+            // The first execution was `warm-up`. The second shows that the claim of `key` has committed.
             fixture.upstream.wait_for_requests(2).await;
             tokio::join!(terminate, async {
                 locked.await;
-                fixture.upstream.open_gate("shut");
+                fixture.upstream.open_gate("response");
             });
         };
-        tokio::join!(fixture.send(one.address, "key", &script), record);
+        tokio::join!(fixture.send(gateway_a.address, "key", &script), record);
     }
     if broken_rules == "forget_outcomes" {
         // Stop the owner so that its unrecorded claim expires.
-        drop(one);
+        drop(gateway_a);
     }
-    join_all((0..2).map(|_| fixture.send(two.address, "key", &[]))).await;
+    join_all((0..2).map(|_| fixture.send(gateway_b.address, "key", &[]))).await;
     fixture.check(&fixture.records())?.all_completed()
 }
 
 #[tokio::test]
 async fn terminated_write_is_retried() {
     for write in [Write::Claim, Write::Outcome] {
-        let stats = terminate_before_commit(write, "").await.expect("history should be consistent");
+        let stats = terminate_before_commit(write, NO_BROKEN_RULES).await.expect("history should be consistent");
         assert_eq!((stats.executions, stats.completed), (2, 2), "{write:?}");
     }
 }

@@ -17,7 +17,7 @@ use crate::server;
 use crate::server::start_redis;
 
 /// The scope, key and path are stored unencrypted, so they contain no canary.
-fn call(key: &str) -> TestRequest {
+fn canary_request(key: &str) -> TestRequest {
     TestRequest::post("/orders?q=canary-query")
         .scope("acc-1")
         .key(key)
@@ -33,25 +33,26 @@ const ALLOW_ASYNC: (&str, &str) = ("ONCEKEY_ASYNC", "allowed");
 /// Stores completed, failed and manually resolved responses. If `async` is allowed, also queues a
 /// request with a credential.
 async fn populate(gateway: &Gateway) {
-    let accepted =
-        gateway.send(&call("accepted").header("prefer", "respond-async").header("x-test-status", "429")).await;
+    let accepted = gateway
+        .send(&canary_request("accepted").header("prefer", "respond-async").header("x-test-status", "429"))
+        .await;
     assert!([202, 429].contains(&accepted.status.as_u16()), "{accepted:?}");
-    let first = gateway.send(&call("done")).await;
+    let first = gateway.send(&canary_request("done")).await;
     assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
-    let failed = gateway.send(&call("failed").header("x-test-status", "429")).await;
+    let failed = gateway.send(&canary_request("failed").header("x-test-status", "429")).await;
     assert_eq!(failed.status, 429);
-    let lost = gateway.send(&call("lost").header("x-test-cut", "fin")).await;
+    let lost = gateway.send(&canary_request("lost").header("x-test-cut", "fin")).await;
     let id = lost.header("oncekey-operation-id").expect("operation ID");
-    let resolution = r#"{"as":"completed","response":{"status":200,"body":"canary-verdict"}}"#;
+    let resolution = r#"{"as":"completed","response":{"status":200,"body":"canary-resolution"}}"#;
     let resolve = TestRequest::post(format!("/api/records/{id}/resolve")).json(resolution);
     let resolved = gateway.admin_send(&resolve).await;
     assert_eq!(resolved.status, 200, "{resolved:?}");
-    for (key, expected) in [("done", "canary-body"), ("lost", "canary-verdict")] {
-        let replay = gateway.send(&call(key)).await;
+    for (key, expected) in [("done", "canary-body"), ("lost", "canary-resolution")] {
+        let replay = gateway.send(&canary_request(key)).await;
         assert!(replay.is_replay(), "{replay:?}");
         assert!(String::from_utf8_lossy(&replay.body).contains(expected), "{replay:?}");
     }
-    assert_eq!(gateway.send(&call("done").json("{\"other\":1}")).await.problem(), Some("key-reused"));
+    assert_eq!(gateway.send(&canary_request("done").json("{\"other\":1}")).await.problem(), Some("key-reused"));
 }
 
 fn count_matches(dump: &[u8], needle: &[u8]) -> usize {
@@ -104,36 +105,47 @@ fn read_files(directory: &Path) -> Vec<u8> {
         .collect()
 }
 
-/// Counts canaries in Redis (keys and AOF) and in PostgreSQL. Redis is the store if `mode` is
-/// empty, and the cache tier otherwise.
-async fn leaks_in_redis(mode: &str, settings: &str) -> (usize, usize) {
+/// The number of canaries in each store.
+#[derive(Debug, PartialEq)]
+struct Leaks {
+    /// In the keys and the append-only file (AOF).
+    redis: usize,
+    postgres: usize,
+}
+
+/// Uses Redis in front of PostgreSQL if there is a `fast_mode`, and as the only store otherwise.
+async fn leaks_with_redis(fast_mode: Option<&str>, settings: &str) -> Leaks {
     let server = start_redis("appendonly yes\nappendfsync always").await;
     let upstream = CountingUpstream::start().await;
     let database = server::database().await;
-    let (store, settings) = match mode {
-        "" => (server.url(), settings.to_owned()),
-        _ => (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url())),
+    let (store, settings) = match fast_mode {
+        None => (server.url(), settings.to_owned()),
+        Some(mode) => {
+            (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url()))
+        }
     };
-    let environment = if mode == "lock" { vec![KEY_1] } else { vec![KEY_1, ALLOW_ASYNC] };
+    let environment = if fast_mode == Some("lock") { vec![KEY_1] } else { vec![KEY_1, ALLOW_ASYNC] };
     let gateway = Gateway::on_store_with_env(&environment, &store, &upstream.url(), &settings).await;
     populate(&gateway).await;
     // A replay on another node copies the record into the cache tier.
-    let other = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), &settings).await;
-    assert!(other.send(&call("done")).await.is_replay());
+    let peer = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), &settings).await;
+    assert!(peer.send(&canary_request("done")).await.is_replay());
     let dump = server.dump("*").expect("dump store").into_bytes();
     assert!(count_matches(&dump, b"oncekey") >= 1, "dump should contain keys");
     let log = read_files(server.directory());
     assert!(count_matches(&log, b"SELECT") >= 1, "AOF should contain commands");
     gateway.stop().await;
-    other.stop().await;
-    let durable = count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes());
-    (count_canaries(&dump) + count_canaries(&log), durable)
+    peer.stop().await;
+    Leaks {
+        redis: count_canaries(&dump) + count_canaries(&log),
+        postgres: count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes()),
+    }
 }
 
 #[tokio::test]
 async fn redis_contains_no_plaintext() {
-    for mode in ["", "cache", "lock"] {
-        assert_eq!(leaks_in_redis(mode, KEY_1_CONFIG).await, (0, 0), "{mode}");
+    for fast_mode in [None, Some("cache"), Some("lock")] {
+        assert_eq!(leaks_with_redis(fast_mode, KEY_1_CONFIG).await, Leaks { redis: 0, postgres: 0 }, "{fast_mode:?}");
     }
 }
 
@@ -142,8 +154,8 @@ async fn redis_contains_no_plaintext() {
 async fn control_unencrypted_stores_contain_plaintext() {
     assert!(leaks_in_sqlite("").await >= 3);
     assert!(leaks_in_postgres("").await >= 3);
-    assert!(leaks_in_redis("", "").await.0 >= 3);
-    let (cache, durable) = leaks_in_redis("cache", "").await;
-    assert!(cache >= 1 && durable >= 3, "{cache} {durable}");
-    assert!(leaks_in_redis("lock", "").await.1 >= 3);
+    assert!(leaks_with_redis(None, "").await.redis >= 3);
+    let leaks = leaks_with_redis(Some("cache"), "").await;
+    assert!(leaks.redis >= 1 && leaks.postgres >= 3, "{leaks:?}");
+    assert!(leaks_with_redis(Some("lock"), "").await.postgres >= 3);
 }

@@ -1,13 +1,12 @@
 //! Missing, invalid and newly added encryption keys.
 //!
-//! `x-test-cut` makes the upstream execute and then drop the connection. Exit code 64 means invalid
-//! arguments or configuration.
+//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 use oncekey_testkit::{CountingUpstream, TestRequest, wait_until};
 use serde_json::json;
 
 use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
-use crate::command::{assert_failure, stderr, stdout, stdout_json};
+use crate::command::{EXIT_USAGE, assert_failure, stderr, stdout, stdout_json};
 use crate::gateway::harness::{Gateway, assert_problem, order, setup};
 
 /// If a record that cannot be decrypted counted as absent, its operation would execute again. Operators
@@ -19,7 +18,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     let lost = gateway.send(&order("lost").header("x-test-cut", "fin")).await;
     assert_eq!(lost.problem(), Some("outcome-unknown"));
-    let lost = lost.header("oncekey-operation-id").expect("operation ID").to_owned();
+    let lost_id = lost.header("oncekey-operation-id").expect("operation ID").to_owned();
 
     let wrong_key = gateway.start_peer_with_env(&[KEY_2], &upstream.url(), KEY_2_CONFIG).await;
     let no_key = gateway.start_peer(&upstream.url(), "[defaults]\non_unknown = \"retry\"\n").await;
@@ -37,15 +36,15 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
         let shown = node.admin_get(&format!("/api/records/{id}?body=true")).await.json();
         assert_eq!(shown["response"], json!({ "status": 201, "headers": [], "body_readable": false }), "{shown}");
         assert_eq!(shown["fingerprint"], "encrypted");
-        let problems = node.metrics().await;
-        assert!(problems.contains("oncekey_problems_total{route=\"*\",code=\"record-unreadable\"} 4"), "{problems}");
+        let metrics = node.metrics().await;
+        assert!(metrics.contains("oncekey_problems_total{route=\"*\",code=\"record-unreadable\"} 4"), "{metrics}");
         let logged = || node.process.stderr().all().into_iter().filter(|line| line.contains("cannot read record"));
         wait_until("four logged errors", async || logged().nth(3)).await;
     }
     // A gateway without keys must not store a plaintext response, because gateways with keys could
     // not distinguish it from a forgery.
     let resolution = r#"{"as":"completed","response":{"status":200,"body":"x"}}"#;
-    let resolve = TestRequest::post(format!("/api/records/{lost}/resolve")).json(resolution);
+    let resolve = TestRequest::post(format!("/api/records/{lost_id}/resolve")).json(resolution);
     let rejected = no_key.admin_send(&resolve).await;
     assert_eq!(rejected.status, 409, "{rejected:?}");
     assert_eq!(upstream.total(), 2, "no operation should run again");
@@ -71,8 +70,10 @@ async fn encryption_can_be_enabled_on_existing_store() {
     assert_eq!(encrypted.send(&order("before")).await.body, first.body);
     assert_eq!(strict.send(&order("before")).await.problem(), Some("record-unreadable"));
 
-    let dry = stdout_json(&encrypted.run_cli_with_env(&[KEY_1], &["rekey", "--dry-run", "--json"]));
-    assert_eq!((&dry["records"], &dry["rekeyed"], &dry["unreadable"]), (&1.into(), &1.into(), &0.into()));
+    let dry_run = stdout_json(&encrypted.run_cli_with_env(&[KEY_1], &["rekey", "--dry-run", "--json"]));
+    assert_eq!(dry_run["records"], 1);
+    assert_eq!(dry_run["rekeyed"], 1);
+    assert_eq!(dry_run["unreadable"], 0);
     assert_eq!(
         strict.run_cli_with_env(&[KEY_1], &["rekey"]).status.code(),
         Some(1),
@@ -90,22 +91,23 @@ async fn encryption_can_be_enabled_on_existing_store() {
 }
 
 #[tokio::test]
-async fn invalid_key_exits_64_without_leaking() {
+async fn invalid_key_is_rejected_without_being_printed() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
     let short = "c2hvcnQtYnV0LXNlY3JldA==";
     for (value, expected) in [(None, "ONCEKEY_KEY_1 is not set"), (Some(short), "the key must be 32 bytes in base64")] {
-        let environment: Vec<_> = value.map(|value| (KEY_1.0, value)).into_iter().collect();
+        let variable = value.map(|value| ("ONCEKEY_KEY_1", value));
         for command in [&["stats"][..], &["rekey"], &["records", "list"]] {
-            let output = gateway.run_cli_with_env(&environment, command);
-            assert_failure(&output, 64, &["encryption.keys: ", expected]);
+            let output = gateway.run_cli_with_env(variable.as_slice(), command);
+            assert_failure(&output, EXIT_USAGE, &["encryption.keys: ", expected]);
             assert!(!stderr(&output).contains(short), "{output:?}");
         }
     }
     let report = gateway.run_cli_with_env(&[], &["report"]);
     assert!(report.status.success(), "`report` needs no keys: {report:?}");
     let output = gateway.run_cli(&["rekey"]);
-    assert_eq!((output.status.code(), stderr(&output).contains("--config")), (Some(64), true), "{}", stderr(&output));
+    assert_eq!(output.status.code(), Some(EXIT_USAGE), "{}", stderr(&output));
+    assert!(stderr(&output).contains("--config"), "{}", stderr(&output));
     gateway.stop().await;
 }
 
@@ -116,8 +118,8 @@ async fn key_change_requires_restart() {
     let (reloaded, lines) = gateway.try_reload(KEY_2_CONFIG).await;
     assert!(reloaded && lines.iter().any(|line| line.contains("encryption.keys")), "{lines:?}");
     assert_eq!(gateway.send(&order("k")).await.status, 201);
-    let first = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
-    assert!(first.send(&order("k")).await.is_replay(), "old key should remain in use");
+    let peer = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), KEY_1_CONFIG).await;
+    assert!(peer.send(&order("k")).await.is_replay(), "old key should remain in use");
     gateway.stop().await;
-    first.stop().await;
+    peer.stop().await;
 }

@@ -38,8 +38,8 @@ impl Load {
             load.clients.spawn(async move {
                 while !stop.load(Ordering::Acquire) {
                     let number = sent.fetch_add(1, Ordering::AcqRel);
-                    for nth in 0..2 {
-                        send_order(&targets, number, number + nth).await;
+                    for attempt in 0..2 {
+                        send_order(&targets, number, number + attempt).await;
                     }
                     // The rotation mostly waits for gateways to drain. Without a pause, the clients
                     // would meanwhile create many orders, each of which is retried at the end.
@@ -74,12 +74,12 @@ impl Load {
     }
 }
 
-/// Sends order `number` to gateway `nth` (modulo their count), retrying if it is shutting down.
-async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize) {
+/// Sends order `number` to the target at `index` (modulo their count), retrying if it is shutting down.
+async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, index: usize) {
     let request = order(&format!("k-{number}"));
     let response = wait_until("a gateway to accept the order", || async {
         let targets = targets.lock().expect("lock").clone();
-        let response = Client::new(targets[nth % targets.len()]).call(&request).await;
+        let response = Client::new(targets[index % targets.len()]).call(&request).await;
         response.ok().filter(|response| response.status != 503)
     })
     .await;
@@ -88,32 +88,32 @@ async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, nth: usize)
 
 /// Runs the rotation. `cache_config` is prepended to each node's settings.
 async fn rotate(store: Option<String>, cache_config: &str) {
-    let [first, second] = [KEY_1_CONFIG, KEY_2_CONFIG].map(|keys| format!("{cache_config}{keys}"));
+    let [old_key_only, new_key_only] = [KEY_1_CONFIG, KEY_2_CONFIG].map(|keys| format!("{cache_config}{keys}"));
     let upstream = CountingUpstream::start().await;
     let url = upstream.url();
-    let both = [KEY_1, KEY_2];
+    let both_keys = [KEY_1, KEY_2];
     // This gateway gets no traffic. It keeps the SQLite directory alive while the others are replaced.
     let store_owner = match &store {
-        Some(store) => Gateway::on_store_with_env(&[KEY_1], store, &url, &first).await,
-        None => Gateway::start_with_env(&[KEY_1], &url, &first).await,
+        Some(store) => Gateway::on_store_with_env(&[KEY_1], store, &url, &old_key_only).await,
+        None => Gateway::start_with_env(&[KEY_1], &url, &old_key_only).await,
     };
     let mut nodes = [
-        store_owner.start_peer_with_env(&[KEY_1], &url, &first).await,
-        store_owner.start_peer_with_env(&[KEY_1], &url, &first).await,
+        store_owner.start_peer_with_env(&[KEY_1], &url, &old_key_only).await,
+        store_owner.start_peer_with_env(&[KEY_1], &url, &old_key_only).await,
     ];
     let load = Load::start(&nodes);
     load.wait_for_orders(20).await;
     for settings in [OLD_FIRST, NEW_FIRST] {
         for node in &mut nodes {
-            let next = store_owner.start_peer_with_env(&both, &url, &format!("{cache_config}{settings}")).await;
+            let next = store_owner.start_peer_with_env(&both_keys, &url, &format!("{cache_config}{settings}")).await;
             load.replace(node, next).await;
         }
     }
     // Reencrypt while the load continues.
-    let rekey = nodes[0].run_cli_with_env(&both, &["rekey", "--json"]);
+    let rekey = nodes[0].run_cli_with_env(&both_keys, &["rekey", "--json"]);
     assert!(rekey.status.success(), "{rekey:?}");
     for node in &mut nodes {
-        let next = store_owner.start_peer_with_env(&[KEY_2], &url, &second).await;
+        let next = store_owner.start_peer_with_env(&[KEY_2], &url, &new_key_only).await;
         load.replace(node, next).await;
     }
     load.wait_for_orders(20).await;
@@ -123,8 +123,7 @@ async fn rotate(store: Option<String>, cache_config: &str) {
         send_order(&targets, number, number).await;
         assert_eq!(upstream.executions("acc-1", &format!("k-{number}")), 1, "k-{number}");
     }
-    let [one, two] = nodes;
-    for gateway in [one, two, store_owner] {
+    for gateway in nodes.into_iter().chain([store_owner]) {
         gateway.stop().await;
     }
 }

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tonic::{Code, Request, Status};
 
 use self::shop::{Client, Order, Shop};
-use crate::gateway::harness::Gateway;
+use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
 use crate::gateway::tls::{TestCa, TlsFixture};
 
 const ROUTES: &str = "[[route]]\npath = \"/shop.Orders/Place\"\nmethods = [\"POST\"]\nkey = \"optional\"\n";
@@ -41,7 +41,7 @@ impl Fixture {
         let shop = Shop::default();
         let (address, server) = shop.clone().serve().await;
         let settings = format!("upstream = \"http://{address}\"\nupstream_http = \"2\"\n{ROUTES}");
-        let gateway = Gateway::start("", &settings).await;
+        let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings).await;
         let client = Client::connect(gateway.address, None).await;
         Self { shop, gateway, client, _server: server, _tls_proxy: None }
     }
@@ -52,9 +52,11 @@ impl Fixture {
         config.alpn_protocols = vec![b"h2".to_vec()];
         let (address, server) = shop.clone().serve().await;
         let tls_proxy = TlsProxy::start(address, config).await;
-        let tls = [certs.upstream_tls(), certs.tls()].concat();
-        let gateway = Gateway::start("", &format!("upstream = \"{}\"\n{tls}{ROUTES}", tls_proxy.local_url())).await;
-        let client = Client::connect(gateway.address, Some(certs.trust())).await;
+        let tls = [certs.upstream_settings(), certs.listener_settings()].concat();
+        let gateway =
+            Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("upstream = \"{}\"\n{tls}{ROUTES}", tls_proxy.local_url()))
+                .await;
+        let client = Client::connect(gateway.address, Some(certs.connector())).await;
         Self { shop, gateway, client, _server: server, _tls_proxy: Some(tls_proxy) }
     }
 }
@@ -74,22 +76,24 @@ async fn unary_call_is_replayed_with_trailers() {
         }
         let mismatch = client.place(keyed("k", "coffee")).await.expect_err("key reuse should fail");
         assert_eq!((mismatch.code(), problem(&mismatch)), (Code::FailedPrecondition, Some("key-reused")));
+
         // Error statuses are replayed too.
         for _ in 0..2 {
             let rejected = client.place(keyed("none", "none")).await.expect_err("unknown SKU should fail");
             assert_eq!((rejected.code(), rejected.message()), (Code::NotFound, "no such thing: 100%"));
         }
+
         // A client deadline does not cancel execution. Repeat, because it may expire before a busy
         // gateway reads the request.
-        while shop.runs() < 3 {
+        while shop.executions() < 3 {
             let mut late = keyed("late", "wait");
             late.set_timeout(Duration::from_millis(50));
             client.place(late).await.expect_err("call should time out");
         }
-        shop.open();
+        shop.open_gate();
         let response = client.place(keyed("late", "wait")).await.expect("call should succeed");
         assert!(response.metadata().contains_key("idempotent-replayed"));
-        assert_eq!(shop.runs(), 3);
+        assert_eq!(shop.executions(), 3);
         gateway.stop().await;
     }
 }

@@ -17,12 +17,13 @@ const HTTP2_TLS: UpstreamKind = UpstreamKind { http2: true, alpn: Some(&[b"h2"])
 async fn shutdown_finishes_tls_streams() {
     let certs = TlsFixture::new();
     let backend = TestUpstream::start(HTTP2_TLS, &certs).await;
-    let mut gateway = Gateway::start("", &format!("{}{}", backend.settings, certs.tls())).await;
+    let mut gateway =
+        Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("{}{}", backend.settings, certs.listener_settings())).await;
     let clients = Clients::connect(&gateway, Some(&certs)).await;
     let mut responses = JoinSet::new();
     for number in 0..20 {
-        let call = order(&format!("k-{number}")).header("x-test-gate", "g");
-        let (response, mut body) = clients.http2.open(&call, false).await.expect("stream");
+        let request = order(&format!("k-{number}")).header("x-test-gate", "g");
+        let (response, mut body) = clients.http2.open(&request, false).await.expect("stream");
         body.send_data(Bytes::from_static(b"{\"amount\":1200}"), true).expect("send");
         responses.spawn(async move {
             collect_response(response.await.expect("response")).await.expect("complete response")
@@ -44,15 +45,15 @@ async fn reload_does_not_interrupt_streams() {
     let backend = TestUpstream::start(HTTP2_TLS, &certs).await;
     let settings = |key: &str| {
         let routes = format!("[[route]]\npath = \"/orders\"\nmethods = [\"POST\"]\nkey = \"{key}\"\n");
-        format!("{}{}{routes}", backend.settings, certs.tls())
+        format!("{}{}{routes}", backend.settings, certs.listener_settings())
     };
-    let mut gateway = Gateway::start("", &settings("required")).await;
+    let mut gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings("required")).await;
     let (done, completed) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU32::new(0)));
     let mut clients = JoinSet::new();
     for number in 0..4 {
         let done = Arc::clone(&done);
         let completed = Arc::clone(&completed);
-        let trust = certs.trust().without_resumption();
+        let trust = certs.connector().without_resumption();
         let address = gateway.address;
         clients.spawn(async move {
             let mut client = Http2Client::over_tls(address, &trust).await.expect("negotiate HTTP/2");
@@ -62,9 +63,9 @@ async fn reload_does_not_interrupt_streams() {
                 if number % 2 == 0 && count % 3 == 0 {
                     client = Http2Client::over_tls(address, &trust).await.expect("negotiate HTTP/2");
                 }
-                let call = order(&format!("k-{number}-{count}"));
+                let request = order(&format!("k-{number}-{count}"));
                 for replay in [false, true] {
-                    let response = client.call(&call).await.expect("request should succeed");
+                    let response = client.call(&request).await.expect("request should succeed");
                     assert_eq!((response.status.as_u16(), response.is_replay()), (201, replay), "{response:?}");
                 }
                 completed.fetch_add(1, Ordering::Relaxed);

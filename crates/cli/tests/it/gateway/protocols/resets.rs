@@ -1,19 +1,15 @@
 //! Client stream resets at each request phase and with each relevant error code, using HTTP/2 on both sides.
 //!
-//! The `head` and `data` methods of `FrameClient` take a stream ID, the content and whether the frame
-//! ends the stream. A `ping` waits until the gateway has read all earlier frames.
+//! The `head` and `data` methods of `FrameClient` take the stream ID first. A `ping` waits until the
+//! gateway has read all earlier frames.
 //!
 //! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
-use oncekey_testkit::frames::StreamOutcome;
+use oncekey_testkit::frames::error_code::{CANCEL, INTERNAL_ERROR, NO_ERROR, REFUSED_STREAM};
+use oncekey_testkit::frames::{EndStream, StreamOutcome};
 use oncekey_testkit::wait_until;
 
 use super::*;
-
-const NO_ERROR: u32 = 0;
-const INTERNAL_ERROR: u32 = 2;
-const REFUSED_STREAM: u32 = 7;
-const CANCEL: u32 = 8;
 
 /// How far the request has progressed when it is reset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +32,8 @@ impl Phase {
     }
 }
 
-fn head(key: &str, gate: &str, phase: Phase) -> Vec<u8> {
+/// Encodes a request head. The key also names the gate that holds the response.
+fn request_head(key: &str, phase: Phase) -> Vec<u8> {
     // Block a streamed response within its body, and others before the head.
     let (path, gate_header) =
         if phase == Phase::Responding { ("/streamed", "x-test-body-gate") } else { ("/orders", "x-test-gate") };
@@ -48,7 +45,7 @@ fn head(key: &str, gate: &str, phase: Phase) -> Vec<u8> {
         ("x-account-id", "acc-1"),
         ("idempotency-key", key),
         ("x-test-body-bytes", "20000"),
-        (gate_header, gate),
+        (gate_header, key),
     ])
 }
 
@@ -57,25 +54,25 @@ async fn reset_discards_only_incomplete_requests() {
     let upstream = CountingUpstream::start_http2().await;
     let settings = "upstream_http = \"2\"\n[[route]]\npath = \"/streamed\"\nstream = true\n[[route]]\n";
     let gateway = Gateway::start(&upstream.url(), settings).await;
-    for (phase, code) in Phase::ALL
-        .into_iter()
-        .flat_map(|phase| [NO_ERROR, INTERNAL_ERROR, REFUSED_STREAM, CANCEL].map(|code| (phase, code)))
-    {
+    let codes = [NO_ERROR, INTERNAL_ERROR, REFUSED_STREAM, CANCEL];
+    for (phase, code) in Phase::ALL.into_iter().flat_map(|phase| codes.map(|code| (phase, code))) {
         let key = format!("{phase:?}-{code}");
         let mut client = FrameClient::connect(gateway.address).await.expect("connect");
         let before = upstream.total();
-        client.head(1, head(&key, &key, phase), false).await.expect("send");
+
+        // Bring the request to the phase, then reset it.
+        client.head(1, request_head(&key, phase), EndStream::No).await.expect("send");
         match phase {
             Phase::Head => {}
-            Phase::Body => client.data(1, "hal", false).await.expect("send"),
+            Phase::Body => client.data(1, "part", EndStream::No).await.expect("send"),
             _ => {
-                client.data(1, "half", true).await.expect("send");
+                client.data(1, "whole body", EndStream::Yes).await.expect("send");
                 upstream.wait_for_requests(before + 1).await;
             }
         }
         if phase == Phase::Waiting {
-            client.head(3, head(&key, &key, phase), false).await.expect("send");
-            client.data(3, "half", true).await.expect("send");
+            client.head(3, request_head(&key, phase), EndStream::No).await.expect("send");
+            client.data(3, "whole body", EndStream::Yes).await.expect("send");
         }
         if phase == Phase::Responding {
             while client.read().await.expect("frames").expect("partial response").kind != kind::DATA {}
@@ -85,11 +82,13 @@ async fn reset_discards_only_incomplete_requests() {
         client.send(kind::RST_STREAM, 0, stream, code.to_be_bytes()).await.expect("send");
         client.ping().await;
         assert_eq!(upstream.total() - before, u32::from(phase.is_complete()), "{key}");
+
+        // A retry succeeds, and the key executes once in total.
         upstream.open_gate(&key);
         let status = wait_until("the outcome", async || {
             let mut retry = FrameClient::connect(gateway.address).await.expect("connect");
-            retry.head(1, head(&key, &key, phase), false).await.expect("send");
-            retry.data(1, "half", true).await.expect("send");
+            retry.head(1, request_head(&key, phase), EndStream::No).await.expect("send");
+            retry.data(1, "whole body", EndStream::Yes).await.expect("send");
             match retry.outcome(1).await.expect("frames") {
                 StreamOutcome::Response(202) => None,
                 outcome => Some(outcome),

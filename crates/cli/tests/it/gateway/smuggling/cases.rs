@@ -27,10 +27,16 @@ pub(super) struct Case {
 }
 
 impl Case {
+    /// Creates a case that the gateway must reject before it closes the connection.
     fn new(label: &'static str, bytes: impl Into<Vec<u8>>) -> Self {
-        let bytes = bytes.into();
-        let (forwarded_len, next) = (None, NextRequest::Dropped);
-        Self { label, bytes, forwarded_len, next, no_response: false, is_http2_preface: false }
+        Self {
+            label,
+            bytes: bytes.into(),
+            forwarded_len: None,
+            next: NextRequest::Dropped,
+            no_response: false,
+            is_http2_preface: false,
+        }
     }
 
     pub(super) fn request(&self, key: &str) -> Vec<u8> {
@@ -61,21 +67,21 @@ fn executed(label: &'static str, lines: impl AsRef<[u8]>, body: &str, length: us
 }
 
 /// Builds a rejected, bodiless order with a custom request line and `Host` header.
-fn start(label: &'static str, start: &str) -> Case {
-    Case::new(label, format!("{start}{HEADERS}Content-Length: 0\r\n\r\n"))
+fn rejected_head(label: &'static str, first_lines: &str) -> Case {
+    Case::new(label, format!("{first_lines}{HEADERS}Content-Length: 0\r\n\r\n"))
 }
 
 pub(super) fn cases() -> Vec<Case> {
     [
         plain(),
-        lengths(),
-        codings(),
+        content_lengths(),
+        transfer_encodings(),
         conflicting_framing(),
         chunks(),
         header_lines(),
         hosts(),
         request_lines(),
-        connections(),
+        connection_options(),
     ]
     .into_iter()
     .flatten()
@@ -101,7 +107,7 @@ fn plain() -> Vec<Case> {
     ]
 }
 
-fn lengths() -> Vec<Case> {
+fn content_lengths() -> Vec<Case> {
     let mut cases: Vec<Case> = [
         "+2",
         "-2",
@@ -130,7 +136,7 @@ fn lengths() -> Vec<Case> {
         rejected("two lengths", "Content-Length: 2\r\nContent-Length: 3\r\n", "{}"),
         rejected("two lengths, one of them 0", "Content-Length: 0\r\nContent-Length: 2\r\n", "{}"),
         executed("a length with spaces around it", "Content-Length: \t 2 \t\r\n", "{}", 2),
-        executed("a length with zeros before it", "Content-Length: 0002\r\n", "{}", 2),
+        executed("a length with leading zeros", "Content-Length: 0002\r\n", "{}", 2),
         executed("the same length twice", "Content-Length: 2\r\nContent-Length: 2\r\n", "{}", 2),
         executed("Content_Length with an underscore", "Content_Length: 40\r\nContent-Length: 2\r\n", "{}", 2),
         executed("a prefixed length header", "X-Content-Length: 40\r\nContent-Length: 2\r\n", "{}", 2),
@@ -138,7 +144,7 @@ fn lengths() -> Vec<Case> {
     cases
 }
 
-fn codings() -> Vec<Case> {
+fn transfer_encodings() -> Vec<Case> {
     const EMPTY: &str = "0\r\n\r\n";
     let mut cases: Vec<Case> = [
         "gzip",
@@ -177,7 +183,7 @@ fn codings() -> Vec<Case> {
             "chunks on 1.0",
             format!("POST /orders HTTP/1.0\r\nHost: a\r\n{HEADERS}Transfer-Encoding: chunked\r\n\r\n{EMPTY}"),
         ),
-        executed("a coding in capitals", "Transfer-Encoding: CHUNKED\r\n", EMPTY, 0),
+        executed("a coding in upper case", "Transfer-Encoding: CHUNKED\r\n", EMPTY, 0),
         executed("a coding with spaces around it", "Transfer-Encoding: \t chunked \t\r\n", EMPTY, 0),
         executed(
             "Transfer_Encoding with an underscore",
@@ -244,7 +250,7 @@ fn chunks() -> Vec<Case> {
         chunked("a request in the trailers", "2\r\n{}\r\n0\r\nGET /poison HTTP/1.1\r\nHost: a\r\n\r\n"),
         chunked("oversized trailers", &format!("0\r\n{}\r\n", "X-T: 1\r\n".repeat(5000))),
         chunked("no last chunk", "2\r\n{}\r\n"),
-        executed("a size with zeros before it", "Transfer-Encoding: chunked\r\n", "00000002\r\n{}\r\n000\r\n\r\n", 2),
+        executed("a size with leading zeros", "Transfer-Encoding: chunked\r\n", "00000002\r\n{}\r\n000\r\n\r\n", 2),
         executed(
             "a length among the trailers",
             "Transfer-Encoding: chunked\r\n",
@@ -311,7 +317,7 @@ fn hosts() -> Vec<Case> {
     ]
     .iter()
     .map(|hosts| {
-        start(
+        rejected_head(
             if hosts.matches("Host").count() > 1 { "two hosts" } else { "an invalid host" },
             &format!("{REQUEST_LINE}{hosts}"),
         )
@@ -319,16 +325,16 @@ fn hosts() -> Vec<Case> {
     .collect();
     let with_target = |target: &str| format!("POST {target} HTTP/1.1\r\nHost: a\r\n");
     cases.extend([
-        start("a target with a user", &with_target("http://u:p@a/orders")),
-        start("a target without a scheme", &with_target("a/orders")),
-        start("a target that is an authority", &with_target("a:80")),
-        start("a target that is a query", &with_target("?a")),
-        start("an asterisk target", &with_target("*")),
-        start("two hosts and an absolute target", &format!("{}Host: b\r\n", with_target("http://a/orders"))),
+        rejected_head("a target with a user", &with_target("http://u:p@a/orders")),
+        rejected_head("a target without a scheme", &with_target("a/orders")),
+        rejected_head("a target that is an authority", &with_target("a:80")),
+        rejected_head("a target that is a query", &with_target("?a")),
+        rejected_head("an asterisk target", &with_target("*")),
+        rejected_head("two hosts and an absolute target", &format!("{}Host: b\r\n", with_target("http://a/orders"))),
         Case {
             forwarded_len: Some(0),
             next: NextRequest::Served,
-            ..start("an absolute target for another host", &with_target("http://b/orders"))
+            ..rejected_head("an absolute target for another host", &with_target("http://b/orders"))
         },
     ]);
     cases
@@ -359,7 +365,7 @@ fn request_lines() -> Vec<Case> {
         "POST /orders HTTP/1.1\r\n Host: a",
     ]
     .iter()
-    .map(|line| start("an invalid request line", &format!("{line}\r\nHost: a\r\n")))
+    .map(|line| rejected_head("an invalid request line", &format!("{line}\r\nHost: a\r\n")))
     .collect();
     cases.extend([
         Case::new("HTTP/0.9", "GET /poison-of-0.9\r\n"),
@@ -371,14 +377,14 @@ fn request_lines() -> Vec<Case> {
         Case {
             forwarded_len: Some(0),
             next: NextRequest::Served,
-            ..start("leading empty lines", "\r\n\r\nPOST /orders HTTP/1.1\r\nHost: a\r\n")
+            ..rejected_head("leading empty lines", "\r\n\r\nPOST /orders HTTP/1.1\r\nHost: a\r\n")
         },
     ]);
     cases
 }
 
 /// `Connection` options, which must not strip required headers.
-fn connections() -> Vec<Case> {
+fn connection_options() -> Vec<Case> {
     let named = "idempotency-key, x-account-id, host, content-length, content-type, transfer-encoding, oncekey-attempt";
     let upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 2\r\n";
     let h2c = "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAAAAIAAAAA\r\nContent-Length: 2\r\n";

@@ -1,6 +1,6 @@
 //! HTTP/2 requests that would become different or multiple requests if translated to HTTP/1.1.
 
-use oncekey_testkit::frames::{StreamOutcome, encode_frame, encode_header, flag, kind};
+use oncekey_testkit::frames::{EndStream, StreamOutcome, encode_frame, encode_header, error_code, flag, kind};
 use oncekey_testkit::{CountingUpstream, FrameClient};
 
 use super::SETTINGS;
@@ -24,7 +24,7 @@ type Change = (&'static str, &'static [u8], Option<&'static [u8]>, Handling);
 
 type Headers<'a> = Vec<(&'a [u8], &'a [u8])>;
 
-fn head(key: &str) -> Headers<'_> {
+fn order_head(key: &str) -> Headers<'_> {
     vec![
         (b":method", b"POST"),
         (b":scheme", b"http"),
@@ -53,10 +53,11 @@ impl Fixture {
 
     /// Sends a request on a new connection and asserts its handling. Unless the connection closes,
     /// also asserts that the next request is served normally.
-    async fn check(&self, label: &str, head: &[(&[u8], &[u8])], body: &[Vec<u8>], handling: Handling) {
+    async fn assert_handling(&self, label: &str, head: &[(&[u8], &[u8])], body: &[Vec<u8>], handling: Handling) {
         let baseline = self.upstream.requests().len();
         let mut client = FrameClient::connect(self.gateway.address).await.expect("connect");
-        client.head(1, encode_headers(head), body.is_empty()).await.expect("send");
+        let end_stream = if body.is_empty() { EndStream::Yes } else { EndStream::No };
+        client.head(1, encode_headers(head), end_stream).await.expect("send");
         for frame in body {
             // The write fails if the gateway has already closed the connection.
             let _ = client.write(frame).await;
@@ -65,7 +66,7 @@ impl Fixture {
         let is_expected = match handling {
             Executed => outcome == StreamOutcome::Response(201),
             Rejected => matches!(outcome, StreamOutcome::Response(400 | 413 | 431)),
-            Reset => outcome == StreamOutcome::Reset(1),
+            Reset => outcome == StreamOutcome::Reset(error_code::PROTOCOL_ERROR),
             Closed => matches!(outcome, StreamOutcome::Closed(_)),
         };
         assert!(is_expected, "{label}: {outcome:?}, not {handling:?}");
@@ -76,7 +77,7 @@ impl Fixture {
         if handling != Closed {
             let next: Headers<'_> =
                 vec![(b":method", b"GET"), (b":scheme", b"http"), (b":authority", b"a"), (b":path", b"/next")];
-            client.head(3, encode_headers(&next), true).await.expect("send");
+            client.head(3, encode_headers(&next), EndStream::Yes).await.expect("send");
             assert_eq!(client.outcome(3).await.expect("frames"), StreamOutcome::Response(200), "{label}");
             expected.push("/next");
         }
@@ -86,8 +87,14 @@ impl Fixture {
     }
 }
 
-fn data(bytes: &str, end_stream: bool) -> Vec<u8> {
-    encode_frame(kind::DATA, u8::from(end_stream), 1, bytes.as_bytes())
+/// Encodes a DATA frame that leaves the stream open.
+fn data(bytes: &str) -> Vec<u8> {
+    encode_frame(kind::DATA, 0, 1, bytes.as_bytes())
+}
+
+/// Encodes a DATA frame that ends the stream.
+fn last_data(bytes: &str) -> Vec<u8> {
+    encode_frame(kind::DATA, flag::END_STREAM, 1, bytes.as_bytes())
 }
 
 #[tokio::test]
@@ -139,14 +146,14 @@ async fn header_injection_is_rejected() {
     ];
     for (number, (name, value, handling)) in lines.iter().enumerate() {
         let key = format!("line-{number}");
-        let mut head = head(&key);
+        let mut head = order_head(&key);
         head.push((name, value));
         let label = format!("{}: {:?}", String::from_utf8_lossy(name), String::from_utf8_lossy(value));
-        fixture.check(&label, &head, &[], *handling).await;
+        fixture.assert_handling(&label, &head, &[], *handling).await;
     }
-    let mut twice = head("twice");
+    let mut twice = order_head("twice");
     twice.extend([(&b"host"[..], &b"a"[..]), (b"host", b"a")]);
-    fixture.check("two hosts", &twice, &[], Rejected).await;
+    fixture.assert_handling("two hosts", &twice, &[], Rejected).await;
     fixture.gateway.stop().await;
 }
 
@@ -181,22 +188,23 @@ async fn invalid_pseudo_headers_are_rejected() {
     ];
     for (number, (label, name, value, handling)) in changes.iter().enumerate() {
         let key = format!("pseudo-{number}");
-        let headers = head(&key).into_iter().filter_map(|field| match value {
-            _ if field.0 != *name => Some(field),
-            Some(value) => Some((*name, *value)),
-            None => None,
-        });
-        fixture.check(label, &headers.collect::<Vec<_>>(), &[], *handling).await;
+        let mut headers = order_head(&key);
+        let index = headers.iter().position(|(header, _)| header == name).expect("pseudo-header");
+        match value {
+            Some(value) => headers[index] = (name, value),
+            None => _ = headers.remove(index),
+        }
+        fixture.assert_handling(label, &headers, &[], *handling).await;
     }
-    let host_only: Headers<'_> = head("hosted").into_iter().filter(|(name, _)| *name != b":authority").collect();
+    let host_only: Headers<'_> = order_head("hosted").into_iter().filter(|(name, _)| *name != b":authority").collect();
     let host_only = [&host_only[..], &[(b"host", b"b")]].concat();
-    fixture.check("a host in place of the authority", &host_only, &[], Executed).await;
-    let mut late = head("late");
+    fixture.assert_handling("a host in place of the authority", &host_only, &[], Executed).await;
+    let mut late = order_head("late");
     // Exchange `:path` with the last regular header.
     late.swap(3, 5);
-    fixture.check("a pseudo-header after regular headers", &late, &[], Reset).await;
+    fixture.assert_handling("a pseudo-header after regular headers", &late, &[], Reset).await;
     let tunnel: Headers<'_> = vec![(b":method", b"CONNECT"), (b":authority", b"a:80"), (b"idempotency-key", b"t")];
-    fixture.check("a well-formed CONNECT", &tunnel, &[], Rejected).await;
+    fixture.assert_handling("a well-formed CONNECT", &tunnel, &[], Rejected).await;
     let extended: Headers<'_> = vec![
         (b":method", b"CONNECT"),
         (b":protocol", b"websocket"),
@@ -204,38 +212,38 @@ async fn invalid_pseudo_headers_are_rejected() {
         (b":authority", b"a"),
         (b":path", b"/orders"),
     ];
-    fixture.check("an extended CONNECT", &extended, &[], Reset).await;
+    fixture.assert_handling("an extended CONNECT", &extended, &[], Reset).await;
     fixture.gateway.stop().await;
 }
 
 #[tokio::test]
 async fn content_length_mismatch_is_rejected() {
     let fixture = Fixture::new().await;
-    let length = |length: &'static [u8]| (&b"content-length"[..], length);
-    let head_with = |key: &'static str, extra: &[(&'static [u8], &'static [u8])]| [&head(key)[..], extra].concat();
-    fixture
-        .check("matching length", &head_with("a", &[length(b"2")]), &[data("{", false), data("}", true)], Executed)
-        .await;
-    fixture.check("without a length", &head_with("b", &[]), &[data("{}", true)], Executed).await;
-    fixture.check("too short", &head_with("c", &[length(b"3")]), &[data("{}", true)], Reset).await;
-    fixture.check("too long", &head_with("d", &[length(b"1")]), &[data("{}", true)], Reset).await;
-    fixture
-        .check("an extra DATA frame", &head_with("e", &[length(b"2")]), &[data("{}", false), data("x", true)], Reset)
-        .await;
-    fixture.check("a body with length 0", &head_with("f", &[length(b"0")]), &[data("x", true)], Reset).await;
-    let trailers = |headers: &[(&[u8], &[u8])]| {
-        encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, 1, &encode_headers(headers))
+    let trailer = |name: &str, value: &str| {
+        encode_frame(kind::HEADERS, flag::END_HEADERS | flag::END_STREAM, 1, &encode_header(name, value))
     };
-    let with_trailers = [data("{", false), trailers(&[(b"x-t", b"1")])];
-    fixture.check("too short, with trailers", &head_with("g", &[length(b"2")]), &with_trailers, Reset).await;
-    fixture.check("trailers", &head_with("h", &[length(b"1")]), &with_trailers, Executed).await;
-    let path_trailer = [data("{", false), trailers(&[(b":path", b"/poison")])];
-    // This request is safe to execute, because its `:path` trailer is not forwarded to the upstream.
-    fixture.check("a target in the trailers", &head_with("i", &[]), &path_trailer, Executed).await;
-    let twice = head_with("j", &[length(b"2"), length(b"3")]);
-    fixture.check("two lengths", &twice, &[data("{}", true)], Reset).await;
-    fixture
-        .check("the same length twice", &head_with("k", &[length(b"2"), length(b"2")]), &[data("{}", true)], Rejected)
-        .await;
+    // Each row gives a label, the `content-length` values, the frames after the head, and the handling.
+    let cases = [
+        ("matching length", vec!["2"], vec![data("{"), last_data("}")], Executed),
+        ("without a length", vec![], vec![last_data("{}")], Executed),
+        ("too short", vec!["3"], vec![last_data("{}")], Reset),
+        ("too long", vec!["1"], vec![last_data("{}")], Reset),
+        ("an extra DATA frame", vec!["2"], vec![data("{}"), last_data("x")], Reset),
+        ("a body with length 0", vec!["0"], vec![last_data("x")], Reset),
+        ("too short, with trailers", vec!["2"], vec![data("{"), trailer("x-t", "1")], Reset),
+        ("trailers", vec!["1"], vec![data("{"), trailer("x-t", "1")], Executed),
+        // This request is safe to execute, because its `:path` trailer is not forwarded to the upstream.
+        ("a target in the trailers", vec![], vec![data("{"), trailer(":path", "/poison")], Executed),
+        ("two lengths", vec!["2", "3"], vec![last_data("{}")], Reset),
+        ("the same length twice", vec!["2", "2"], vec![last_data("{}")], Rejected),
+    ];
+    for (number, (label, lengths, frames, handling)) in cases.into_iter().enumerate() {
+        let key = format!("length-{number}");
+        let mut head = order_head(&key);
+        for length in lengths {
+            head.push((b"content-length", length.as_bytes()));
+        }
+        fixture.assert_handling(label, &head, &frames, handling).await;
+    }
     fixture.gateway.stop().await;
 }

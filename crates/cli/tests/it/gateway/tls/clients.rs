@@ -10,11 +10,12 @@ impl TlsFixture {
     /// Returns settings that request client certificates and take the scope from `sources`.
     fn client_cert_config(&self, sources: &str) -> String {
         let ca = self.path_setting("ca", "ca.pem");
-        format!("{}[client_cert]\n{ca}[defaults]\nscope = {sources}\n", self.tls())
+        format!("{}[client_cert]\n{ca}[defaults]\nscope = {sources}\n", self.listener_settings())
     }
 
-    fn client(&self, change: impl FnOnce(&mut CertificateParams)) -> TestConnector {
-        let issued = self.authority.issue_with(&[], change);
+    /// Issues a client certificate and returns a connector that presents it.
+    fn issue_client(&self, configure: impl FnOnce(&mut CertificateParams)) -> TestConnector {
+        let issued = self.authority.issue_with(&[], configure);
         self.authority.connector_with_cert(&issued, "localhost")
     }
 }
@@ -23,8 +24,8 @@ fn order(key: &str) -> TestRequest {
     TestRequest::post("/orders").key(key).json(r#"{"amount":1200}"#)
 }
 
-async fn send(gateway: &Gateway, trust: &TestConnector, call: &TestRequest) -> TestResponse {
-    client(gateway, trust).call(call).await.expect("response")
+async fn send(gateway: &Gateway, connector: &TestConnector, request: &TestRequest) -> TestResponse {
+    tls_client(gateway, connector).call(request).await.expect("response")
 }
 
 fn uri(text: &str) -> impl FnOnce(&mut CertificateParams) {
@@ -40,12 +41,12 @@ fn common_name(text: &str) -> impl FnOnce(&mut CertificateParams) {
 async fn certificate_scope_separates_clients_and_survives_renewal() {
     let certs = TlsFixture::new();
     let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert"]"#)).await;
-    let (first, second) = (certs.client(uri("spiffe://shop/a")), certs.client(common_name("b, O=shop")));
+    let (first, second) = (certs.issue_client(uri("spiffe://shop/a")), certs.issue_client(common_name("b, O=shop")));
     for client in [&first, &second] {
         let response = send(&gateway, client, &order("k")).await;
         assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
     }
-    let renewed = certs.client(uri("spiffe://shop/a"));
+    let renewed = certs.issue_client(uri("spiffe://shop/a"));
     assert!(send(&gateway, &renewed, &order("k")).await.is_replay());
     let http2 = Http2Client::over_tls(gateway.address, &renewed).await.expect("negotiate HTTP/2");
     assert!(http2.call(&order("k")).await.expect("response").is_replay());
@@ -67,17 +68,17 @@ async fn certificate_scope_separates_clients_and_survives_renewal() {
 async fn missing_certificate_falls_back_to_next_source() {
     let certs = TlsFixture::new();
     let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
-    let anonymous = certs.trust();
+    let anonymous = certs.connector();
     // Headers cannot stand in for a certificate.
     let forged = order("k").header("client-cert", "uri:spiffe://shop/a").header("x-forwarded-client-cert", "URI=a");
     let missing = send(&gateway, &anonymous, &forged).await;
     assert_problem(&missing, 400, "scope-missing");
     assert!(missing.json()["detail"].as_str().is_some_and(|detail| detail.contains("client-cert")));
-    let nameless = certs.client(|_| {});
+    let nameless = certs.issue_client(|_| {});
     assert_eq!(send(&gateway, &nameless, &order("k")).await.problem(), Some("scope-missing"));
     assert_eq!(upstream.total(), 0);
     // A header scope never collides with a certificate scope.
-    let certified = certs.client(uri("spiffe://shop/a"));
+    let certified = certs.issue_client(uri("spiffe://shop/a"));
     assert_eq!(send(&gateway, &certified, &order("k").scope("acc-1")).await.status, 201);
     let by_header = send(&gateway, &anonymous, &order("k").scope("uri:spiffe://shop/a")).await;
     assert_eq!((by_header.status.as_u16(), by_header.is_replay()), (201, false));
@@ -89,9 +90,9 @@ async fn overlong_certificate_name_is_invalid_scope() {
     let certs = TlsFixture::new();
     let (_upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert"]"#)).await;
     // With the `uri:` prefix, this name reaches the scope limit of 255 characters.
-    let fits = certs.client(uri(&"a".repeat(251)));
+    let fits = certs.issue_client(uri(&"a".repeat(251)));
     assert_eq!(send(&gateway, &fits, &order("k")).await.status, 201);
-    let long = certs.client(uri(&"a".repeat(252)));
+    let long = certs.issue_client(uri(&"a".repeat(252)));
     let response = send(&gateway, &long, &order("k")).await;
     assert_problem(&response, 400, "scope-invalid");
     gateway.stop().await;
@@ -101,11 +102,12 @@ async fn overlong_certificate_name_is_invalid_scope() {
 async fn invalid_certificate_closes_connection() {
     let certs = TlsFixture::new();
     let (upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert", "header:X-Account-Id"]"#)).await;
-    let untrusted = TestCa::new("the shop's root").issue_with(&[], uri("spiffe://shop/a"));
+    // This authority has the trusted one's name, but another key.
+    let untrusted = TestCa::new("Test CA").issue_with(&[], uri("spiffe://shop/a"));
     let expired = certs.authority.issue_expired(&["a"]);
     for issued in [untrusted, expired] {
-        let trust = certs.authority.connector_with_cert(&issued, "localhost");
-        client(&gateway, &trust).call(&order("k").scope("acc-1")).await.expect_err("handshake should fail");
+        let connector = certs.authority.connector_with_cert(&issued, "localhost");
+        tls_client(&gateway, &connector).call(&order("k").scope("acc-1")).await.expect_err("handshake should fail");
     }
     assert_eq!(upstream.total(), 0);
     gateway.stop().await;

@@ -1,11 +1,9 @@
 //! Validation of TLS files by `check-config` and `serve`.
-//!
-//! Exit code 64 means invalid arguments or configuration.
 
 use std::process::Output;
 
 use super::*;
-use crate::command::{assert_failure, oncekey, stderr};
+use crate::command::{EXIT_USAGE, assert_failure, oncekey, stderr};
 
 impl TlsFixture {
     fn run(&self, arguments: &[&str], settings: &str, environment: &[(&str, &str)]) -> Output {
@@ -19,10 +17,10 @@ impl TlsFixture {
 #[test]
 fn expired_certificate_is_warning() {
     let certs = TlsFixture::new();
-    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
+    let checked = certs.run(&["check-config"], &certs.listener_settings(), &[]);
     assert_eq!((checked.status.code(), stderr(&checked)), (Some(0), ""));
     certs.write_cert("server", &certs.authority.issue_expired(&["localhost"]));
-    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
+    let checked = certs.run(&["check-config"], &certs.listener_settings(), &[]);
     assert_eq!(checked.status.code(), Some(0));
     assert!(stderr(&checked).starts_with("warning: "), "{}", stderr(&checked));
     assert!(stderr(&checked).contains("oncekey.toml:2:8: tls.cert: ") && stderr(&checked).contains(" expired on "));
@@ -34,8 +32,8 @@ fn mismatched_key_is_reported_with_location() {
     certs.write_cert("server", &certs.authority.issue(&["localhost"]));
     certs.write("server.key", &certs.authority.issue(&["localhost"]).key);
     for command in [&["check-config"][..], &["serve", "--config"]] {
-        let output = certs.run(command, &certs.tls(), &[]);
-        assert_eq!(output.status.code(), Some(64));
+        let output = certs.run(command, &certs.listener_settings(), &[]);
+        assert_eq!(output.status.code(), Some(EXIT_USAGE));
         let expected = format!(
             "{}:3:7: tls.key: {}: the private key does not match the certificate in {}\n",
             certs.path("oncekey.toml").display(),
@@ -50,11 +48,11 @@ fn mismatched_key_is_reported_with_location() {
 fn missing_file_warns_in_check_and_fails_serve() {
     let certs = TlsFixture::new();
     std::fs::remove_file(certs.path("server.key")).expect("remove file");
-    let checked = certs.run(&["check-config"], &certs.tls(), &[]);
+    let checked = certs.run(&["check-config"], &certs.listener_settings(), &[]);
     assert_eq!(checked.status.code(), Some(0));
     assert!(stderr(&checked).starts_with("warning: ") && stderr(&checked).ends_with("; `serve` needs it\n"));
-    let served = certs.run(&["serve", "--config"], &certs.tls(), &[]);
-    assert_eq!(served.status.code(), Some(64));
+    let served = certs.run(&["serve", "--config"], &certs.listener_settings(), &[]);
+    assert_eq!(served.status.code(), Some(EXIT_USAGE));
     assert!(stderr(&served).contains("tls.key: ") && stderr(&served).contains("cannot read file"));
 }
 
@@ -66,7 +64,7 @@ fn missing_system_roots_require_explicit_ca() {
     let empty = certs.path("empty").display().to_string();
     let no_roots = [("SSL_CERT_DIR", empty.as_str())];
     let output = certs.run(&["check-config"], settings, &no_roots);
-    assert_failure(&output, 64, &["upstream_tls.ca: the system has no certificate authorities"]);
-    let with_ca = format!("{settings}{}", certs.upstream_tls());
+    assert_failure(&output, EXIT_USAGE, &["upstream_tls.ca: the system has no certificate authorities"]);
+    let with_ca = format!("{settings}{}", certs.upstream_settings());
     assert_eq!(certs.run(&["check-config"], &with_ca, &no_roots).status.code(), Some(0));
 }

@@ -16,9 +16,9 @@ use crate::server::blocking;
 #[tokio::test]
 async fn curl_gets_replay_over_tls12_and_tls13() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
     for version in ["1.2", "1.3"] {
-        let mut bodies = Vec::new();
+        let mut outputs = Vec::new();
         for _ in 0..2 {
             let url = format!("https://localhost:{}/orders", gateway.address.port());
             let mut curl = Command::new("curl");
@@ -29,10 +29,10 @@ async fn curl_gets_replay_over_tls12_and_tls13() {
             curl.args(["--header", "X-Account-Id: acc-1", "--header", &format!("Idempotency-Key: curl-{version}")]);
             let output = blocking(move || curl.output()).await.expect("run curl");
             assert!(output.status.success(), "{version}: {}", String::from_utf8_lossy(&output.stderr));
-            bodies.push(String::from_utf8(output.stdout).expect("UTF-8").to_ascii_lowercase());
+            outputs.push(String::from_utf8(output.stdout).expect("UTF-8").to_ascii_lowercase());
         }
-        assert!(bodies.iter().all(|body| body.ends_with("over 2")), "{bodies:?}");
-        assert!(!bodies[0].contains("idempotent-replayed") && bodies[1].contains("idempotent-replayed: true"));
+        assert!(outputs.iter().all(|output| output.ends_with("over 2")), "{outputs:?}");
+        assert!(!outputs[0].contains("idempotent-replayed") && outputs[1].contains("idempotent-replayed: true"));
         assert_eq!(upstream.executions("acc-1", &format!("curl-{version}")), 1);
     }
     let proto = upstream.requests()[0].headers.get("x-forwarded-proto").cloned();
@@ -41,7 +41,7 @@ async fn curl_gets_replay_over_tls12_and_tls13() {
 }
 
 /// Sends a request and prints the status, using only the standard library.
-const PYTHON: &str = "
+const PYTHON_CLIENT: &str = "
 import ssl, sys, urllib.request
 url, authority = sys.argv[1:]
 context = ssl.create_default_context(cafile=authority)
@@ -54,10 +54,10 @@ with urllib.request.urlopen(urllib.request.Request(url, b'{}', headers), context
 #[tokio::test]
 async fn python_strict_verification_succeeds() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
     for expected in ["201 None True\n", "201 true True\n"] {
         let mut python = Command::new("python3");
-        python.args(["-c", PYTHON, &format!("https://localhost:{}/orders", gateway.address.port())]);
+        python.args(["-c", PYTHON_CLIENT, &format!("https://localhost:{}/orders", gateway.address.port())]);
         python.arg(certs.path("ca.pem"));
         let output = blocking(move || python.output()).await.expect("run python3");
         assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{output:?}");
@@ -69,10 +69,13 @@ async fn python_strict_verification_succeeds() {
 #[tokio::test]
 async fn failed_server_verification_sends_nothing() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
     let untrusted = TestCa::new("another root").connector("localhost");
-    client(&gateway, &untrusted).call(&order("k")).await.expect_err("an unknown authority");
-    client(&gateway, &certs.authority.connector("other.example")).call(&order("k")).await.expect_err("a wrong name");
+    tls_client(&gateway, &untrusted).call(&order("k")).await.expect_err("an unknown authority");
+    tls_client(&gateway, &certs.authority.connector("other.example"))
+        .call(&order("k"))
+        .await
+        .expect_err("a wrong name");
     assert_eq!(upstream.total(), 0);
     gateway.stop().await;
 }
@@ -80,7 +83,7 @@ async fn failed_server_verification_sends_nothing() {
 #[tokio::test]
 async fn plaintext_request_is_rejected() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
     let mut plain = gateway.raw().await;
     plain.write(raw_order("k", &[])).await.expect("send");
     plain.read_response().await.expect_err("plaintext should get no HTTP response");
@@ -91,8 +94,8 @@ async fn plaintext_request_is_rejected() {
 #[tokio::test]
 async fn half_closed_client_gets_response_and_close_notify() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
-    let mut client = raw(&gateway, &certs.trust()).await;
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
+    let mut client = raw_tls_client(&gateway, &certs.connector()).await;
     client.write(raw_order("k", &["X-Test-Gate: g"])).await.expect("send");
     client.finish().await.expect("half-close");
     upstream.wait_for_requests(1).await;
@@ -106,19 +109,19 @@ async fn half_closed_client_gets_response_and_close_notify() {
 #[tokio::test]
 async fn rejected_body_after_pipelining_closes_cleanly() {
     let certs = TlsFixture::new();
-    let settings = format!("{}[defaults]\nmax_request = \"8KiB\"\n", certs.tls());
+    let settings = format!("{}[defaults]\nmax_request = \"8KiB\"\n", certs.listener_settings());
     let (_upstream, gateway) = setup(&settings).await;
-    let mut client = raw(&gateway, &certs.trust()).await;
+    let mut client = raw_tls_client(&gateway, &certs.connector()).await;
     client.write([raw_order("a", &[]), raw_order("b", &[])].concat()).await.expect("send");
     for _ in 0..2 {
         assert_eq!(client.read_response().await.expect("response").status, 201);
     }
-    let long = 1024 * 1024;
+    let length = 1024 * 1024;
     let head = format!(
-        "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: c\r\nContent-Length: {long}\r\n\r\n"
+        "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: c\r\nContent-Length: {length}\r\n\r\n"
     );
     client.write(head).await.expect("send");
-    client.write(vec![b'x'; long]).await.expect("gateway should drain the body");
+    client.write(vec![b'x'; length]).await.expect("gateway should drain the body");
     assert_eq!(client.read_response().await.expect("response").status, 413);
     client.read_to_end().await.expect("clean close");
     gateway.stop().await;
@@ -127,8 +130,8 @@ async fn rejected_body_after_pipelining_closes_cleanly() {
 #[tokio::test]
 async fn alpn_selects_multiplexed_http2() {
     let certs = TlsFixture::new();
-    let (upstream, gateway) = setup(&certs.tls()).await;
-    let client = Http2Client::over_tls(gateway.address, &certs.trust()).await.expect("negotiate HTTP/2");
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
+    let client = Http2Client::over_tls(gateway.address, &certs.connector()).await.expect("negotiate HTTP/2");
     let gated = order("a").header("x-test-gate", "g");
     let first = client.call(&gated);
     let second = async {
@@ -155,9 +158,9 @@ async fn alpn_selects_multiplexed_http2() {
 #[tokio::test]
 async fn close_delimited_response_resets_only_if_truncated() {
     let certs = TlsFixture::new();
-    let (_upstream, gateway) = setup(&certs.tls()).await;
+    let (_upstream, gateway) = setup(&certs.listener_settings()).await;
     for (cut, complete) in [("", true), ("X-Test-Cut-After: 20000\r\nX-Test-Cut: fin\r\n", false)] {
-        let mut client = raw(&gateway, &certs.trust()).await;
+        let mut client = raw_tls_client(&gateway, &certs.connector()).await;
         let request = format!(
             "GET /long HTTP/1.0\r\nHost: a\r\nX-Test-Body-Bytes: 100000\r\nX-Test-Framing: chunked\r\n{cut}\r\n"
         );
@@ -175,10 +178,10 @@ async fn close_delimited_response_resets_only_if_truncated() {
 #[tokio::test]
 async fn pending_handshake_does_not_delay_shutdown() {
     let certs = TlsFixture::new();
-    let (_upstream, gateway) = setup(&certs.tls()).await;
+    let (_upstream, gateway) = setup(&certs.listener_settings()).await;
     let mut silent = RawClient::connect(gateway.address).await.expect("connect");
     // Serving a later connection shows that the silent one has been accepted.
-    assert_eq!(client(&gateway, &certs.trust()).call(&order("k")).await.expect("response").status, 201);
+    assert_eq!(tls_client(&gateway, &certs.connector()).call(&order("k")).await.expect("response").status, 201);
     gateway.stop().await;
     assert_eq!(silent.read_to_end().await.expect("connection should close"), b"");
 }
@@ -186,10 +189,13 @@ async fn pending_handshake_does_not_delay_shutdown() {
 #[tokio::test]
 async fn alpn_falls_back_to_http1() {
     let certs = TlsFixture::new();
-    let (_upstream, gateway) = setup(&certs.tls()).await;
-    for (offered, served) in [(&[&b"http/1.1"[..]][..], true), (&[], true), (&[b"acme-tls/1"], false)] {
-        let call = client(&gateway, &certs.trust().with_alpn(offered)).call(&order("k")).await;
-        assert_eq!(call.is_ok_and(|response| response.status == 201), served, "{offered:?}");
-    }
+    let (_upstream, gateway) = setup(&certs.listener_settings()).await;
+    let is_served = async |offered: &[&[u8]]| {
+        let result = tls_client(&gateway, &certs.connector().with_alpn(offered)).call(&order("k")).await;
+        result.is_ok_and(|response| response.status == 201)
+    };
+    assert!(is_served(&[b"http/1.1"]).await);
+    assert!(is_served(&[]).await);
+    assert!(!is_served(&[b"acme-tls/1"]).await);
     gateway.stop().await;
 }

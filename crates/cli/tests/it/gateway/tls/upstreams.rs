@@ -27,7 +27,7 @@ impl Fixture {
     }
 }
 
-async fn states(gateway: &Gateway) -> Vec<String> {
+async fn record_states(gateway: &Gateway) -> Vec<String> {
     let records = gateway.admin_get("/api/records").await.json();
     let records = records["records"].as_array().expect("array").clone();
     records.iter().map(|record| record["state"].as_str().expect("state should exist").to_owned()).collect()
@@ -42,7 +42,7 @@ async fn custom_ca_verifies_hostname_and_ip() {
     let fixture = Fixture::start().await;
     let proxy = fixture.start_proxy(&fixture.issue()).await;
     for url in [proxy.url(), proxy.local_url()] {
-        let gateway = Gateway::start(&url, &fixture.certs.upstream_tls()).await;
+        let gateway = Gateway::start(&url, &fixture.certs.upstream_settings()).await;
         let first = gateway.send(&order("k")).await;
         assert_eq!((first.status.as_u16(), first.is_replay()), (201, false), "{url}");
         assert!(gateway.send(&order("k")).await.is_replay());
@@ -70,11 +70,11 @@ async fn invalid_certificate_is_recorded_as_failed() {
         [(untrusted, "has an unknown issuer"), (wrong_name, "does not match the host name"), (expired, "has expired")]
     {
         let proxy = fixture.start_proxy(&issued).await;
-        let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_tls()).await;
+        let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_settings()).await;
         let response = gateway.send(&order("k")).await;
         assert!(is_unreachable(&response), "{reason}: {response:?}");
         assert!(response.header("retry-after").is_some());
-        assert_eq!(states(&gateway).await, ["failed"], "{reason}");
+        assert_eq!(record_states(&gateway).await, ["failed"], "{reason}");
         gateway.wait_for_log("upstream TLS handshake failed").await;
         gateway.wait_for_log(reason).await;
         gateway.stop().await;
@@ -86,7 +86,7 @@ async fn invalid_certificate_is_recorded_as_failed() {
 async fn server_name_overrides_host() {
     let fixture = Fixture::start().await;
     let proxy = fixture.start_proxy(&fixture.certs.authority.issue(&["api.internal"])).await;
-    let settings = format!("{}server_name = \"api.internal\"\n", fixture.certs.upstream_tls());
+    let settings = format!("{}server_name = \"api.internal\"\n", fixture.certs.upstream_settings());
     let gateway = Gateway::start(&proxy.url(), &settings).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     gateway.stop().await;
@@ -96,7 +96,7 @@ async fn server_name_overrides_host() {
 async fn plaintext_upstream_is_unreachable() {
     let fixture = Fixture::start().await;
     let url = format!("https://{}", fixture.upstream.address());
-    let gateway = Gateway::start(&url, &fixture.certs.upstream_tls()).await;
+    let gateway = Gateway::start(&url, &fixture.certs.upstream_settings()).await;
     assert!(is_unreachable(&gateway.send(&order("k")).await));
     assert_eq!(fixture.upstream.total(), 0);
     gateway.stop().await;
@@ -107,23 +107,23 @@ async fn connect_timeout_covers_handshake() {
     let certs = TlsFixture::new();
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
     let url = format!("https://{}", silent.local_addr().expect("address"));
-    let settings = format!("{}[defaults]\nconnect_timeout = \"200ms\"\n", certs.upstream_tls());
+    let settings = format!("{}[defaults]\nconnect_timeout = \"200ms\"\n", certs.upstream_settings());
     let gateway = Gateway::start(&url, &settings).await;
     assert!(is_unreachable(&gateway.send(&order("k")).await));
-    assert_eq!(states(&gateway).await, ["failed"]);
+    assert_eq!(record_states(&gateway).await, ["failed"]);
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn client_certificate_is_presented() {
     let fixture = Fixture::start().await;
-    let clients = TestCa::new("the gateways' root");
+    let clients = TestCa::new("Gateway CA");
     fixture.certs.write_cert("gateway", &clients.issue(&["gateway"]));
     let config = TestCa::server_config(&fixture.issue(), Some(&clients));
     let proxy = TlsProxy::start(fixture.upstream.address(), config).await;
     let identity =
         [fixture.certs.path_setting("cert", "gateway.pem"), fixture.certs.path_setting("key", "gateway.key")].concat();
-    let gateway = Gateway::start(&proxy.local_url(), &format!("{}{identity}", fixture.certs.upstream_tls())).await;
+    let gateway = Gateway::start(&proxy.local_url(), &format!("{}{identity}", fixture.certs.upstream_settings())).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     gateway.stop().await;
     assert_eq!(proxy.handshakes(), 1);
@@ -135,14 +135,14 @@ async fn client_certificate_is_presented() {
 #[tokio::test]
 async fn rejected_client_certificate_prevents_execution() {
     let fixture = Fixture::start().await;
-    let config = TestCa::server_config(&fixture.issue(), Some(&TestCa::new("the gateways' root")));
+    let config = TestCa::server_config(&fixture.issue(), Some(&TestCa::new("Gateway CA")));
     let proxy = TlsProxy::start(fixture.upstream.address(), config).await;
-    let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_tls()).await;
+    let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_settings()).await;
     for number in 0..10 {
         let response = gateway.send(&order(&format!("k-{number}"))).await;
         assert!(matches!(response.problem(), Some("upstream-unreachable" | "outcome-unknown")), "{response:?}");
     }
-    assert!(states(&gateway).await.iter().all(|state| state == "failed" || state == "unknown"));
+    assert!(record_states(&gateway).await.iter().all(|state| state == "failed" || state == "unknown"));
     assert_eq!((proxy.handshakes(), fixture.upstream.total()), (0, 0));
     gateway.stop().await;
 }
@@ -152,7 +152,7 @@ async fn rejected_client_certificate_prevents_execution() {
 async fn missing_close_notify_means_truncation() {
     let fixture = Fixture::start().await;
     let proxy = fixture.start_proxy(&fixture.issue()).await;
-    let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_tls()).await;
+    let gateway = Gateway::start(&proxy.local_url(), &fixture.certs.upstream_settings()).await;
     let delimited = |key: &str| order(key).header("x-test-framing", "close").header("x-test-body-bytes", "1000");
     let complete = gateway.send(&delimited("whole")).await;
     assert_eq!((complete.status.as_u16(), complete.body.len()), (201, 1000));
@@ -160,7 +160,7 @@ async fn missing_close_notify_means_truncation() {
     proxy.skip_close_notify();
     let cut = gateway.send(&delimited("cut")).await;
     assert_problem(&cut, 504, "outcome-unknown");
-    let mut states = states(&gateway).await;
+    let mut states = record_states(&gateway).await;
     states.sort_unstable();
     assert_eq!(states, ["completed", "unknown"]);
     gateway.stop().await;

@@ -10,6 +10,8 @@ use axum::routing::post;
 use opentelemetry_proto::tonic::collector::trace::v1::trace_service_server::{TraceService, TraceServiceServer};
 use opentelemetry_proto::tonic::collector::trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{KeyValue, any_value};
+use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
+use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use parking_lot::Mutex;
 use prost::Message as _;
 use tokio::net::TcpListener;
@@ -23,7 +25,7 @@ pub(crate) struct ExportedSpan {
     pub(crate) span: String,
     /// Empty for a root span.
     pub(crate) parent: String,
-    pub(crate) kind: i32,
+    pub(crate) kind: SpanKind,
     pub(crate) is_error: bool,
     pub(crate) attributes: BTreeMap<String, String>,
     /// The trace ID and span ID of each link.
@@ -57,8 +59,9 @@ pub(crate) struct Collector {
 impl Collector {
     /// Starts an `http/protobuf` collector.
     pub(crate) async fn http() -> Self {
-        let (listener, exports, mut server) = bind().await;
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
         let address = listener.local_addr().expect("address");
+        let exports = Arc::<Mutex<Exports>>::default();
         let shared = exports.clone();
         let handler = move |headers: HeaderMap, body: Bytes| async move {
             let request = ExportTraceServiceRequest::decode(body).expect("OTLP message");
@@ -66,15 +69,18 @@ impl Collector {
             ExportTraceServiceResponse::default().encode_to_vec()
         };
         let router = axum::Router::new().route("/v1/traces", post(handler));
+        let mut server = JoinSet::new();
         server.spawn(async move { axum::serve(listener, router).await.expect("server should be running") });
         Self { address, exports, _server: server }
     }
 
     /// Starts a gRPC collector.
     pub(crate) async fn grpc() -> Self {
-        let (listener, exports, mut server) = bind().await;
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
         let address = listener.local_addr().expect("address");
+        let exports = Arc::<Mutex<Exports>>::default();
         let service = TraceServiceServer::new(GrpcService(exports.clone()));
+        let mut server = JoinSet::new();
         server.spawn(async move {
             let connections = tonic::transport::server::TcpIncoming::from(listener);
             let serve = tonic::transport::Server::builder().add_service(service).serve_with_incoming(connections);
@@ -105,11 +111,6 @@ impl Collector {
     }
 }
 
-async fn bind() -> (TcpListener, Arc<Mutex<Exports>>, JoinSet<()>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
-    (listener, Arc::default(), JoinSet::new())
-}
-
 struct GrpcService(Arc<Mutex<Exports>>);
 
 #[tonic::async_trait]
@@ -128,18 +129,17 @@ fn record(exports: &Mutex<Exports>, request: ExportTraceServiceRequest, headers:
     let raw = request.encode_to_vec();
     let mut spans = Vec::new();
     for resource in request.resource_spans {
-        let attributes = attributes(&resource.resource.unwrap_or_default().attributes);
+        let attributes = attribute_map(&resource.resource.unwrap_or_default().attributes);
         let service = attributes.get("service.name").cloned().unwrap_or_default();
         for span in resource.scope_spans.into_iter().flat_map(|scope| scope.spans) {
             spans.push(ExportedSpan {
+                kind: span.kind(),
                 name: span.name,
                 trace: hex(&span.trace_id),
                 span: hex(&span.span_id),
                 parent: hex(&span.parent_span_id),
-                kind: span.kind,
-                // Code 2 is `STATUS_CODE_ERROR` in OTLP.
-                is_error: span.status.is_some_and(|status| status.code == 2),
-                attributes: self::attributes(&span.attributes),
+                is_error: span.status.is_some_and(|status| status.code() == StatusCode::Error),
+                attributes: attribute_map(&span.attributes),
                 links: span.links.iter().map(|link| (hex(&link.trace_id), hex(&link.span_id))).collect(),
                 service: service.clone(),
             });
@@ -151,7 +151,7 @@ fn record(exports: &Mutex<Exports>, request: ExportTraceServiceRequest, headers:
     exports.headers.push(headers);
 }
 
-fn attributes(attributes: &[KeyValue]) -> BTreeMap<String, String> {
+fn attribute_map(attributes: &[KeyValue]) -> BTreeMap<String, String> {
     let text = |attribute: &KeyValue| match attribute.value.as_ref().and_then(|value| value.value.as_ref()) {
         Some(any_value::Value::StringValue(text)) => text.clone(),
         Some(any_value::Value::IntValue(number)) => number.to_string(),

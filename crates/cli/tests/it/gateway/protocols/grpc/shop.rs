@@ -42,26 +42,26 @@ pub(super) struct Receipt {
     pub(super) sku: String,
 }
 
-/// The service. The SKU `none` is not found, and `wait` blocks until [`Self::open`] is called.
+/// The service. The SKU `none` is not found, and `wait` blocks until [`Self::open_gate`] is called.
 /// Clones share state.
 #[derive(Clone)]
 pub(super) struct Shop {
-    runs: Arc<AtomicU32>,
+    executions: Arc<AtomicU32>,
     gate: Arc<Semaphore>,
 }
 
 impl Default for Shop {
     fn default() -> Self {
-        Self { runs: Arc::default(), gate: Arc::new(Semaphore::new(0)) }
+        Self { executions: Arc::default(), gate: Arc::new(Semaphore::new(0)) }
     }
 }
 
 impl Shop {
-    pub(super) fn runs(&self) -> u32 {
-        self.runs.load(Ordering::SeqCst)
+    pub(super) fn executions(&self) -> u32 {
+        self.executions.load(Ordering::SeqCst)
     }
 
-    pub(super) fn open(&self) {
+    pub(super) fn open_gate(&self) {
         self.gate.add_permits(1);
     }
 
@@ -76,7 +76,7 @@ impl Shop {
     }
 
     async fn place(self, order: Order) -> Result<Response<Receipt>, Status> {
-        let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
+        let number = self.executions.fetch_add(1, Ordering::SeqCst) + 1;
         match &*order.sku {
             "none" => return Err(Status::new(Code::NotFound, "no such thing: 100%")),
             "wait" => self.gate.acquire().await.expect("acquire permit").forget(),
@@ -109,21 +109,21 @@ impl Service<http::Request<Body>> for Shop {
                 "/shop.Orders/Place" => grpc.unary(place, request).await,
                 _ => grpc.streaming(place_all, request).await,
             };
-            Ok(response.map(|body| Body::new(body.map_frame(with_sum))))
+            Ok(response.map(|body| Body::new(body.map_frame(add_sum_trailer))))
         }
         .boxed()
     }
 }
 
 /// Adds a custom trailer next to the status.
-fn with_sum(frame: Frame<bytes::Bytes>) -> Frame<bytes::Bytes> {
-    frame.into_trailers().map_or_else(
-        |frame| frame,
-        |mut trailers| {
+fn add_sum_trailer(frame: Frame<bytes::Bytes>) -> Frame<bytes::Bytes> {
+    match frame.into_trailers() {
+        Ok(mut trailers) => {
             trailers.insert("x-sum", HeaderValue::from_static("42"));
             Frame::trailers(trailers)
-        },
-    )
+        }
+        Err(data) => data,
+    }
 }
 
 fn place_all(request: Request<Streaming<Order>>) -> Response<impl Stream<Item = Result<Receipt, Status>>> {
