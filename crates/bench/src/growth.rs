@@ -67,11 +67,11 @@ const CLIENTS: usize = 32;
 /// Inserts `$1` realistic completed records with random IDs.
 const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, token, owner, claim_no, \
      request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, created_at, started_at, deadline, \
-     attempts, replays, status, completed_at, expires_at, sweep_at, response_status, response_headers, response_body) \
- SELECT uuid_send(gen_random_uuid()), 'default', 'header:X-Account-Id', 'filler', 'filler-' || claim_no, \
+     attempts, status, completed_at, expires_at, response_status, response_headers, response_body) \
+ SELECT gen_random_uuid(), 'default', 'header:X-Account-Id', 'filler', 'filler-' || claim_no, \
      uuid_send(gen_random_uuid()), decode(repeat('07', 16), 'hex'), claim_no, sha256(claim_no::text::bytea), 'v2', '*', 'POST', \
-     '/orders', 630000000, 172800000000, 2592000000000, at, at, at + interval '630 s', 1, 0, 'completed', at, \
-     at + interval '48 h', at + interval '48 h', 201, convert_to(E'1 201 stored\ncontent-type:application/json\n\n', 'UTF8'), \
+     '/orders', 630000000, 172800000000, 2592000000000, at, at, at + interval '630 s', 1, 'completed', at, \
+     at + interval '48 h', 201, convert_to(E'1 201 stored\ncontent-type:application/json\n\n', 'UTF8'), \
      convert_to(repeat('x', 192), 'UTF8') \
  FROM (SELECT nextval('idempotency_claims') AS claim_no, clock_timestamp() AS at FROM generate_series(1, $1::bigint)) AS s";
 
@@ -182,7 +182,7 @@ impl<'a> Harness<'a> {
 
     /// Expires and sweeps the newest filler records. Returns the cost per record.
     async fn sweep(&self, config: &Config) -> Result<Cost> {
-        let expire = "UPDATE idempotency_keys SET expires_at = now(), sweep_at = now() WHERE claim_no IN \
+        let expire = "UPDATE idempotency_keys SET expires_at = now() WHERE claim_no IN \
                       (SELECT claim_no FROM idempotency_keys WHERE account_id = 'filler' ORDER BY claim_no DESC LIMIT $1)";
         let expired = self.db.client.execute(expire, &[&i64::try_from(config.sample_size)?]).await?;
         let mut command = Command::new(self.program);

@@ -3,8 +3,6 @@
 //!
 //! A command reads its records and evaluates them with `oncekey_store::change`. One statement then
 //! updates those that are still unchanged and writes their audit entries.
-//!
-//! The header of `schema.rs` explains the tables and the SQL conventions.
 
 pub(crate) mod audit_log;
 pub(crate) mod gauges;
@@ -19,89 +17,91 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::queue::is_queued;
 use crate::records;
-use crate::records::held::{self, not_held, safe_to_retry};
-use crate::records::outcomes::columns;
-use crate::schema::in_namespace;
-use crate::schema::row::{self, PgTimestamp, few_rows_hint};
+use crate::records::held::{self, is_not_held};
+use crate::records::outcomes::status_and_body;
+use crate::schema::row::{self, PgId, PgTimestamp};
+use crate::sql::{FEW_ROWS_HINT, IS_QUEUED, IS_SAFE_TO_RETRY, NOW, Statement, in_namespace};
 
 /// Attempts for a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// Whether record `k` has a valid claim. `$1` is the test clock override.
-macro_rules! live {
-    () => {
-        "(k.status = 'processing' AND k.deadline > coalesce($1, statement_timestamp()) AND EXISTS ( \
-            SELECT FROM idempotency_nodes AS n \
-            WHERE n.owner = k.owner AND n.alive_until > coalesce($1, statement_timestamp())))"
-    };
-}
+/// Whether record `k` has a valid claim.
+static HAS_VALID_CLAIM: Statement = Statement::new(|| {
+    format!(
+        "(k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
+             SELECT FROM idempotency_nodes AS lease WHERE lease.owner = k.owner AND lease.alive_until > {NOW}))"
+    )
+});
 
-/// Applies `$done` to the records in `$2` that have no valid claim and still have the expected
-/// token and state (`$3` and `$4`; NULL matches any). Writes audit entries if there is an operator
-/// (`$5` to `$9`). Rows are locked in ID order, as in write batches, to avoid deadlocks.
+/// Locks the records in `$2` that have no valid claim and still have the expected token and state (`$3`
+/// and `$4`; NULL matches any). Selects their positions in `$2` and their effective states. Rows are
+/// locked in ID order, as in write batches, to avoid deadlocks.
+static LOCK_TARGETS: Statement = Statement::new(|| {
+    format!(
+        "WITH expected AS MATERIALIZED (
+             SELECT * FROM unnest($2::uuid[], $3::bytea[], $4::text[]) WITH ORDINALITY AS expected (id, token, status, ordinal)
+             WHERE {FEW_ROWS_HINT}
+         )
+         SELECT k.id, ordinal, CASE
+             WHEN k.status = 'processing' AND NOT {IS_QUEUED} AND NOT {IS_SAFE_TO_RETRY} THEN 'unknown' ELSE k.status
+         END AS before
+         FROM expected JOIN idempotency_keys AS k USING (id)
+         WHERE (expected.token IS NULL OR k.token = expected.token AND k.status = expected.status)
+             AND NOT {has_valid_claim} AND {is_not_held}
+         ORDER BY k.id FOR UPDATE OF k", has_valid_claim = *HAS_VALID_CLAIM, is_not_held = is_not_held("expected.id")
+    )
+});
+
+/// The columns that an audit entry copies from a changed record.
+const AUDITED_COLUMNS: &str = "namespace, scope_source, account_id, idempotency_key, route, before";
+
+/// Deletes the targets with their steps and queued requests. Writes audit entries if there is an
+/// operator (`$5` to `$9`).
+static PURGE: Statement = Statement::new(|| {
+    format!(
+        "WITH targets AS MATERIALIZED ({lock_targets}),
+         purged AS (
+             DELETE FROM idempotency_keys AS k USING targets WHERE k.id = targets.id RETURNING k.id, {AUDITED_COLUMNS}
+         ), audit_entries AS (
+             INSERT INTO idempotency_audit (at, action, id, {AUDITED_COLUMNS}, who, via, origin, reason, call)
+             SELECT {NOW}, 'purge', id, {AUDITED_COLUMNS}, $5, $6, $7, $8, $9 FROM purged WHERE $5 IS NOT NULL
+         ), deleted_steps AS (
+             DELETE FROM idempotency_steps AS step USING purged WHERE step.id = purged.id
+         ), deleted_requests AS (
+             DELETE FROM idempotency_accepted AS queued USING purged WHERE queued.id = purged.id
+         )
+         SELECT id FROM purged",
+        lock_targets = *LOCK_TARGETS
+    )
+});
+
+/// Resolves the targets and deletes their queued requests. Writes audit entries like [`PURGE`].
 ///
-/// `$action` is the action's name in the audit log, and `$done` is its `UPDATE` or `DELETE`
-/// statement. `$more` adds array parameters to the input, and `$columns` names them. `$after` gives
-/// the new state and response status for the audit entry.
-macro_rules! command {
-    ($action:literal, $more:literal, $columns:literal, $after:literal, $done:literal) => {
-        concat!(
-            "WITH wanted AS MATERIALIZED ( \
-                SELECT * FROM unnest($2::bytea[], $3::bytea[], $4::text[]",
-            $more,
-            ") WITH ORDINALITY AS w (id, token, status",
-            $columns,
-            ", place)",
-            few_rows_hint!(),
-            "), held AS MATERIALIZED ( \
-                SELECT k.id, CASE WHEN k.status = 'processing' AND NOT ",
-            is_queued!(),
-            " AND NOT ",
-            safe_to_retry!(),
-            " THEN 'unknown' ELSE k.status END AS before",
-            $columns,
-            " FROM wanted AS w JOIN idempotency_keys AS k USING (id) \
-                WHERE (w.token IS NULL OR k.token = w.token AND k.status = w.status) AND NOT ",
-            live!(),
-            " AND ",
-            not_held!("w.id"),
-            " ORDER BY k.id FOR UPDATE OF k \
-            ), done AS (",
-            $done,
-            " RETURNING k.id, k.namespace, k.scope_source, k.account_id, k.idempotency_key, k.route, held.before \
-            ), noted AS ( \
-                INSERT INTO idempotency_audit (at, action, id, namespace, scope_source, account_id, idempotency_key, route, \
-                    before, after, response_status, who, via, origin, reason, call) \
-                SELECT coalesce($1, statement_timestamp()), '",
-            $action,
-            "', id, namespace, scope_source, account_id, idempotency_key, route, before, ",
-            $after,
-            ", $5, $6, $7, $8, $9 FROM done WHERE $5::text IS NOT NULL \
-            ), steps AS (DELETE FROM idempotency_steps AS s USING done WHERE s.id = done.id AND '",
-            $action,
-            "' = 'purge'), accepted AS (DELETE FROM idempotency_accepted AS a USING done WHERE a.id = done.id) \
-                SELECT id FROM done"
-        )
-    };
-}
-
-const PURGE: &str =
-    command!("purge", "", "", "NULL, NULL", "DELETE FROM idempotency_keys AS k USING held WHERE k.id = held.id");
-
 /// `$10` and `$11` are each record's completion and expiry times. `$12` is the new state, `$13` the
 /// new token, if any, and `$14` to `$16` the response.
-const RESOLVE: &str = command!(
-    "resolve",
-    ", $10::timestamptz[], $11::timestamptz[]",
-    ", ended, expires",
-    "$12, $14",
-    "UPDATE idempotency_keys AS k SET status = $12, token = coalesce($13, k.token), completed_at = held.ended, \
-         expires_at = held.expires, sweep_at = least(k.sweep_at, held.expires), unknown_since = NULL, cause = NULL, \
-         response_status = $14, response_headers = $15, response_body = $16 \
-     FROM held WHERE k.id = held.id"
-);
+static RESOLVE: Statement = Statement::new(|| {
+    format!(
+        "WITH targets AS MATERIALIZED ({lock_targets}),
+         resolved AS (
+             UPDATE idempotency_keys AS k
+             SET status = $12, token = coalesce($13, k.token), cause = NULL,
+                 completed_at = ($10::timestamptz[])[ordinal], expires_at = ($11::timestamptz[])[ordinal],
+                 response_status = $14, response_headers = $15, response_body = $16
+             FROM targets WHERE k.id = targets.id
+             RETURNING k.id, {AUDITED_COLUMNS}
+         ), audit_entries AS (
+             INSERT INTO idempotency_audit (
+                 at, action, id, {AUDITED_COLUMNS}, after, response_status, who, via, origin, reason, call)
+             SELECT {NOW}, 'resolve', id, {AUDITED_COLUMNS}, $12, $14, $5, $6, $7, $8, $9
+             FROM resolved WHERE $5 IS NOT NULL
+         ), deleted_requests AS (
+             DELETE FROM idempotency_accepted AS queued USING resolved WHERE queued.id = resolved.id
+         )
+         SELECT id FROM resolved",
+        lock_targets = *LOCK_TARGETS
+    )
+});
 
 /// A record to change. `expected` is `None` if any token and state will do.
 struct Target {
@@ -134,7 +134,7 @@ pub(crate) async fn apply(
             AdminAction::Purge => ActionResult::Live,
             AdminAction::Resolve(_) => ActionResult::NotUnknown(State::Processing),
         };
-        results.extend(held::filter(session, &skipped).await?.into_iter().map(|id| (id, running)));
+        results.extend(held::possibly_held_ids(session, &skipped).await?.into_iter().map(|id| (id, running)));
         if !results.is_empty() {
             break;
         }
@@ -186,25 +186,25 @@ async fn plan_purge(
     ids: &[RecordId],
     results: &mut HashMap<RecordId, ActionResult>,
 ) -> Result<Vec<Target>, PgError> {
-    const SELECT: &str = concat!(
-        "SELECT k.id, ",
-        live!(),
-        " FROM idempotency_keys AS k WHERE k.id = ANY ($2) AND ",
-        in_namespace!("$3")
-    );
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT k.id, {has_valid_claim} FROM idempotency_keys AS k WHERE k.id = ANY ($2) AND {in_namespace}",
+            has_valid_claim = *HAS_VALID_CLAIM,
+            in_namespace = in_namespace("$3")
+        )
+    });
     let now = session.server().clock_override();
-    let bytes: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
     let namespace = session.server().namespace().as_str();
     let rows = session
-        .read(SELECT, &[(&now, Type::TIMESTAMPTZ), (&bytes, Type::BYTEA_ARRAY), (&namespace, Type::TEXT)])
+        .read(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY), (&namespace, Type::TEXT)])
         .await?;
-    let mut live: HashMap<&[u8], bool> = HashMap::new();
+    let mut live: HashMap<RecordId, bool> = HashMap::new();
     for row in &rows {
-        live.insert(row.try_get(0)?, row.try_get(1)?);
+        live.insert(row::first_id(row)?, row.try_get(1)?);
     }
     let mut targets = Vec::new();
     for id in ids {
-        match live.get(&id.as_bytes()[..]) {
+        match live.get(id) {
             None => _ = results.insert(*id, ActionResult::NotFound),
             Some(true) => _ = results.insert(*id, ActionResult::Live),
             Some(false) => targets.push(Target { id: *id, expected: None, resolved: None }),
@@ -219,7 +219,7 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
         return Ok(Vec::new());
     }
     let now = session.server().clock_override();
-    let ids: Vec<&[u8]> = targets.iter().map(|target| &target.id.as_bytes()[..]).collect();
+    let ids: Vec<_> = targets.iter().map(|target| PgId(target.id)).collect();
     let expected = || targets.iter().map(|target| target.expected.as_ref());
     let tokens: Vec<Option<&[u8]>> =
         expected().map(|expected| expected.map(|record| &record.token.as_bytes()[..])).collect();
@@ -228,13 +228,13 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
     let operator = OperatorColumns::new(command.operator.as_ref());
     let mut params: Vec<Param<'_>> = vec![
         (&now, Type::TIMESTAMPTZ),
-        (&ids, Type::BYTEA_ARRAY),
+        (&ids, Type::UUID_ARRAY),
         (&tokens, Type::BYTEA_ARRAY),
         (&expected_states, Type::TEXT_ARRAY),
     ];
     params.extend(operator.params());
     let rows = match &command.action {
-        AdminAction::Purge => session.query(PURGE, &params).await?,
+        AdminAction::Purge => session.query(&PURGE, &params).await?,
         AdminAction::Resolve(resolution) => {
             let times = || targets.iter().map(|target| target.resolved.as_ref().map(|record| record.times));
             let ended: Vec<Option<PgTimestamp>> =
@@ -248,7 +248,8 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
             let state = state.name();
             let token = token.map(|token| &token.as_bytes()[..]);
             let head = response.map(RecordedResponse::encode_head);
-            let (status, body) = response.map(columns).map_or((None, None), |(status, body)| (Some(status), body));
+            let (status, body) =
+                response.map(status_and_body).map_or((None, None), |(status, body)| (Some(status), body));
             params.extend([
                 (&ended as _, Type::TIMESTAMPTZ_ARRAY),
                 (&expires as _, Type::TIMESTAMPTZ_ARRAY),
@@ -258,10 +259,10 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
                 (&head as _, Type::BYTEA),
                 (&body as _, Type::BYTEA),
             ]);
-            session.query(RESOLVE, &params).await?
+            session.query(&RESOLVE, &params).await?
         }
     };
-    rows.iter().map(|row| row::id(row.try_get(0)?)).collect()
+    rows.iter().map(row::first_id).collect()
 }
 
 /// The `who`, `via`, `origin`, `reason` and `call` columns of an audit entry. All are NULL without an operator.
@@ -287,15 +288,15 @@ pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryp
              response_headers = coalesce($6, response_headers), \
              response_body = CASE WHEN $6 IS NULL THEN response_body ELSE $7 END \
          WHERE id = $1 AND token = $2 AND status = $3 RETURNING 1";
-    let id = &id.as_bytes()[..];
+    let id = PgId(id);
     let token = &update.token.as_bytes()[..];
     let state = update.state.name();
     let digest = &update.fingerprint.digest()[..];
     let recipe = update.fingerprint.recipe().to_string();
     let head = update.response.as_ref().map(|response| response.encode_head());
-    let body = update.response.as_ref().and_then(|response| columns(response).1);
+    let body = update.response.as_ref().and_then(|response| status_and_body(response).1);
     let params: [Param<'_>; 7] = [
-        (&id, Type::BYTEA),
+        (&id, Type::UUID),
         (&token, Type::BYTEA),
         (&state, Type::TEXT),
         (&digest, Type::BYTEA),

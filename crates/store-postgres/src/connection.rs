@@ -6,6 +6,7 @@
 //! `prepared`).
 
 pub(crate) mod direct;
+pub(crate) mod pacing;
 pub(crate) mod prepared;
 pub(crate) mod tls;
 pub(crate) mod writer;
@@ -25,6 +26,7 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_util::task::TaskTracker;
 
 use crate::PostgresOptions;
+use crate::connection::pacing::Pacing;
 use crate::connection::prepared::{StatementCache, disable_jit};
 use crate::error::PgError;
 use crate::schema::row::PgTimestamp;
@@ -39,6 +41,7 @@ pub(crate) struct Server {
     options: PostgresOptions,
     tls: MakeRustlsConnect,
     tasks: TaskTracker,
+    pacing: Pacing,
 }
 
 #[derive(Clone)]
@@ -62,7 +65,7 @@ pub(crate) struct Session {
 impl Server {
     pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
         let tls = tls::connector(&options.tls)?;
-        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new() }))
+        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new(), pacing: Pacing::default() }))
     }
 
     pub(crate) fn options(&self) -> &PostgresOptions {
@@ -75,6 +78,10 @@ impl Server {
 
     pub(crate) fn tasks(&self) -> &TaskTracker {
         &self.tasks
+    }
+
+    pub(crate) fn pacing(&self) -> &Pacing {
+        &self.pacing
     }
 
     /// Returns the test clock's time, which statements use instead of the server's.

@@ -44,7 +44,18 @@ pub enum SchemaError {
         /// The newest supported version.
         known: u32,
     },
-    /// The schema is missing or outdated.
+    /// A development build created the tables in a format that cannot be upgraded. They are not
+    /// modified.
+    #[error(
+        "schema version {found} was created by a development build and cannot be upgraded; keep using that build \
+         until its records are no longer needed, then drop oncekey's tables and the function oncekey_complete, or \
+         use another database or schema"
+    )]
+    Unsupported {
+        /// The version in the database.
+        found: u32,
+    },
+    /// The schema is missing.
     #[error("schema version {found} is older than the required version {known}; run `oncekey migrate`")]
     Older {
         /// The version in the database, or 0 if there is no schema.
@@ -67,7 +78,7 @@ pub(crate) enum PgError {
     Corrupt { id: RecordId, reason: &'static str },
     /// A corrupt row whose record cannot be identified.
     #[error("row with claim_no {claim_no} in `idempotency_keys` has an invalid id")]
-    MissingId { claim_no: i64 },
+    InvalidId { claim_no: i64 },
     /// An invalid call or unexpected result.
     #[error("{0}")]
     Other(&'static str),
@@ -159,7 +170,7 @@ impl PgError {
     /// the privilege may be restored, and outcomes must still be recorded then.
     pub(crate) fn not_applied(self) -> StoreError {
         match &self {
-            Self::Corrupt { .. } | Self::MissingId { .. } => StoreError::Corrupt(self.into()),
+            Self::Corrupt { .. } | Self::InvalidId { .. } => StoreError::Corrupt(self.into()),
             _ => StoreError::NotApplied(self.into()),
         }
     }

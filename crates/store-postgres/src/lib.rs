@@ -43,6 +43,7 @@ mod queue;
 mod records;
 mod schema;
 mod shadow;
+mod sql;
 mod store;
 #[cfg(feature = "tower")]
 mod transactions;

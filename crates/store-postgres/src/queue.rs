@@ -10,7 +10,7 @@
 //!
 //! Requests are stored in `idempotency_accepted`, with their enqueue time in `since`. Reserving moves
 //! the sequence `idempotency_turns` past the last reserved turn, so that a scope with nothing queued
-//! joins at this *next turn*. The header of `schema.rs` explains the SQL conventions.
+//! joins at this *next turn*.
 
 pub(crate) mod enqueue;
 pub(crate) mod scan_cursor;
@@ -18,8 +18,7 @@ pub(crate) mod scan_cursor;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, Scope, Timestamp, Token};
-use oncekey_store::queue::FOREVER;
+use oncekey_core::{RecordId, Scope, Timestamp, Token};
 use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
 use parking_lot::Mutex;
 use tokio_postgres::Row;
@@ -28,83 +27,58 @@ use tokio_postgres::types::Type;
 use crate::connection::{Param, Server, Session};
 use crate::error::PgError;
 use crate::queue::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
-use crate::records::held::not_held;
-use crate::schema::row::{self, COLUMNS, PgTimestamp, columns, few_rows_hint, micros, now};
+use crate::records::held::is_not_held;
+use crate::schema::row::{self, COLUMN_COUNT, PgId, PgTimestamp, RECORD_COLUMNS, micros};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement};
 
-/// Whether record `k` is queued: it is `processing` and its owner is `OwnerId::UNASSIGNED`, whose 16
-/// bytes spell `accepted, queued`.
-macro_rules! is_queued {
-    () => {
-        "(k.status = 'processing' AND k.owner = 'accepted, queued')"
-    };
-}
-pub(crate) use is_queued;
-
-/// The deadline and earliest sweep time of a queued record. It is 250 years ahead, so that the record
-/// cannot expire while it waits for a worker.
-macro_rules! forever {
-    () => {
-        concat!("(", $crate::schema::row::now!(), " + interval '2190000 hours')")
-    };
-}
-pub(crate) use forever;
-
-const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match the SQL above");
-const _: () = assert!(matches!(OwnerId::UNASSIGNED.as_bytes(), b"accepted, queued"), "must match the SQL above");
-
-/// Only queued records have a deadline this far ahead, so scans by deadline use it to skip them.
-macro_rules! far_future {
-    () => {
-        "interval '2000000 hours'"
-    };
-}
-pub(crate) use far_future;
+/// Whether record `k` is the unfinished record of the request `queued`. A record that is newer than
+/// the request belongs to a later operation that reuses the key.
+pub(crate) const OWNS_REQUEST: &str =
+    "k.id = queued.id AND k.status IN ('processing', 'unknown') AND k.created_at <= queued.since";
 
 /// Maximum operations per reservation.
 const MAX_RESERVED: u32 = 1000;
 
 /// Reserves and reads up to `$2` operations of the namespace `$7`.
 ///
-/// `again` finds operations that are due again, starting at time `$4`. If it yields too few, `next`
-/// finds new ones, starting at the turn and enqueue time `($5, $6)` (see [`ScanCursor`]). Both skip
-/// locked rows, which another statement is reserving or finishing. `handed` writes the reservations.
+/// `due_again` finds operations from the due time `$4`. If it yields too few, `never_reserved` finds
+/// new ones from the turn and enqueue time `($5, $6)` (see [`ScanCursor`]). Both skip locked rows,
+/// which another statement is reserving or finishing.
 ///
-/// A record newer than its request belongs to a later operation that reuses the key. It is not joined,
-/// so the request appears as an orphan. Even an empty queue returns one row, because the cursor needs
-/// the current time and the next turn.
+/// An orphan has NULL in the record's columns. Even an empty queue returns one row, because the cursor
+/// needs the current time and the next turn.
 ///
 /// The subqueries hide the limit from the planner. Without table statistics, it would expect fewer
 /// rows than the limit and would sort the whole backlog.
 ///
-/// `$3` is the length of the reservation. The next turn follows the record's columns, at index
-/// `COLUMNS`. Then come the request's ID (+1), token (+2) and bytes (+3), its previous due time (+4)
-/// and turn (+5), and its enqueue time (+6).
-const RESERVE: &str = concat!(
-    "WITH again AS MATERIALIZED ( \
-        SELECT id, turn, since, due_at FROM idempotency_accepted \
-        WHERE namespace = $7 AND due_at >= $4 AND due_at <= ",
-    now!(),
-    " ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED \
-    ), next AS MATERIALIZED ( \
-        SELECT id, turn, since, due_at FROM idempotency_accepted \
-        WHERE namespace = $7 AND turn IS NOT NULL AND (turn, since) >= ($5, $6) \
-        ORDER BY turn, since LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED \
-    ), chosen AS MATERIALIZED (SELECT * FROM again UNION ALL SELECT * FROM next LIMIT $2 \
-    ), handed AS ( \
-        UPDATE idempotency_accepted AS a SET turn = NULL, due_at = ",
-    now!(),
-    " + $3 * interval '1 microsecond' \
-        WHERE a.id = ANY (ARRAY(SELECT id FROM chosen)) RETURNING a.id, a.token, a.request \
-    ) SELECT ",
-    columns!(),
-    ", last_value, h.id, h.token, h.request, h.due_at, h.turn, h.since, ( \
-        SELECT setval('idempotency_turns', max(turn) + 1) FROM chosen \
-        HAVING max(turn) >= (SELECT last_value FROM idempotency_turns)) \
-    FROM idempotency_turns LEFT JOIN (handed JOIN chosen USING (id)) AS h ON true \
-        LEFT JOIN idempotency_keys AS k \
-            ON k.id = h.id AND k.status IN ('processing', 'unknown') AND k.created_at <= h.since \
-        LEFT JOIN idempotency_nodes AS n ON n.owner = k.owner"
-);
+/// `$3` is the length of the reservation. The last column only advances the next turn.
+static RESERVE: Statement = Statement::new(|| {
+    format!(
+        "WITH due_again AS MATERIALIZED (
+             SELECT id, turn, since, due_at FROM idempotency_accepted
+             WHERE namespace = $7 AND due_at >= $4 AND due_at <= {NOW}
+             ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+         ), never_reserved AS MATERIALIZED (
+             SELECT id, turn, since, due_at FROM idempotency_accepted
+             WHERE namespace = $7 AND turn IS NOT NULL AND (turn, since) >= ($5, $6)
+             ORDER BY turn, since LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+         ), chosen AS MATERIALIZED (
+             SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
+         ), reserved AS (
+             UPDATE idempotency_accepted SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             WHERE id = ANY (ARRAY(SELECT id FROM chosen))
+             RETURNING id, token, request
+         )
+         SELECT {RECORD_COLUMNS}, last_value AS next_turn, queued.id AS queue_id, queued.token AS queue_token,
+             queued.request, queued.due_at, queued.turn, queued.since,
+             (SELECT setval('idempotency_turns', max(turn) + 1) FROM chosen
+              HAVING max(turn) >= (SELECT last_value FROM idempotency_turns))
+         FROM idempotency_turns
+             LEFT JOIN (reserved JOIN chosen USING (id)) AS queued ON true
+             LEFT JOIN idempotency_keys AS k ON {OWNS_REQUEST}
+             LEFT JOIN idempotency_nodes AS lease ON lease.owner = k.owner"
+    )
+});
 
 /// Like [`RESERVE`], but reserves only new operations, and none of the scope `$4`. `$5` is the turn at
 /// which to start and `$6` the namespace.
@@ -112,28 +86,32 @@ const RESERVE: &str = concat!(
 /// The skipped scope may have a long backlog, and a scan in queue order would have to read all of it.
 /// The statement therefore chooses among three short lists: the first 64 operations in queue order, 64
 /// whose scope hash is below that of the skipped scope, and 64 whose hash is above it.
-const RESERVE_EXCEPT: &str = concat!(
-    "WITH ready AS NOT MATERIALIZED ( \
-        SELECT id, namespace, scope, turn, since FROM idempotency_accepted WHERE turn IS NOT NULL \
-    ), seen AS MATERIALIZED ( \
-        (SELECT * FROM ready WHERE (namespace, turn) >= ($6, $5) AND namespace <= $6 ORDER BY namespace, turn, since LIMIT (SELECT 64)) \
-        UNION (SELECT * FROM ready WHERE scope < hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64)) \
-        UNION (SELECT * FROM ready WHERE scope > hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64)) \
-    ), chosen AS MATERIALIZED ( \
-        SELECT id, turn FROM idempotency_accepted WHERE id = ANY (ARRAY( \
-            SELECT id FROM seen WHERE namespace = $6 AND scope <> hashtextextended($4, 0) ORDER BY turn, since LIMIT $2)) \
-        FOR UPDATE SKIP LOCKED \
-    ), handed AS ( \
-        UPDATE idempotency_accepted AS a SET turn = NULL, due_at = ",
-    now!(),
-    " + $3 * interval '1 microsecond' \
-        WHERE a.id = ANY (ARRAY(SELECT id FROM chosen WHERE turn IS NOT NULL)) RETURNING a.id, a.token, a.request, a.since \
-    ) SELECT ",
-    columns!(),
-    ", h.token, h.request FROM handed AS h \
-        JOIN idempotency_keys AS k ON k.id = h.id AND k.status IN ('processing', 'unknown') AND k.created_at <= h.since \
-        LEFT JOIN idempotency_nodes AS n ON n.owner = k.owner"
-);
+static RESERVE_EXCEPT: Statement = Statement::new(|| {
+    format!(
+        "WITH ready AS NOT MATERIALIZED (
+             SELECT id, namespace, scope, turn, since FROM idempotency_accepted WHERE turn IS NOT NULL
+         ), candidates AS MATERIALIZED (
+             (SELECT * FROM ready WHERE (namespace, turn) >= ($6, $5) AND namespace <= $6
+              ORDER BY namespace, turn, since LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope < hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope > hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
+         ), chosen AS MATERIALIZED (
+             SELECT id, turn FROM idempotency_accepted
+             WHERE id = ANY (ARRAY(
+                 SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($4, 0)
+                 ORDER BY turn, since LIMIT $2))
+             FOR UPDATE SKIP LOCKED
+         ), reserved AS (
+             UPDATE idempotency_accepted SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             WHERE id = ANY (ARRAY(SELECT id FROM chosen WHERE turn IS NOT NULL))
+             RETURNING id, token, request, since
+         )
+         SELECT {RECORD_COLUMNS}, queued.token AS queue_token, queued.request
+         FROM reserved AS queued
+             JOIN idempotency_keys AS k ON {OWNS_REQUEST}
+             LEFT JOIN idempotency_nodes AS lease ON lease.owner = k.owner"
+    )
+});
 
 /// Sums the request sizes of the namespace `$1`, or of its scope `$2`, without reading large
 /// requests. A table of more than 500 pages is sampled.
@@ -144,37 +122,37 @@ const QUEUED_BYTES: &str = "WITH scale AS MATERIALIZED ( \
     WHERE namespace = $1 AND ($2 IS NULL OR scope = hashtextextended($2, 0))";
 
 /// Deletes requests that have no unfinished record, unless they were enqueued again meanwhile.
-const DELETE_ORPHANS: &str = concat!(
-    "DELETE FROM idempotency_accepted AS a USING unnest($1::bytea[], $2::bytea[]) WITH ORDINALITY AS c (id, token, place)",
-    few_rows_hint!(),
-    " AND a.id = c.id AND a.token = c.token AND NOT EXISTS ( \
-        SELECT FROM idempotency_keys AS k \
-        WHERE k.id = a.id AND k.status IN ('processing', 'unknown') AND k.created_at <= a.since)"
-);
+static DELETE_ORPHANS: Statement = Statement::new(|| {
+    format!(
+        "DELETE FROM idempotency_accepted AS queued
+         USING unnest($1::uuid[], $2::bytea[]) WITH ORDINALITY AS orphan (id, token, ordinal)
+         WHERE {FEW_ROWS_HINT} AND queued.id = orphan.id AND queued.token = orphan.token
+             AND NOT EXISTS (SELECT FROM idempotency_keys AS k WHERE {OWNS_REQUEST})"
+    )
+});
 
 /// Returns an operation to the queue. `$2` is the ID, `$3` the token, `$4` the attempt count and `$5`
 /// the delay.
 ///
 /// The record keeps its token, so the ended attempt could still complete it with a late call to
 /// `oncekey_complete`. Clearing `transactional` makes that call fail.
-const RESCHEDULE: &str = concat!(
-    "WITH back AS ( \
-        UPDATE idempotency_keys AS k SET owner = 'accepted, queued', transactional = false, attempts = $4, started_at = ",
-    now!(),
-    ", deadline = ",
-    forever!(),
-    ", sweep_at = ",
-    forever!(),
-    " WHERE ",
-    not_held!("$2"),
-    " AND k.id = $2 AND k.token = $3 AND k.status = 'processing' \
-            AND EXISTS (SELECT FROM idempotency_accepted WHERE id = $2) RETURNING k.id \
-    ), later AS ( \
-        UPDATE idempotency_accepted AS a SET turn = NULL, due_at = ",
-    now!(),
-    " + $5 * interval '1 microsecond' FROM back WHERE a.id = back.id \
-    ) SELECT FROM back"
-);
+static RESCHEDULE: Statement = Statement::new(|| {
+    format!(
+        "WITH requeued AS (
+             UPDATE idempotency_keys AS k
+             SET owner = {NO_OWNER}, transactional = false, attempts = $4,
+                 started_at = {NOW}, deadline = {NOW} + {QUEUED_LIFETIME}
+             WHERE k.id = $2 AND k.token = $3 AND k.status = 'processing' AND {is_not_held}
+                 AND EXISTS (SELECT FROM idempotency_accepted WHERE id = $2)
+             RETURNING k.id
+         ), delayed AS (
+             UPDATE idempotency_accepted AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
+             FROM requeued WHERE queued.id = requeued.id
+         )
+         SELECT FROM requeued",
+        is_not_held = is_not_held("$2")
+    )
+});
 
 /// Deletes a request if its record is `unknown`. The lock stops a retry from claiming the record
 /// between the check and the deletion.
@@ -243,7 +221,7 @@ impl Queue {
             (&PgTimestamp(since), Type::TIMESTAMPTZ),
             (&self.session.server().namespace().as_str(), Type::TEXT),
         ];
-        let rows = self.session.query_cached(RESERVE, &params).await?;
+        let rows = self.session.query_cached(&RESERVE, &params).await?;
         let (position, now) = next_position(&rows, limit, from)?;
         self.cursor.lock().update(position, now);
         Ok(rows)
@@ -265,9 +243,9 @@ impl Queue {
             (&self.position().turn.0, Type::INT8),
             (&self.session.server().namespace().as_str(), Type::TEXT),
         ];
-        let rows = self.session.query_cached(RESERVE_EXCEPT, &params).await?;
+        let rows = self.session.query_cached(&RESERVE_EXCEPT, &params).await?;
         let decode = |row: &Row| {
-            let (queue_token, request) = decode_request(row, COLUMNS).ok()?;
+            let (queue_token, request) = decode_request(row).ok()?;
             Some(ReservedOperation { snapshot: row::decode(row).ok()?.into_snapshot(None), request, queue_token })
         };
         Ok(rows.iter().filter_map(decode).collect())
@@ -288,8 +266,8 @@ impl Queue {
     }
 
     async fn delete_orphans(&self, orphans: &[RequestId<'_>]) -> Result<(), PgError> {
-        let (ids, tokens): (Vec<&[u8]>, Vec<&[u8]>) = orphans.iter().map(|request| (request.id, request.token)).unzip();
-        self.session.query_cached(DELETE_ORPHANS, &[(&ids, Type::BYTEA_ARRAY), (&tokens, Type::BYTEA_ARRAY)]).await?;
+        let (ids, tokens): (Vec<PgId>, Vec<&[u8]>) = orphans.iter().map(|request| (request.id, request.token)).unzip();
+        self.session.query_cached(&DELETE_ORPHANS, &[(&ids, Type::UUID_ARRAY), (&tokens, Type::BYTEA_ARRAY)]).await?;
         Ok(())
     }
 
@@ -301,26 +279,27 @@ impl Queue {
         schedule: RetrySchedule,
     ) -> Result<bool, PgError> {
         let now = self.session.server().clock_override();
-        let id = &id.as_bytes()[..];
+        let id = PgId(id);
         let token = &token.as_bytes()[..];
         let attempts = i32::try_from(schedule.attempts).unwrap_or(i32::MAX);
         let delay = micros(schedule.delay);
         let params: [Param<'_>; 5] = [
             (&now, Type::TIMESTAMPTZ),
-            (&id, Type::BYTEA),
+            (&id, Type::UUID),
             (&token, Type::BYTEA),
             (&attempts, Type::INT4),
             (&delay, Type::INT8),
         ];
-        Ok(!self.session.query_cached(RESCHEDULE, &params).await?.is_empty())
+        Ok(!self.session.query_cached(&RESCHEDULE, &params).await?.is_empty())
     }
 
     /// See [`oncekey_store::OperationQueue::load_request`].
     pub(crate) async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, PgError> {
-        const SELECT: &str = "SELECT token, request FROM idempotency_accepted WHERE id = $1 AND namespace = $2";
+        const SELECT: &str =
+            "SELECT token AS queue_token, request FROM idempotency_accepted WHERE id = $1 AND namespace = $2";
         let namespace = self.session.server().namespace().as_str();
-        let rows = self.session.read(SELECT, &[(&&id.as_bytes()[..], Type::BYTEA), (&namespace, Type::TEXT)]).await?;
-        rows.first().map(|row| decode_request(row, 0)).transpose()
+        let rows = self.session.read(SELECT, &[(&PgId(id), Type::UUID), (&namespace, Type::TEXT)]).await?;
+        rows.first().map(decode_request).transpose()
     }
 
     /// See [`oncekey_store::OperationQueue::replace_request`].
@@ -331,16 +310,16 @@ impl Queue {
         request: &QueuedRequest,
     ) -> Result<bool, PgError> {
         const UPDATE: &str = "UPDATE idempotency_accepted SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
-        let values = [&id.as_bytes()[..], &queue_token.as_bytes()[..], &request.0[..]];
-        let params: [Param<'_>; 3] = values.each_ref().map(|value| (value as _, Type::BYTEA));
+        let params: [Param<'_>; 3] =
+            [(&PgId(id), Type::UUID), (&&queue_token.as_bytes()[..], Type::BYTEA), (&&request.0[..], Type::BYTEA)];
         Ok(!self.session.query(UPDATE, &params).await?.is_empty())
     }
 
     /// See [`oncekey_store::OperationQueue::discard`].
     pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
-        let id = &id.as_bytes()[..];
+        let id = PgId(id);
         let token = &queue_token.as_bytes()[..];
-        self.session.query_cached(DISCARD, &[(&id, Type::BYTEA), (&token, Type::BYTEA)]).await.map(drop)
+        self.session.query_cached(DISCARD, &[(&id, Type::UUID), (&token, Type::BYTEA)]).await.map(drop)
     }
 }
 
@@ -353,46 +332,47 @@ enum ReservedRow<'a> {
 }
 
 struct RequestId<'a> {
-    id: &'a [u8],
+    id: PgId,
     token: &'a [u8],
 }
 
 fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
-    let Some(id) = row.try_get::<_, Option<&[u8]>>(COLUMNS + 1)? else { return Ok(ReservedRow::Empty) };
-    let token: &[u8] = row.try_get(COLUMNS + 2)?;
+    let Some(id) = row.try_get::<_, Option<PgId>>("queue_id")? else { return Ok(ReservedRow::Empty) };
+    let token: &[u8] = row.try_get("queue_token")?;
     // The record's columns are NULL if the join found no unfinished record for the request.
     if row.try_get::<_, Option<i64>>(0)?.is_none() {
         return Ok(ReservedRow::Orphan(RequestId { id, token }));
     }
     let snapshot = row::decode(row)?.into_snapshot(None);
-    let (queue_token, request) = decode_request(row, COLUMNS + 2)?;
+    let (queue_token, request) = decode_request(row)?;
     Ok(ReservedRow::Operation(Box::new(ReservedOperation { snapshot, request, queue_token })))
 }
 
-/// Decodes the queue token in column `first` and the request in the next one.
-fn decode_request(row: &Row, first: usize) -> Result<(Token, QueuedRequest), PgError> {
-    let token = row.try_get::<_, &[u8]>(first)?.try_into().map_err(|_| PgError::Other("token has the wrong length"))?;
-    Ok((Token::from_bytes(token), QueuedRequest(row.try_get::<_, Vec<u8>>(first + 1)?.into())))
+/// Decodes the columns `queue_token` and `request`.
+pub(crate) fn decode_request(row: &Row) -> Result<(Token, QueuedRequest), PgError> {
+    let token =
+        row.try_get::<_, &[u8]>("queue_token")?.try_into().map_err(|_| PgError::Other("token has the wrong length"))?;
+    Ok((Token::from_bytes(token), QueuedRequest(row.try_get::<_, Vec<u8>>("request")?.into())))
 }
 
 /// Returns how far a scan starting at `from` drained the queue, and the time of the scan.
 fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
     let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
-    let now = first.try_get::<_, PgTimestamp>(COLUMNS - 1)?.0;
-    let next = first.try_get(COLUMNS)?;
+    let now = first.try_get::<_, PgTimestamp>(COLUMN_COUNT - 1)?.0;
+    let next_turn = first.try_get("next_turn")?;
     let mut reserved = 0;
     let mut due_times = Vec::new();
     let mut turns = Vec::new();
     for row in rows {
-        reserved += usize::from(row.try_get::<_, Option<&[u8]>>(COLUMNS + 1)?.is_some());
-        due_times.extend(row.try_get::<_, Option<PgTimestamp>>(COLUMNS + 4)?.map(|at| at.0));
-        if let Some(turn) = row.try_get::<_, Option<i64>>(COLUMNS + 5)? {
-            turns.push((turn, row.try_get::<_, PgTimestamp>(COLUMNS + 6)?.0));
+        reserved += usize::from(row.try_get::<_, Option<PgId>>("queue_id")?.is_some());
+        due_times.extend(row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|at| at.0));
+        if let Some(turn) = row.try_get::<_, Option<i64>>("turn")? {
+            turns.push((turn, row.try_get::<_, PgTimestamp>("since")?.0));
         }
     }
     let position = match turns.into_iter().min() {
         // The batch is not full, so the scan found everything that was available.
-        _ if reserved < limit => ScanPosition { due_at: now, turn: (next, MIN_TIME) },
+        _ if reserved < limit => ScanPosition { due_at: now, turn: (next_turn, MIN_TIME) },
         // New operations are taken only after all due ones, so only new operations can remain.
         Some(turn) => ScanPosition { due_at: now, turn },
         // Rescheduled operations filled the whole batch, so more may be due.

@@ -1,8 +1,6 @@
 //! The operations behind [`Store`](oncekey_store::Store).
 //!
 //! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
-//!
-//! The header of `schema.rs` explains the tables and the SQL conventions.
 
 pub(crate) mod changes;
 pub(crate) mod claims;
@@ -22,7 +20,8 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::schema::row::{self, PgTimestamp, columns, few_rows_hint, micros};
+use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, micros};
+use crate::sql::{FEW_ROWS_HINT, Statement};
 
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
 pub(crate) const MAX_BATCH: usize = 32;
@@ -38,34 +37,37 @@ pub(crate) async fn get_many(
     session: &Session,
     ids: &[RecordId],
 ) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
-    const SELECT: &str = concat!(
-        "SELECT ",
-        columns!(),
-        ", k.response_headers, k.response_body \
-         FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS n USING (owner) WHERE k.id = ANY ($2)"
-    );
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body
+             FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+             WHERE k.id = ANY ($2)"
+        )
+    });
     let now = session.server().clock_override();
-    let id_bytes: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
-    let rows = session.read_cached(SELECT, &[(&now, Type::TIMESTAMPTZ), (&id_bytes, Type::BYTEA_ARRAY)]).await?;
+    let rows =
+        session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
     let mut rows_by_id = HashMap::new();
     for row in &rows {
-        rows_by_id.insert(row.try_get::<_, &[u8]>(1)?, row);
+        rows_by_id.insert(row.try_get::<_, PgId>(1)?.0, row);
     }
-    Ok(id_bytes.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
+    Ok(ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
 }
 
 /// Reads records without their responses, omitting those that are missing or in another namespace.
 pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
-    const SELECT_METADATA: &str = concat!(
-        "SELECT ",
-        columns!(),
-        " FROM unnest($2::bytea[]) WITH ORDINALITY AS wanted (id, place) JOIN idempotency_keys AS k USING (id) \
-         LEFT JOIN idempotency_nodes AS n USING (owner)",
-        few_rows_hint!()
-    );
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT {RECORD_COLUMNS}
+             FROM unnest($2::uuid[]) WITH ORDINALITY AS wanted (id, ordinal)
+                 JOIN idempotency_keys AS k USING (id)
+                 LEFT JOIN idempotency_nodes AS lease USING (owner)
+             WHERE {FEW_ROWS_HINT}"
+        )
+    });
     let now = session.server().clock_override();
-    let ids: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
-    let rows = session.read_cached(SELECT_METADATA, &[(&now, Type::TIMESTAMPTZ), (&ids, Type::BYTEA_ARRAY)]).await?;
+    let rows =
+        session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
     let found = rows.iter().map(|row| Ok(row::decode(row)?.into_snapshot(None)));
     let mut found = found.collect::<Result<Vec<_>, PgError>>()?;
     found.retain(|found| found.belongs_to(session.server().namespace()));
@@ -81,13 +83,15 @@ pub(crate) async fn heartbeat(
     lease: Duration,
 ) -> Result<(Timestamp, Option<String>), PgError> {
     const HEARTBEAT: &str = "\
-        WITH store AS MATERIALIZED (SELECT coalesce($1, clock_timestamp()) AS now, copy_marker FROM oncekey_schema), \
-        renewed AS ( \
-            INSERT INTO idempotency_nodes AS n (owner, alive_until) \
-            SELECT $2, now + $3 * interval '1 microsecond' FROM store \
-            WHERE copy_marker IS NULL OR copy_marker LIKE 'complete %' \
-            ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until \
-        ) TABLE store";
+        WITH store AS MATERIALIZED (
+            SELECT coalesce($1, clock_timestamp()) AS now, copy_marker FROM oncekey_schema
+        ), renewed AS (
+            INSERT INTO idempotency_nodes (owner, alive_until)
+            SELECT $2, now + $3 * interval '1 microsecond' FROM store
+            WHERE copy_marker IS NULL OR copy_marker LIKE 'complete %'
+            ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until
+        )
+        SELECT now, copy_marker FROM store";
     let now = session.server().clock_override();
     let owner = &owner.as_bytes()[..];
     let lease = micros(lease);
@@ -97,15 +101,13 @@ pub(crate) async fn heartbeat(
     Ok((row.try_get::<_, PgTimestamp>(0)?.0, row.try_get(1)?))
 }
 
-/// See [`oncekey_store::Store::release_lease`]. The lease is expired rather than deleted, because
-/// sweeps find the owner's unfinished claims through it.
+/// See [`oncekey_store::Store::release_lease`].
 pub(crate) async fn release_lease(session: &Session, owner: OwnerId) -> Result<(), PgError> {
-    const RELEASE: &str = "UPDATE idempotency_nodes SET alive_until = '-infinity' WHERE owner = $1";
+    const RELEASE: &str = "DELETE FROM idempotency_nodes WHERE owner = $1";
     session.query(RELEASE, &[(&&owner.as_bytes()[..], Type::BYTEA)]).await.map(drop)
 }
 
-/// Builds the index without blocking writes. The indexed columns never change, so writing an
-/// outcome still updates no index.
+/// Builds the index without blocking writes.
 const CREATE_SCOPE_INDEX: &str = "CREATE INDEX CONCURRENTLY IF NOT EXISTS idempotency_keys_scope \
     ON idempotency_keys (account_id, scope_source, namespace)";
 
@@ -174,24 +176,25 @@ const MAX_REPLAY_ATTEMPTS: u32 = 5;
 /// are sorted to avoid deadlocks. If the server locks in another order and deadlocks anyway, the
 /// update is retried. Records that an application's transaction may have locked are skipped.
 pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) -> Result<(), PgError> {
-    const UPDATE: &str = concat!(
-        "UPDATE idempotency_keys AS k SET replays = k.replays + c.replays \
-         FROM unnest($1::bytea[], $2::bigint[]) WITH ORDINALITY AS c (id, replays, place)",
-        few_rows_hint!(),
-        " AND k.id = c.id AND NOT (k.transactional AND k.status = 'processing')"
-    );
+    static UPDATE: Statement = Statement::new(|| {
+        format!(
+            "UPDATE idempotency_keys AS k SET replays = coalesce(k.replays, 0) + added.replays
+             FROM unnest($1::uuid[], $2::bigint[]) WITH ORDINALITY AS added (id, replays, ordinal)
+             WHERE {FEW_ROWS_HINT} AND k.id = added.id AND NOT (k.transactional AND k.status = 'processing')"
+        )
+    });
     let mut sums = BTreeMap::<[u8; 16], i64>::new();
     for (id, count) in replays {
         *sums.entry(*id.as_bytes()).or_default() += i64::from(*count);
     }
-    let ids: Vec<&[u8]> = sums.keys().map(|id| &id[..]).collect();
+    let ids: Vec<_> = sums.keys().map(|id| PgId(RecordId::from_bytes(*id))).collect();
     let counts: Vec<i64> = sums.values().copied().collect();
-    let params: &[_] = &[(&ids as _, Type::BYTEA_ARRAY), (&counts as _, Type::INT8_ARRAY)];
+    let params: &[_] = &[(&ids as _, Type::UUID_ARRAY), (&counts as _, Type::INT8_ARRAY)];
     for _ in 1..MAX_REPLAY_ATTEMPTS {
-        match session.query(UPDATE, params).await {
+        match session.query(&UPDATE, params).await {
             Err(failure) if failure.is_transient() => {}
             result => return result.map(drop),
         }
     }
-    session.query(UPDATE, params).await.map(drop)
+    session.query(&UPDATE, params).await.map(drop)
 }

@@ -1,24 +1,9 @@
-//! Schema version checks and migrations.
+//! Creates the schema and checks its version.
 //!
-//! The files in `schema/migrations` describe the columns. These are the main tables and sequences:
-//!
-//! - `idempotency_keys` (alias `k`) has the records. `account_id` is the scope, `status` the state
-//!   and `request_hash` the fingerprint. `deadline` is when the claim expires, `expires_at` is when
-//!   the record expires, and `sweep_at` is when sweeps start to consider deleting it.
-//! - `idempotency_nodes` (alias `n`) has the lease of each node, or *owner*.
-//! - `idempotency_accepted` is the queue. It has the requests of unfinished queued operations.
-//! - `idempotency_steps` has the recovery points that handlers save.
-//! - `idempotency_audit` is the audit log.
-//! - `idempotency_sweeps` has one row, with the time up to which sweeps have handled deadlines.
-//! - The sequence `idempotency_claims` numbers claims, and `idempotency_turns` orders the queue.
-//!
-//! Throughout the crate, SQL fragments are macros so that `concat!` can join them into constants. A
-//! batch is passed as one array per column, and `place` numbers its rows from 1. In most statements
-//! that need the time, `$1` is the *test clock override*: a test's simulated time, or NULL to use the
-//! server's clock.
+//! `schema/tables.sql` defines the tables and `schema/complete.sql` the function `oncekey_complete`.
 //!
 //! The *legacy table* is a hand-written `idempotency_keys` table that an application used before it
-//! adopted oncekey. The first migration imports it.
+//! adopted oncekey. It is imported when the schema is created.
 
 pub(crate) mod function;
 mod legacy;
@@ -31,54 +16,34 @@ use crate::PostgresOptions;
 use crate::connection::{Server, Session};
 use crate::error::{PgError, SchemaError};
 
-/// The migrations in order. The schema version is the number applied. Never change a released migration.
-const MIGRATIONS: [&str; 9] = [
-    include_str!("schema/migrations/0001.sql"),
-    include_str!("schema/migrations/0002.sql"),
-    include_str!("schema/migrations/0003.sql"),
-    include_str!("schema/migrations/0004.sql"),
-    include_str!("schema/migrations/0005.sql"),
-    include_str!("schema/migrations/0006.sql"),
-    include_str!("schema/migrations/0007.sql"),
-    include_str!("schema/migrations/0008.sql"),
-    include_str!("schema/migrations/0009.sql"),
-];
-
-/// The required schema version.
-#[expect(clippy::cast_possible_truncation, reason = "a handful of migrations")]
-pub(crate) const VERSION: u32 = MIGRATIONS.len() as u32;
+/// The schema version. Versions 1 to 9 belong to development builds and are refused.
+pub(crate) const VERSION: u32 = 10;
 
 /// Stores the version. Its presence also identifies the other tables as oncekey's.
-const VERSION_TABLE: &str = "CREATE TABLE IF NOT EXISTS oncekey_schema (
+const VERSION_TABLE: &str = "CREATE TABLE oncekey_schema (
     one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
-    version INTEGER NOT NULL
-);
-INSERT INTO oncekey_schema (version) VALUES (0) ON CONFLICT DO NOTHING;
-";
+    version INTEGER NOT NULL,
+    -- NULL unless the store has taken part in `oncekey copy`.
+    copy_marker TEXT
+);";
 
 /// The advisory lock that serializes migrations across nodes ("oncekey" in ASCII).
 pub(crate) const MIGRATION_LOCK: i64 = 0x006f_6e63_656b_6579;
 
-/// The tables that the migrations create.
-const TABLES: [&str; 6] = [
-    "idempotency_keys",
-    "idempotency_nodes",
-    "idempotency_sweeps",
-    "idempotency_audit",
-    "idempotency_steps",
-    "idempotency_accepted",
-];
+/// The tables of `schema/tables.sql`.
+const TABLES: [&str; 5] =
+    ["idempotency_keys", "idempotency_nodes", "idempotency_audit", "idempotency_steps", "idempotency_accepted"];
 
 /// Finds the first schema in the search path that contains the tables, if the role lacks `USAGE` on
 /// it. PostgreSQL silently skips such a schema, which would make the store look empty. A legacy table
 /// counts only if no schema has a version table, because other programs use its name too.
 const INACCESSIBLE_SCHEMA: &str = "SELECT nspname::text FROM ( \
         SELECT n.oid, nspname \
-        FROM unnest(string_to_array(current_setting('search_path'), ',')) WITH ORDINALITY AS path (name, place) \
+        FROM unnest(string_to_array(current_setting('search_path'), ',')) WITH ORDINALITY AS path (name, ordinal) \
         JOIN pg_namespace AS n ON nspname = replace( \
             btrim(CASE WHEN name LIKE '%\"%' THEN name ELSE lower(name) END, ' \"'), '$user', current_user) \
         JOIN pg_class ON relnamespace = n.oid AND relname IN ('oncekey_schema', 'idempotency_keys') \
-        ORDER BY relname <> 'oncekey_schema', place LIMIT 1) AS first \
+        ORDER BY relname <> 'oncekey_schema', ordinal LIMIT 1) AS first \
     WHERE NOT has_schema_privilege(oid, 'USAGE')";
 
 /// Identifies the cluster, database and table. By default, every role can run this query.
@@ -92,15 +57,6 @@ pub(crate) async fn identity(session: &Session) -> Result<String, PgError> {
     Ok(rows.first().ok_or(PgError::Other("database identity query returned no rows"))?.try_get(0)?)
 }
 
-/// Whether the `namespace` column holds the namespace in `$parameter` or one of its shadow mode
-/// namespaces, as in [`oncekey_core::Namespace::contains`].
-macro_rules! in_namespace {
-    ($parameter:literal) => {
-        concat!("namespace IN (", $parameter, ", ", $parameter, " || '~shadow', ", $parameter, " || '~keys')")
-    };
-}
-pub(crate) use in_namespace;
-
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MigrationReport {
@@ -110,19 +66,25 @@ pub struct MigrationReport {
     pub to: u32,
 }
 
-/// Returns the SQL that migrates an empty database to the current version, for manual use.
+/// Returns the SQL that creates the schema, for manual use.
 pub fn migration_sql() -> String {
-    let steps: Vec<_> = (1..).zip(MIGRATIONS).map(|(version, step)| step_sql(version, step)).collect();
-    format!("BEGIN;\n\n{VERSION_TABLE}\n{}COMMIT;\n", steps.concat())
+    format!("BEGIN;\n\n{}\nCOMMIT;\n", create_schema_sql())
 }
 
-fn step_sql(version: u32, step: &str) -> String {
-    // The first migration also imports a legacy table, if there is one.
-    let step = if version == 1 { format!("{}{step}{}", legacy::stage_sql(), legacy::IMPORT) } else { step.to_owned() };
-    format!("{step}\nUPDATE oncekey_schema SET version = {version};\n\n")
+/// Returns the statements that create the schema and import a legacy table, if there is one.
+fn create_schema_sql() -> String {
+    [
+        VERSION_TABLE,
+        &format!("INSERT INTO oncekey_schema (version) VALUES ({VERSION});\n"),
+        &legacy::stage_sql(),
+        include_str!("schema/tables.sql"),
+        include_str!("schema/complete.sql"),
+        legacy::IMPORT,
+    ]
+    .join("\n")
 }
 
-/// Creates the tables or upgrades them to the current version.
+/// Creates the schema if it does not exist.
 ///
 /// All steps run in one transaction, so repeated and concurrent calls are safe. Rows of a legacy
 /// `idempotency_keys` table are imported as records. If the schema is up to date, the role needs
@@ -131,33 +93,33 @@ fn step_sql(version: u32, step: &str) -> String {
 /// # Errors
 ///
 /// Returns `Misconfigured` with a [`SchemaError`], and changes nothing, if another program uses one
-/// of the table names, the schema is newer than this version, or the role cannot use the schema.
+/// of the table names, the schema has another version, or the role cannot use the schema.
 pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, StoreError> {
     let server = Server::new(options.clone()).map_err(PgError::into_open_error)?;
-    run_migrations(&Session::without_timeout(&server)).await.map_err(PgError::into_open_error)
+    create_schema(&Session::without_timeout(&server)).await.map_err(PgError::into_open_error)
 }
 
-async fn run_migrations(session: &Session) -> Result<MigrationReport, PgError> {
+async fn create_schema(session: &Session) -> Result<MigrationReport, PgError> {
     let from = current_version(session).await?;
     if from == VERSION {
         return Ok(MigrationReport { from, to: VERSION });
     }
-    // The migration is one message, so that a pooler cannot split it across server connections. It
-    // rereads the version under the advisory lock, because another node may have migrated meanwhile.
-    // The lock timeout is short because a migration that waits for a table blocks all its other users.
-    let steps: Vec<_> = (1..)
-        .zip(MIGRATIONS)
-        .map(|(version, step)| {
-            format!("IF found < {version} THEN\nEXECUTE $step${}$step$;\nEND IF;\n", step_sql(version, step))
-        })
-        .collect();
+    // The migration is one message, so that a pooler cannot split it across server connections.
+    // Another node may have created the schema meanwhile, so it checks again under the advisory lock.
+    // The check queries `pg_class` because `to_regclass` could answer from an outdated cache. The lock
+    // timeout is short because waiting for a legacy table blocks all its other users.
     let sql = format!(
-        "DO $migration$ DECLARE found INTEGER; BEGIN\n\
-         PERFORM pg_advisory_xact_lock({MIGRATION_LOCK});\n\
-         SET LOCAL lock_timeout = '5s';\n\
-         EXECUTE $step${VERSION_TABLE}$step$;\n\
-         SELECT version INTO found FROM oncekey_schema;\n{}END $migration$",
-        steps.concat()
+        "DO $migration$ BEGIN
+            PERFORM pg_advisory_xact_lock({MIGRATION_LOCK});
+            SET LOCAL lock_timeout = '5s';
+            IF NOT EXISTS (
+                SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+                WHERE relname = 'oncekey_schema' AND nspname = ANY (current_schemas(false))
+            ) THEN
+                EXECUTE $schema${}$schema$;
+            END IF;
+        END $migration$",
+        create_schema_sql()
     );
     session.batch(&sql).await.map_err(|failure| match failure.rejection_code() {
         // An incompatible table appeared after the initial check.
@@ -210,9 +172,9 @@ async fn read_version(session: &Session) -> Result<u32, PgError> {
     }
     let rows = session.read("SELECT version FROM oncekey_schema", &[]).await?;
     let found = rows.first().map_or(Ok(0), |row| row.try_get::<_, i32>(0))?;
-    let found = u32::try_from(found).unwrap_or(0);
-    if found > VERSION {
-        return Err(PgError::Schema(SchemaError::Newer { found, known: VERSION }));
+    match u32::try_from(found).unwrap_or(0) {
+        VERSION => Ok(VERSION),
+        found if found > VERSION => Err(PgError::Schema(SchemaError::Newer { found, known: VERSION })),
+        found => Err(PgError::Schema(SchemaError::Unsupported { found })),
     }
-    Ok(found)
 }

@@ -11,7 +11,6 @@ use tokio_postgres::types::Type;
 use crate::connection::Session;
 use crate::error::PgError;
 use crate::schema::MIGRATION_LOCK;
-use crate::schema::row::few_rows_hint;
 
 const TABLE_EXISTS: &str = "SELECT to_regclass('oncekey_shadow_counts') IS NOT NULL";
 
@@ -46,15 +45,12 @@ async fn table_exists(session: &Session) -> Result<bool, PgError> {
 
 /// See [`oncekey_store::ShadowStats::save_shadow_counts`]. Each owner writes its own rows.
 pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), PgError> {
-    const UPSERT: &str = concat!(
-        "WITH gone AS (DELETE FROM oncekey_shadow_counts WHERE day < $1) \
-         INSERT INTO oncekey_shadow_counts AS c (day, namespace, route, kind, owner, count) \
-         SELECT day, $4, route, kind, $2, count \
-         FROM unnest($3::integer[], $5::text[], $6::text[], $7::bigint[]) \
-             WITH ORDINALITY AS u (day, route, kind, count, place)",
-        few_rows_hint!(),
-        " ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(c.count, excluded.count)"
-    );
+    const UPSERT: &str = "\
+        WITH deleted_days AS (DELETE FROM oncekey_shadow_counts WHERE day < $1)
+        INSERT INTO oncekey_shadow_counts AS stored (day, namespace, route, kind, owner, count)
+        SELECT day, $4, route, kind, $2, count
+        FROM unnest($3::integer[], $5::text[], $6::text[], $7::bigint[]) AS counts (day, route, kind, count)
+        ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(stored.count, excluded.count)";
     let Some(first) = first_retained_day(counts) else { return Ok(()) };
     let first = day(first);
     let owner = &owner.as_bytes()[..];

@@ -106,9 +106,14 @@ impl PostgresStore {
         &self.lookups[next % self.lookups.len()]
     }
 
-    async fn fetch(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    /// Picks a reader, round-robin.
+    fn reader(&self) -> &Reader {
         let next = self.next.fetch_add(1, Ordering::Relaxed);
-        let found = self.readers[next % self.readers.len()].get(id).await.map_err(PgError::not_applied)?;
+        &self.readers[next % self.readers.len()]
+    }
+
+    async fn fetch(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        let found = self.reader().get(id).await.map_err(PgError::not_applied)?;
         Ok(found.filter(|found| found.belongs_to(self.namespace())))
     }
 
@@ -185,7 +190,8 @@ impl Store for PostgresStore {
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        self.fetch(id).await
+        let found = self.reader().get_paced(id).await.map_err(PgError::not_applied)?;
+        Ok(found.filter(|found| found.belongs_to(self.namespace())))
     }
 
     async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {

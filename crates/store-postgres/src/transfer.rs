@@ -1,24 +1,24 @@
 //! Exports and imports records for `oncekey copy`.
 //!
 //! The *copy marker* records that a store is the source or destination of a copy, and can stop it
-//! from granting leases (see `oncekey_store::transfer`). The header of `schema.rs` explains the
-//! tables and the SQL conventions.
+//! from granting leases (see `oncekey_store::transfer`).
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, RecordId, State, Token};
+use oncekey_core::{Namespace, RecordId, State};
 use oncekey_store::transfer::{
     CopyMarker, ExportPage, ExportedRecord, PAGE_BYTES, PAGE_RECORDS, QueueEntry, StoreTransfer,
 };
-use oncekey_store::{AuditChange, AuditEntry, AuditSubject, Cursor, QueuedRequest, RecordSnapshot, StoreError};
+use oncekey_store::{AuditChange, AuditEntry, AuditSubject, Cursor, RecordSnapshot, StoreError};
 use tokio_postgres::Row;
 use tokio_postgres::types::{FromSqlOwned, ToSql, Type};
 
 use crate::PostgresStore;
-use crate::admin::listing::parse_cursor;
+use crate::admin::listing::{RUNNING_IDS, parse_cursor};
 use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::schema::in_namespace;
-use crate::schema::row::{self, COLUMNS, PgTimestamp, columns, micros};
+use crate::queue::{OWNS_REQUEST, decode_request};
+use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, micros};
+use crate::sql::{IS_NOT_RUNNING, Statement, in_namespace};
 
 #[async_trait]
 impl StoreTransfer for PostgresStore {
@@ -74,23 +74,33 @@ async fn read_value<T: FromSqlOwned>(session: &Session, sql: &str, params: &[Par
 
 /// Reads up to `$4` records or `$5` bytes of the namespace `$3`, after the claim number `$2`.
 ///
-/// `CASE` and `OFFSET 0` keep the plan on the indexes. Without table statistics, the planner would
-/// otherwise scan a whole table for each page.
-const EXPORT: &str = concat!(
-    "SELECT * FROM (SELECT ",
-    columns!(),
-    ", k.response_headers, k.response_body, a.*, ( \
-            SELECT json_agg(s)::text FROM idempotency_steps AS s WHERE s.id = k.id), \
-        sum(coalesce(octet_length(k.response_body), 0) + coalesce(octet_length(a.request), 0)) \
-            OVER (ORDER BY k.claim_no ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before \
-    FROM (SELECT * FROM idempotency_keys WHERE claim_no > $2 AND CASE WHEN ",
-    in_namespace!("$3"),
-    " THEN true END ORDER BY claim_no LIMIT $4) AS k \
-    LEFT JOIN idempotency_nodes AS n USING (owner) \
-    LEFT JOIN LATERAL (SELECT request, token, since, due_at FROM idempotency_accepted \
-        WHERE id = k.id AND k.status IN ('processing', 'unknown') AND k.created_at <= since OFFSET 0) AS a ON true \
-    ) AS page WHERE coalesce(bytes_before, 0) < $5 ORDER BY claim_no"
-);
+/// `CASE`, `OFFSET 0` and the hidden limit keep the plan on the indexes. Without table statistics, the
+/// planner would otherwise scan a whole table for each page.
+static EXPORT: Statement = Statement::new(|| {
+    format!(
+        "WITH candidates AS (
+             (SELECT * FROM idempotency_keys AS k
+              WHERE {IS_NOT_RUNNING} AND claim_no > $2 AND CASE WHEN {in_namespace} THEN true END
+              ORDER BY claim_no LIMIT (SELECT $4))
+             UNION ALL
+             SELECT * FROM idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND {in_namespace}
+         ), page AS (
+             SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body, queue_entry.*,
+                 (SELECT json_agg(step)::text FROM idempotency_steps AS step WHERE step.id = k.id) AS steps,
+                 sum(coalesce(octet_length(k.response_body), 0) + coalesce(octet_length(queue_entry.request), 0))
+                     OVER (ORDER BY k.claim_no ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
+             FROM (SELECT * FROM candidates ORDER BY claim_no LIMIT $4) AS k
+                 LEFT JOIN idempotency_nodes AS lease USING (owner)
+                 LEFT JOIN LATERAL (
+                     SELECT request, token AS queue_token, since, due_at FROM idempotency_accepted AS queued
+                     WHERE {OWNS_REQUEST} OFFSET 0
+                 ) AS queue_entry ON true
+         )
+         SELECT * FROM page WHERE coalesce(bytes_before, 0) < $5 ORDER BY claim_no",
+        in_namespace = in_namespace("$3"),
+        running_ids = *RUNNING_IDS
+    )
+});
 
 async fn export(session: &Session, cursor: Option<Cursor>) -> Result<ExportPage, PgError> {
     let params: [Param<'_>; 5] = [
@@ -100,34 +110,29 @@ async fn export(session: &Session, cursor: Option<Cursor>) -> Result<ExportPage,
         (&i64::from(PAGE_RECORDS), Type::INT8),
         (&i64::from(PAGE_BYTES), Type::INT8),
     ];
-    let rows = session.read(EXPORT, &params).await?;
+    let rows = session.read(&EXPORT, &params).await?;
     let last_claim: Option<i64> = rows.last().map(|row| row.try_get(0)).transpose()?;
     let records = rows.iter().map(decode).collect::<Result<_, _>>()?;
     Ok(ExportPage { records, next: last_claim.map(|number| Cursor(number.to_string())) })
 }
 
-/// Decodes a row of `EXPORT`. The record's `COLUMNS` columns are followed by two for the response,
-/// four for the queue entry and one for the recovery points.
+/// Decodes a row of [`EXPORT`].
 fn decode(row: &Row) -> Result<ExportedRecord, PgError> {
     let RecordSnapshot { record, response, .. } = row::decode_with_response(row)?;
-    let queue_entry = |request: Vec<u8>| {
-        let token = row.try_get::<_, &[u8]>(COLUMNS + 3)?.try_into();
-        Ok::<_, PgError>(QueueEntry {
-            request: QueuedRequest(request.into()),
-            token: Token::from_bytes(token.map_err(|_| PgError::Other("token has the wrong length"))?),
-            since: row.try_get::<_, PgTimestamp>(COLUMNS + 4)?.0,
-            due: row.try_get::<_, Option<PgTimestamp>>(COLUMNS + 5)?.map(|due| due.0),
-        })
+    let queue_entry = |PgTimestamp(since)| {
+        let (token, request) = decode_request(row)?;
+        let due = row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|due| due.0);
+        Ok::<_, PgError>(QueueEntry { request, token, since, due })
     };
-    let queued = row.try_get::<_, Option<_>>(COLUMNS + 2)?.map(queue_entry).transpose()?;
-    Ok(ExportedRecord { record, response, queued, recovery_points: row.try_get(COLUMNS + 6)? })
+    let queued = row.try_get::<_, Option<_>>("since")?.map(queue_entry).transpose()?;
+    Ok(ExportedRecord { record, response, queued, recovery_points: row.try_get("steps")? })
 }
 
 /// Inserts the records that do not exist yet. Returns the IDs of conflicts: records that already exist
 /// with a different token or state.
 async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<RecordId>, PgError> {
     let mut input = Input::new(records);
-    input.add("id", Type::BYTEA_ARRAY, |row| row.record.identity.id().as_bytes().to_vec());
+    input.add("id", Type::UUID_ARRAY, |row| PgId(row.record.identity.id()));
     input.add("namespace", Type::TEXT_ARRAY, |row| row.record.identity.namespace().as_str());
     input.add("scope_source", Type::TEXT_ARRAY, |row| row.record.identity.scope().source());
     input.add("account_id", Type::TEXT_ARRAY, |row| row.record.identity.scope().value());
@@ -149,7 +154,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     input.add("deadline", Type::TIMESTAMPTZ_ARRAY, |row| PgTimestamp(row.record.times.deadline));
     input.add("expires_at", Type::TIMESTAMPTZ_ARRAY, |row| row.record.times.expires.map(PgTimestamp));
     input.add("attempts", Type::INT4_ARRAY, |row| i32::try_from(row.record.attempts).unwrap_or(i32::MAX));
-    input.add("replays", Type::INT8_ARRAY, |row| saturate(row.record.replays));
+    input.add("replays", Type::INT8_ARRAY, |row| (row.record.replays > 0).then(|| saturate(row.record.replays)));
     input.add("transactional", Type::BOOL_ARRAY, |row| row.record.transactional);
     input.add("cause", Type::TEXT_ARRAY, |row| row.record.cause.map(|cause| cause.to_string()));
     input.add("response_status", Type::INT2_ARRAY, |row| row.record.response_status.map(u16::cast_signed));
@@ -165,30 +170,32 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     // A request without a due time gets the next `turn` (round-robin position) of its scope, as in
     // `queue::enqueue`. The last SELECT finds the conflicts among the records that were not inserted.
     let sql = format!(
-        ", inserted AS ( \
-            INSERT INTO idempotency_keys ({columns}, claim_no, sweep_at, unknown_since) \
-            SELECT {columns}, nextval('idempotency_claims'), coalesce(expires_at, deadline), \
-                CASE status WHEN 'unknown' THEN completed_at END \
-            FROM input ON CONFLICT (id) DO NOTHING RETURNING id \
-        ), added AS ( \
-            SELECT *, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope FROM input \
-            WHERE (request IS NOT NULL OR steps IS NOT NULL) AND (id IN (TABLE inserted)) IS TRUE \
-        ), requests AS ( \
-            INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, due_at, turn) \
-            SELECT namespace, id, queue_token, request, greatest(since, created_at), scope, due_at, \
-                CASE WHEN due_at IS NULL THEN row_number() OVER (PARTITION BY scope ORDER BY place) + greatest( \
-                    last_value - 1, (SELECT max(a.turn) FROM idempotency_accepted AS a WHERE a.scope = added.scope)) END \
-            FROM added, idempotency_turns WHERE request IS NOT NULL \
-            ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request, \
-                since = excluded.since, turn = excluded.turn, due_at = excluded.due_at \
-        ), recovery_points AS ( \
-            INSERT INTO idempotency_steps \
-            SELECT s.* FROM added, json_populate_recordset(NULL::idempotency_steps, steps::json) AS s \
-            ON CONFLICT DO NOTHING \
-        ) SELECT id FROM input AS i WHERE id NOT IN (TABLE inserted) \
-            AND (SELECT k.token <> i.token OR k.status <> i.status FROM idempotency_keys AS k WHERE k.id = i.id)"
+        ", inserted AS (
+             INSERT INTO idempotency_keys ({columns}, claim_no)
+             SELECT {columns}, nextval('idempotency_claims') FROM input
+             ON CONFLICT (id) DO NOTHING RETURNING id
+         ), added AS (
+             SELECT *, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope FROM input
+             WHERE (request IS NOT NULL OR steps IS NOT NULL) AND (id IN (SELECT id FROM inserted)) IS TRUE
+         ), stored_requests AS (
+             INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, due_at, turn)
+             SELECT namespace, id, queue_token, request, greatest(since, created_at), scope, due_at,
+                 CASE WHEN due_at IS NULL THEN row_number() OVER (PARTITION BY scope ORDER BY ordinal) + greatest(
+                     last_value - 1,
+                     (SELECT max(queued.turn) FROM idempotency_accepted AS queued WHERE queued.scope = added.scope)
+                 ) END
+             FROM added, idempotency_turns WHERE request IS NOT NULL
+             ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
+                 since = excluded.since, turn = excluded.turn, due_at = excluded.due_at
+         ), stored_steps AS (
+             INSERT INTO idempotency_steps
+             SELECT step.* FROM added, json_populate_recordset(NULL::idempotency_steps, steps::json) AS step
+             ON CONFLICT DO NOTHING
+         )
+         SELECT id FROM input WHERE id NOT IN (SELECT id FROM inserted) AND (
+             SELECT k.token <> input.token OR k.status <> input.status FROM idempotency_keys AS k WHERE k.id = input.id)"
     );
-    input.query(session, &sql).await?.iter().map(|row| row::id(row.try_get(0)?)).collect()
+    input.query(session, &sql).await?.iter().map(row::first_id).collect()
 }
 
 async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(), PgError> {
@@ -202,7 +209,7 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     input.add("reason", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.reason);
     input.add("call", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.call_id);
     input.add("action", Type::TEXT_ARRAY, |(_, change)| change.action);
-    input.add("id", Type::BYTEA_ARRAY, |(_, change)| Some(&change.subject?.id.as_bytes()[..]));
+    input.add("id", Type::UUID_ARRAY, |(_, change)| Some(PgId(change.subject?.id)));
     input.add("namespace", Type::TEXT_ARRAY, |(_, change)| {
         change.subject.map_or(namespace, |subject| &subject.namespace)
     });
@@ -214,7 +221,7 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     input.add("after", Type::TEXT_ARRAY, |(_, change)| change.after.map(State::name));
     input.add("response_status", Type::INT2_ARRAY, |(_, change)| change.response_status.map(u16::cast_signed));
     input.add("deleted", Type::INT8_ARRAY, |(_, change)| change.deleted.map(saturate));
-    input.add("lapsed", Type::INT8_ARRAY, |(_, change)| change.marked_unknown.map(saturate));
+    input.add("marked_unknown", Type::INT8_ARRAY, |(_, change)| change.marked_unknown.map(saturate));
     let columns = input.names.join(", ");
     // Entries with a known time and call ID are skipped, so that a repeated copy adds no duplicates.
     // Sweep entries have no record ID and are not in the index on `id`. They get a separate subquery,
@@ -222,7 +229,7 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     let sql = format!(
         "INSERT INTO idempotency_audit ({columns}) SELECT {columns} FROM input AS i WHERE CASE WHEN id IS NULL \
             THEN (at, call) NOT IN (SELECT at, call FROM idempotency_audit WHERE id IS NULL) \
-            ELSE (at, call) NOT IN (SELECT at, call FROM idempotency_audit WHERE id = i.id) END ORDER BY place"
+            ELSE (at, call) NOT IN (SELECT at, call FROM idempotency_audit WHERE id = i.id) END ORDER BY ordinal"
     );
     input.query(session, &sql).await.map(drop)
 }
@@ -277,11 +284,11 @@ impl<'a, R: Sync> Input<'a, R> {
         self.arrays.push((Box::new(self.rows.iter().map(value).collect::<Vec<_>>()), array_type));
     }
 
-    /// Runs `sql` after `WITH input AS (...)`. The extra column `place` numbers the rows.
+    /// Runs `sql` after `WITH input AS (...)`. The extra column `ordinal` numbers the rows.
     async fn query(&self, session: &Session, sql: &str) -> Result<Vec<Row>, PgError> {
         let arrays = (1..=self.arrays.len()).map(|number| format!("${number}")).collect::<Vec<_>>().join(", ");
         let names = self.names.join(", ");
-        let sql = format!("WITH input ({names}, place) AS (SELECT * FROM unnest({arrays}) WITH ORDINALITY) {sql}");
+        let sql = format!("WITH input ({names}, ordinal) AS (SELECT * FROM unnest({arrays}) WITH ORDINALITY) {sql}");
         let params: Vec<Param<'_>> = self.arrays.iter().map(|(array, kind)| (&**array as _, kind.clone())).collect();
         session.query(&sql, &params).await
     }

@@ -17,7 +17,7 @@ use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 use crate::queue::discard_for_row;
 use crate::records::outcomes::{body, body_size, write_outcome};
-use crate::schema::in_namespace;
+use crate::sql::{Statement, in_namespace};
 
 /// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) struct ApplyCommand {
@@ -67,10 +67,11 @@ impl ApplyCommand {
     }
 
     fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
-        const IS_VISIBLE: &str = concat!("SELECT 1 FROM records WHERE id = ?1 AND ", in_namespace!("?2"));
+        static IS_VISIBLE: Statement =
+            Statement::new(|| format!("SELECT 1 FROM records WHERE id = ?1 AND {}", in_namespace("?2")));
         if !transaction
             .connection()
-            .prepare_cached(IS_VISIBLE)?
+            .prepare_cached(&IS_VISIBLE)?
             .exists(params![id.as_bytes(), self.namespace.as_str()])?
         {
             return Ok(Step::Skip(ActionResult::NotFound));
@@ -91,10 +92,10 @@ impl ApplyCommand {
     fn plan_purge(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
         let now = transaction.now();
         // The second column is the state for the audit log. A `processing` record that can be purged is either
-        // queued (`waits`) or has an expired claim, which counts as unknown. The third is true if the
+        // queued (`is_queued`) or has an expired claim, which counts as unknown. The third is true if the
         // claim is still valid, which prevents the purge.
         let mut select = transaction.connection().prepare_cached(
-            "SELECT seq, iif(state = ?2 AND NOT waits, 'unknown', state), \
+            "SELECT seq, iif(state = ?2 AND NOT is_queued, 'unknown', state), \
              state = ?2 AND deadline > ?3 AND coalesce(alive_until > ?3, FALSE), \
              namespace, scope_source, scope, key, route FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1",
         )?;

@@ -81,14 +81,14 @@ const NON_DURABLE: [(u32, &str); 19] = [
 /// Describes the file system of `file` if it is not durable or cannot be identified.
 fn describe_if_non_durable(file: &Path) -> Option<String> {
     // A file that does not exist yet will be on the file system of its directory.
-    magic(file).or_else(|| magic(&file.with_file_name("."))).map_or_else(
+    file_system_type(file).or_else(|| file_system_type(&file.with_file_name("."))).map_or_else(
         || Some("an unidentified file system".to_owned()),
         |magic| NON_DURABLE.iter().find(|(known, _)| *known == magic).map(|(_, name)| (*name).to_owned()),
     )
 }
 
 #[cfg(target_os = "linux")]
-fn magic(file: &Path) -> Option<u32> {
+fn file_system_type(file: &Path) -> Option<u32> {
     let stats = rustix::fs::statfs(file).ok()?;
     // The width of `f_type` varies by platform, but magic numbers always fit in 32 bits.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only the low 32 bits are used")]
@@ -97,6 +97,6 @@ fn magic(file: &Path) -> Option<u32> {
 
 /// An unidentified file system counts as not durable.
 #[cfg(not(target_os = "linux"))]
-fn magic(_file: &Path) -> Option<u32> {
+fn file_system_type(_file: &Path) -> Option<u32> {
     None
 }

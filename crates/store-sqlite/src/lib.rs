@@ -35,6 +35,7 @@ mod queue;
 mod records;
 mod schema;
 mod shadow;
+mod sql;
 mod store;
 mod transactions;
 mod transfer;

@@ -16,18 +16,20 @@ use rusqlite::{Connection, params};
 
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::schema::row::{self, columns};
+use crate::schema::row::{self, RECORD_COLUMNS};
+use crate::sql::Statement;
 use crate::transfer::read_marker;
 
 /// Reads a record and its response. `now` must be taken before the query, so that a lease renewed
 /// concurrently does not appear expired.
 pub(crate) fn get(connection: &Connection, id: RecordId, now: Timestamp) -> Result<Option<RecordSnapshot>, Error> {
-    const GET: &str = concat!(
-        "SELECT ",
-        columns!(),
-        ", head, body FROM records LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) WHERE id = ?1"
-    );
-    let mut statement = connection.prepare_cached(GET)?;
+    static GET: Statement = Statement::new(|| {
+        format!(
+            "SELECT {RECORD_COLUMNS}, head, body
+             FROM records LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) WHERE id = ?1"
+        )
+    });
+    let mut statement = connection.prepare_cached(&GET)?;
     let mut rows = statement.query([id.as_bytes()])?;
     let Some(row) = rows.next()? else { return Ok(None) };
     let stored = row::decode(row)?;

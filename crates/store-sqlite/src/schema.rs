@@ -1,4 +1,4 @@
-//! Schema validation and migrations.
+//! Creates the schema and checks its version. `schema/tables.sql` defines the tables.
 
 pub(crate) mod row;
 
@@ -14,22 +14,10 @@ use crate::error::{Error, SchemaError};
 /// `PRAGMA application_id` of an oncekey database: "okey".
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
-/// The schema version is the number of migrations applied. Never change a released migration.
-const MIGRATIONS: [&str; 7] = [
-    include_str!("schema/migrations/0001.sql"),
-    include_str!("schema/migrations/0002.sql"),
-    include_str!("schema/migrations/0003.sql"),
-    include_str!("schema/migrations/0004.sql"),
-    include_str!("schema/migrations/0005.sql"),
-    include_str!("schema/migrations/0006.sql"),
-    include_str!("schema/migrations/0007.sql"),
-];
+/// The schema version. Versions 1 to 7 belong to development builds and are refused.
+pub(crate) const VERSION: u32 = 8;
 
-/// The schema version of this build.
-#[expect(clippy::cast_possible_truncation, reason = "a handful of migrations")]
-pub(crate) const VERSION: u32 = MIGRATIONS.len() as u32;
-
-/// The tables that the migrations create.
+/// The tables of `schema/tables.sql`.
 const TABLES: [&str; 8] =
     ["accepted", "accepted_bytes", "accepted_requests", "audit", "copy_marker", "nodes", "records", "responses"];
 
@@ -40,15 +28,6 @@ pub(crate) fn is_internal_table(name: &str) -> bool {
     TABLES.iter().chain([&SHADOW_COUNTS]).any(|table| table.eq_ignore_ascii_case(name))
 }
 
-/// Whether the `namespace` column holds the namespace in `$parameter` or one of its shadow mode
-/// namespaces, as in [`oncekey_core::Namespace::contains`].
-macro_rules! in_namespace {
-    ($parameter:literal) => {
-        concat!("namespace IN (", $parameter, ", ", $parameter, " || '~shadow', ", $parameter, " || '~keys')")
-    };
-}
-pub(crate) use in_namespace;
-
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MigrationReport {
@@ -58,10 +37,10 @@ pub struct MigrationReport {
     pub to: u32,
 }
 
-/// Creates the database or upgrades its schema. Blocks on disk I/O.
+/// Creates the database and its schema if they do not exist. Blocks on disk I/O.
 ///
 /// It is safe to repeat and to run from several processes at once. If the database belongs to
-/// another program or a later version, it is not modified and the result is `Misconfigured` with a
+/// another program or schema version, it is not modified and the result is `Misconfigured` with a
 /// [`SchemaError`] as its source.
 pub fn migrate(options: &SqliteOptions) -> Result<MigrationReport, StoreError> {
     migrate_file(options).map_err(Error::into_open_error)
@@ -75,19 +54,17 @@ fn migrate_file(options: &SqliteOptions) -> Result<MigrationReport, Error> {
     read_version(&connection, &database)?;
     connection::enable_wal(&connection, options)?;
     connection.execute_batch("BEGIN IMMEDIATE")?;
-    let report = apply_migrations(&connection, &database);
+    let report = create_schema(&connection, &database);
     connection.execute_batch(if report.is_ok() { "COMMIT" } else { "ROLLBACK" })?;
     report
 }
 
-fn apply_migrations(connection: &Connection, database: &DatabaseFile) -> Result<MigrationReport, Error> {
+fn create_schema(connection: &Connection, database: &DatabaseFile) -> Result<MigrationReport, Error> {
     // Another process may have migrated since the first check. The write lock is now held, so this
-    // version is final and no migration runs twice.
+    // version is final and the tables are created once.
     let from = read_version(connection, database)?;
-    for migration in MIGRATIONS.iter().skip(usize::try_from(from).unwrap_or(usize::MAX)) {
-        connection.execute_batch(migration)?;
-    }
-    if from < VERSION {
+    if from == 0 {
+        connection.execute_batch(include_str!("schema/tables.sql"))?;
         connection.pragma_update(None, "application_id", APPLICATION_ID)?;
         connection.pragma_update(None, "user_version", VERSION)?;
     }
@@ -110,7 +87,7 @@ pub(crate) fn check(options: &SqliteOptions) -> Result<DatabaseFile, Error> {
     Ok(database)
 }
 
-/// Returns the schema version, or 0 for an empty database. Rejects foreign and newer databases.
+/// Returns the schema version, or 0 for an empty database. Rejects foreign databases and other versions.
 fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32, Error> {
     // One statement, so that a concurrent migration cannot commit between the reads.
     let select = "SELECT user_version, application_id, (SELECT count(*) FROM sqlite_schema) \
@@ -122,8 +99,10 @@ fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32,
         return Err(foreign().into());
     }
     let found = u32::try_from(found).map_err(|_| foreign())?;
-    if found > VERSION {
-        return Err(SchemaError::Newer { path: database.path.clone(), found, supported: VERSION }.into());
+    let path = database.path.clone();
+    match found {
+        0 | VERSION => Ok(found),
+        _ if found > VERSION => Err(SchemaError::Newer { path, found, supported: VERSION }.into()),
+        _ => Err(SchemaError::Unsupported { path, found }.into()),
     }
-    Ok(found)
 }

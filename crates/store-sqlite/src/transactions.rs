@@ -33,7 +33,7 @@ use crate::connection::sandbox::{Privilege, Sandbox};
 use crate::connection::writer::{Operation, Transaction, Writer};
 use crate::error::Error;
 use crate::records;
-use crate::records::claims::{decide, existing, put};
+use crate::records::claims::{evaluate_claim, existing_snapshot, insert_record};
 use crate::records::outcomes::{body_size, check_event, write_outcome};
 use crate::schema::row::StoredRecord;
 use crate::store::SqliteStore;
@@ -220,12 +220,12 @@ impl FinishTransaction {
     /// Evaluates the claim without writing it. The inner error is the record that blocks it.
     fn claim(&self, transaction: &Transaction<'_>) -> Result<Result<GrantedClaim, Box<RecordSnapshot>>, Error> {
         let now = transaction.now();
-        match decide(transaction, self.id, &self.claim, now)? {
+        match evaluate_claim(transaction, self.id, &self.claim, now)? {
             (ClaimChange::Put(record), stored) => Ok(Ok(GrantedClaim { record, stored, now })),
             (ClaimChange::AlreadyGranted { .. }, Some(stored)) => {
                 Ok(Ok(GrantedClaim { record: Box::new(stored.record.clone()), stored: Some(stored), now }))
             }
-            (_, stored) => existing(transaction, stored, now).map(Err),
+            (_, stored) => existing_snapshot(transaction, stored, now).map(Err),
         }
     }
 
@@ -297,7 +297,7 @@ impl FinishTransaction {
         let seq = if let Some(own) = own {
             own.seq
         } else {
-            put(connection, self.id, stored.as_ref(), record)?;
+            insert_record(connection, self.id, stored.as_ref(), record)?;
             connection.last_insert_rowid()
         };
         write_outcome(connection, seq, &ended, response)?;

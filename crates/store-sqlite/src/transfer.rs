@@ -20,8 +20,8 @@ use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 use crate::records::claims;
 use crate::records::outcomes::{body_size, write_response};
-use crate::schema::in_namespace;
-use crate::schema::row::{self, COLUMN_COUNT, columns};
+use crate::schema::row::{self, COLUMN_COUNT, RECORD_COLUMNS};
+use crate::sql::{Statement, in_namespace};
 use crate::{SqliteStore, queue};
 
 #[async_trait]
@@ -85,15 +85,15 @@ impl Operation for SetMarker {
 }
 
 fn export(connection: &Connection, namespace: &Namespace, cursor: Option<&Cursor>) -> Result<ExportPage, Error> {
-    const SELECT: &str = concat!(
-        "SELECT ",
-        columns!(),
-        ", head, body FROM records NOT INDEXED LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) \
-         WHERE records.seq > ?1 AND ",
-        in_namespace!("?2"),
-        " ORDER BY records.seq"
-    );
-    let mut select = connection.prepare_cached(SELECT)?;
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT {RECORD_COLUMNS}, head, body
+             FROM records NOT INDEXED LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq)
+             WHERE records.seq > ?1 AND {in_namespace} ORDER BY records.seq",
+            in_namespace = in_namespace("?2")
+        )
+    });
+    let mut select = connection.prepare_cached(&SELECT)?;
     let mut rows = select.query(params![cursor.map_or(Ok(0), parse_cursor)?, namespace.as_str()])?;
     let mut page = ExportPage::default();
     let mut bytes = 0;
@@ -154,7 +154,7 @@ impl Operation for Import {
 
 fn insert(connection: &Connection, exported: &ExportedRecord) -> Result<(), Error> {
     let identity = &exported.record.identity;
-    claims::put(connection, identity.id(), None, &exported.record)?;
+    claims::insert_record(connection, identity.id(), None, &exported.record)?;
     write_response(connection, connection.last_insert_rowid(), exported.response.as_deref())?;
     if let Some(entry) = &exported.queued {
         queue::enqueue(connection, identity, entry.token, entry.since, &entry.request)?;

@@ -1,9 +1,8 @@
 //! Lists and trims the audit log, and logs manual sweeps.
 //!
 //! In `idempotency_audit`, `no` is the sequence number and serves as the page cursor. An entry
-//! without a record `id` is a sweep, and its `lapsed` column counts the claims that it marked
-//! unknown. `who`, `via`, `origin`, `reason` and `call` hold the fields of `Operator`. The header of
-//! `schema.rs` explains the tables and the SQL conventions.
+//! without a record `id` is a sweep. `who`, `via`, `origin`, `reason` and `call` hold the fields of
+//! `Operator`.
 
 use oncekey_core::{State, Timestamp};
 use oncekey_store::{
@@ -17,13 +16,13 @@ use crate::admin::OperatorColumns;
 use crate::admin::listing::parse_cursor;
 use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::schema::in_namespace;
-use crate::schema::row::{self, PgTimestamp, micros};
+use crate::schema::row::{PgId, PgTimestamp, micros};
+use crate::sql::{MICROSECOND, Statement, in_namespace};
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
     const INSERT: &str = "\
-        INSERT INTO idempotency_audit (at, action, deleted, lapsed, who, via, origin, reason, call, namespace) \
+        INSERT INTO idempotency_audit (at, action, deleted, marked_unknown, who, via, origin, reason, call, namespace) \
         VALUES (coalesce($1, statement_timestamp()), 'sweep', $2, $3, $4, $5, $6, $7, $8, $9)";
     let now = session.server().clock_override();
     let count = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
@@ -44,21 +43,27 @@ pub(crate) async fn list(
     cursor: Option<Cursor>,
     limit: u32,
 ) -> Result<AuditPage, PgError> {
-    const LIST: &str = concat!(
-        "SELECT no, at, id, namespace, scope_source, account_id, idempotency_key, route, before, after, response_status, \
-            deleted, lapsed, who, via, origin, reason, call \
-        FROM idempotency_audit WHERE no < $1 AND ($2 IS NULL OR id = $2) AND ",
-        in_namespace!("$7"),
-        " AND ($3 IS NULL OR namespace = $3 AND id IS NOT NULL) \
-            AND ($4 IS NULL OR account_id = $4) AND ($5 IS NULL OR idempotency_key = $5) ORDER BY no DESC LIMIT $6"
-    );
+    static LIST: Statement = Statement::new(|| {
+        format!(
+            "SELECT no, at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
+                 response_status, deleted, marked_unknown, who, via, origin, reason, call
+             FROM idempotency_audit
+             WHERE no < $1 AND {in_namespace}
+                 AND ($2 IS NULL OR id = $2)
+                 AND ($3 IS NULL OR namespace = $3 AND id IS NOT NULL)
+                 AND ($4 IS NULL OR account_id = $4)
+                 AND ($5 IS NULL OR idempotency_key = $5)
+             ORDER BY no DESC LIMIT $6",
+            in_namespace = in_namespace("$7")
+        )
+    });
     let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
-    let id = filter.id.as_ref().map(|id| &id.as_bytes()[..]);
+    let id = filter.id.map(PgId);
     // One extra row shows whether there is another page.
     let fetch_limit = i64::from(limit).saturating_add(1);
     let params: &[Param<'_>] = &[
         (&before, Type::INT8),
-        (&id, Type::BYTEA),
+        (&id, Type::UUID),
         (&filter.namespace, Type::TEXT),
         (&filter.scope, Type::TEXT),
         (&filter.key, Type::TEXT),
@@ -66,46 +71,48 @@ pub(crate) async fn list(
         (&session.server().namespace().as_str(), Type::TEXT),
     ];
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let rows = session.read(LIST, params).await?;
+    let rows = session.read(&LIST, params).await?;
     let entries = rows.iter().take(limit).map(decode).collect::<Result<Vec<_>, _>>()?;
     let last = rows.get(entries.len().wrapping_sub(1)).filter(|_| rows.len() > limit);
     let next = last.map(|row| row.try_get::<_, i64>(0)).transpose()?.map(|number| Cursor(number.to_string()));
     Ok(AuditPage { entries, next })
 }
 
-/// Decodes a row of the `LIST` query, by column position.
+/// Decodes a row of the `LIST` query.
 fn decode(row: &Row) -> Result<AuditEntry, PgError> {
-    let state = |column: usize| -> Result<Option<State>, PgError> {
+    let state = |column: &str| -> Result<Option<State>, PgError> {
         let name: Option<&str> = row.try_get(column)?;
         name.map(|name| name.parse().map_err(|()| PgError::Other("audit entry has an invalid state"))).transpose()
     };
-    let count = |column: usize| -> Result<u64, PgError> {
+    let count = |column: &str| -> Result<u64, PgError> {
         Ok(u64::try_from(row.try_get::<_, Option<i64>>(column)?.unwrap_or(0)).unwrap_or(0))
     };
-    let change = match row.try_get::<_, Option<&[u8]>>(2)? {
-        Some(id) => AuditChange::Record {
+    let change = match row.try_get::<_, Option<PgId>>("id")? {
+        Some(PgId(id)) => AuditChange::Record {
             subject: AuditSubject {
-                id: row::id(id)?,
-                namespace: row.try_get(3)?,
-                scope_source: row.try_get(4)?,
-                scope: row.try_get(5)?,
-                key: row.try_get(6)?,
-                route: row.try_get(7)?,
+                id,
+                namespace: row.try_get("namespace")?,
+                scope_source: row.try_get("scope_source")?,
+                scope: row.try_get("account_id")?,
+                key: row.try_get("idempotency_key")?,
+                route: row.try_get("route")?,
             },
-            before: state(8)?.unwrap_or(State::Unknown),
-            after: state(9)?,
-            response_status: row.try_get::<_, Option<i16>>(10)?.and_then(|status| u16::try_from(status).ok()),
+            before: state("before")?.unwrap_or(State::Unknown),
+            after: state("after")?,
+            response_status: row
+                .try_get::<_, Option<i16>>("response_status")?
+                .and_then(|status| u16::try_from(status).ok()),
         },
-        None => AuditChange::Sweep { deleted: count(11)?, marked_unknown: count(12)? },
+        None => AuditChange::Sweep { deleted: count("deleted")?, marked_unknown: count("marked_unknown")? },
     };
     let operator = Operator {
-        name: row.try_get(13)?,
-        via: row.try_get(14)?,
-        address: row.try_get(15)?,
-        reason: row.try_get(16)?,
-        call_id: row.try_get(17)?,
+        name: row.try_get("who")?,
+        via: row.try_get("via")?,
+        address: row.try_get("origin")?,
+        reason: row.try_get("reason")?,
+        call_id: row.try_get("call")?,
     };
-    Ok(AuditEntry { at: row.try_get::<_, PgTimestamp>(1)?.0, operator, change })
+    Ok(AuditEntry { at: row.try_get::<_, PgTimestamp>("at")?.0, operator, change })
 }
 
 /// Deletes up to `limit` entries that are too old or exceed the namespace's size limit.
@@ -113,16 +120,25 @@ fn decode(row: &Row) -> Result<AuditEntry, PgError> {
 pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Result<i64, PgError> {
     // Finding the entries beyond the size limit (`$4`) means reading past all newer ones. That scan is
     // skipped if the range of sequence numbers shows that the whole log is within the limit.
-    const TRIM: &str = concat!(
-        "WITH oldest AS MATERIALIZED (SELECT no, at FROM idempotency_audit ORDER BY no LIMIT $2), \
-        excess AS (SELECT no FROM oldest WHERE at <= $1 - $3 * interval '1 microsecond' UNION ( \
-            SELECT no FROM idempotency_audit WHERE (SELECT max(no) - min(no) FROM idempotency_audit) >= $4 AND ",
-        in_namespace!("$5"),
-        " ORDER BY no DESC LIMIT $2 OFFSET $4)), \
-        surplus AS MATERIALIZED ( \
-            SELECT a.no FROM idempotency_audit AS a JOIN excess USING (no) LIMIT $2 FOR UPDATE OF a SKIP LOCKED) \
-        DELETE FROM idempotency_audit AS a USING surplus WHERE a.no = surplus.no RETURNING 1"
-    );
+    static TRIM: Statement = Statement::new(|| {
+        format!(
+            "WITH oldest AS MATERIALIZED (
+                 SELECT no, at FROM idempotency_audit ORDER BY no LIMIT $2
+             ), too_old AS (
+                 SELECT no FROM oldest WHERE at <= $1 - $3 * {MICROSECOND}
+             ), over_limit AS (
+                 SELECT no FROM idempotency_audit
+                 WHERE (SELECT max(no) - min(no) FROM idempotency_audit) >= $4 AND {in_namespace}
+                 ORDER BY no DESC LIMIT $2 OFFSET $4
+             ), locked AS MATERIALIZED (
+                 SELECT no FROM idempotency_audit AS entry
+                     JOIN (SELECT no FROM too_old UNION SELECT no FROM over_limit) AS excess USING (no)
+                 LIMIT $2 FOR UPDATE OF entry SKIP LOCKED
+             )
+             DELETE FROM idempotency_audit AS entry USING locked WHERE entry.no = locked.no RETURNING 1",
+            in_namespace = in_namespace("$5")
+        )
+    });
     let at = PgTimestamp(now);
     let age = micros(AUDIT_RETENTION);
     let max_entries = i64::try_from(MAX_AUDIT_ENTRIES).unwrap_or(i64::MAX);
@@ -133,5 +149,5 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
         (&max_entries, Type::INT8),
         (&session.server().namespace().as_str(), Type::TEXT),
     ];
-    Ok(i64::try_from(session.query(TRIM, params).await?.len()).unwrap_or(i64::MAX))
+    Ok(i64::try_from(session.query(&TRIM, params).await?.len()).unwrap_or(i64::MAX))
 }

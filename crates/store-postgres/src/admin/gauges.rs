@@ -1,13 +1,10 @@
 //! Reads gauges at a cost that is independent of the table size.
 //!
-//! The state column has no index, which spares each outcome an index update. Counts by state and
-//! the queue length are therefore sampled in large tables. Unknown records have their own index and
-//! are counted. Processing records are found through the deadline index, by reading a limited
-//! number of the earliest and latest future deadlines.
+//! Counts of finished records and the queue length are sampled in large tables. Running claims and
+//! unknown records have their own indexes, and are counted up to a limit.
 //!
 //! The queries are sent as one message, which cannot have parameters. They therefore embed SQL for the
-//! current time (`now`) and for the namespace condition (`visible`). The header of `schema.rs`
-//! explains the tables and the SQL conventions.
+//! current time (`now`) and for the namespace condition (`visible`).
 
 use std::time::Duration;
 
@@ -18,17 +15,15 @@ use tokio_postgres::SimpleQueryRow;
 use crate::admin::listing;
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::queue::far_future;
 use crate::queue::scan_cursor::ScanPosition;
-use crate::records::held::safe_to_retry;
-use crate::schema::in_namespace;
 use crate::schema::row::PgTimestamp;
+use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, in_namespace};
 
 /// Pages to sample (4 MB). Smaller tables are counted exactly.
 const SAMPLE_PAGES: f64 = 500.0;
 
-/// How many records to read from each end of the range of future deadlines.
-const CLAIMS_PER_END: u32 = 5_000;
+/// Counting running claims stops at this number.
+const MAX_RUNNING: u32 = 50_000;
 
 /// How many reserved or rescheduled operations to examine when looking for the oldest one.
 const MAX_RETRIES: u32 = 5_000;
@@ -41,48 +36,43 @@ const MAX_UNKNOWN: u32 = 100_000;
 const FORCE_INDEXES: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
 
 /// Selects the number of live claims, the number of expired claims not yet swept, and the age of
-/// the oldest live claim in microseconds. Queued records are excluded by their deadline.
+/// the oldest live claim in microseconds.
 ///
 /// A claim that is safe to retry (see `Record::is_safe_to_retry`) counts as live even without a
 /// lease, because it will not become unknown.
 fn processing_sql(now: &str, visible: &str) -> String {
-    let end = |direction: &str| {
-        format!(
-            "(SELECT id, namespace, status, owner, started_at, {} AS is_safe FROM idempotency_keys AS k \
-             WHERE deadline > {now} AND deadline < {now} + {} ORDER BY deadline {direction} LIMIT {CLAIMS_PER_END})",
-            safe_to_retry!(),
-            far_future!()
-        )
-    };
     format!(
-        "WITH seen AS ({} UNION {}), open AS ( \
-            SELECT seen.started_at, is_safe OR coalesce(n.alive_until > {now}, false) AS live \
-            FROM seen LEFT JOIN idempotency_nodes AS n USING (owner) WHERE seen.status = 'processing' AND {visible}) \
-         SELECT count(*) FILTER (WHERE live), count(*) FILTER (WHERE NOT live), \
-            (extract(epoch FROM {now} - min(started_at) FILTER (WHERE live)) * 1000000)::bigint \
-         FROM open",
-        end("ASC"),
-        end("DESC"),
+        "WITH running AS (
+             SELECT namespace, owner, started_at, deadline, {IS_SAFE_TO_RETRY} AS is_safe FROM idempotency_keys AS k
+             WHERE {IS_RUNNING} ORDER BY deadline LIMIT {MAX_RUNNING}
+         ), claims AS (
+             SELECT started_at, is_safe OR (deadline > {now} AND lease.alive_until > {now}) IS TRUE AS is_live
+             FROM running LEFT JOIN idempotency_nodes AS lease USING (owner) WHERE {visible}
+         )
+         SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live),
+             (extract(epoch FROM {now} - min(started_at) FILTER (WHERE is_live)) * 1000000)::bigint
+         FROM claims"
     )
 }
 
-/// Counts unknown records through the only index on `unknown_since`. `IS TRUE` keeps the planner
-/// from using the scope index instead.
+/// Counts unknown records through their index. `IS TRUE` keeps the planner from using the scope index
+/// instead.
 fn unknown_sql(visible: &str) -> String {
     format!(
-        "SELECT count(*) FROM ( \
-            SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL AND ({visible}) IS TRUE LIMIT {MAX_UNKNOWN}) AS unknown"
+        "SELECT count(*) FROM (
+             SELECT FROM idempotency_keys WHERE status = 'unknown' AND ({visible}) IS TRUE LIMIT {MAX_UNKNOWN}
+         ) AS unknown"
     )
 }
 
-/// Selects the microseconds since the earliest expiry. The index is on `sweep_at`, which is
-/// computed when an attempt starts, whereas the expiry depends on when it ends. The first row need
-/// not expire first, so several are examined.
+/// Selects the microseconds since the earliest expiry. All namespaces share the index, so only its first
+/// entries are examined.
 fn expired_sql(now: &str, visible: &str) -> String {
     format!(
-        "SELECT (extract(epoch FROM {now} - min(expires_at)) * 1000000)::bigint \
-         FROM (SELECT expires_at, namespace FROM idempotency_keys WHERE sweep_at <= {now} ORDER BY sweep_at LIMIT 1000) AS first \
-         WHERE expires_at <= {now} AND {visible}"
+        "WITH expired AS (
+             SELECT expires_at, namespace FROM idempotency_keys WHERE expires_at <= {now} ORDER BY expires_at LIMIT 1000
+         )
+         SELECT (extract(epoch FROM {now} - min(expires_at)) * 1000000)::bigint FROM expired WHERE {visible}"
     )
 }
 
@@ -97,12 +87,15 @@ fn backlog_sql(now: &str, namespace: &str, first_turn: i64) -> String {
         "greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
     );
     format!(
-        "SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, (extract(epoch FROM {now} - least(min(since), ( \
-            SELECT min(since) FROM (SELECT since FROM idempotency_accepted \
-            WHERE namespace = {namespace} AND due_at IS NOT NULL ORDER BY due_at LIMIT (SELECT {MAX_RETRIES})) AS retries), ( \
-            SELECT since FROM idempotency_accepted \
-            WHERE namespace = {namespace} AND turn IS NOT NULL AND turn >= {first_turn} ORDER BY turn, since LIMIT 1) \
-         )) * 1000000)::bigint \
+        "WITH next_retries AS (
+             SELECT since FROM idempotency_accepted WHERE namespace = {namespace} AND due_at IS NOT NULL
+             ORDER BY due_at LIMIT (SELECT {MAX_RETRIES})
+         ), head AS (
+             SELECT since FROM idempotency_accepted WHERE namespace = {namespace} AND turn >= {first_turn}
+             ORDER BY turn, since LIMIT 1
+         )
+         SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, (extract(epoch FROM
+             {now} - least(min(since), (SELECT min(since) FROM next_retries), (SELECT since FROM head))) * 1000000)::bigint
          FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / {scale}) WHERE namespace = {namespace}"
     )
 }
@@ -117,7 +110,7 @@ pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result
     );
     // A namespace contains no characters that need escaping.
     let namespace = format!("'{}'", session.server().namespace().as_str());
-    let visible = format!(in_namespace!("{0}"), namespace);
+    let visible = in_namespace(&namespace);
     let sql = [
         FORCE_INDEXES.to_owned(),
         processing_sql(&now, &visible),

@@ -2,7 +2,7 @@
 //!
 //! A record's *effective state* is its stored state adjusted for time: an expired claim normally
 //! counts as `unknown`, and an expired record as absent. `claim_no` increases with each claim and
-//! serves as the page cursor. The header of `schema.rs` explains the tables and the SQL conventions.
+//! serves as the page cursor.
 
 use std::collections::BTreeMap;
 
@@ -12,53 +12,69 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::queue::{far_future, is_queued};
-use crate::records::held::safe_to_retry;
-use crate::schema::in_namespace;
-use crate::schema::row::{self, columns, micros};
+use crate::schema::row::{self, RECORD_COLUMNS, micros};
+use crate::sql::{IS_NOT_RUNNING, IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, NOW, Statement, in_namespace};
 
-/// Prefilters in SQL. `Filter::matches` makes the final decision on each decoded record.
+/// Prefilters record `k`. `Filter::matches` makes the final decision on each decoded record. The
+/// parameters follow the order of `params` in [`list`].
+static MATCHES_FILTER: Statement = Statement::new(|| {
+    format!(
+        "{in_namespace}
+         AND ($3 IS NULL OR k.namespace = $3)
+         AND ($4 IS NULL OR k.account_id = $4)
+         AND ($5 IS NULL OR k.idempotency_key = $5)
+         AND ($6 IS NULL OR k.route = $6)
+         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})",
+        in_namespace = in_namespace("$10")
+    )
+});
+
+/// Selects the IDs of all running claims. Ordering by deadline and hiding the limit keep the plan on
+/// their index, even without table statistics.
+pub(crate) static RUNNING_IDS: Statement = Statement::new(|| {
+    format!("SELECT id FROM idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)")
+});
+
+/// Lists all records, or those in the state `$8`, newest claim first. Running claims are not in the
+/// index that has this order, so they are selected separately.
 ///
-/// `$with` is an optional `WITH` clause, `$of` the source of the records and `$states` the condition
-/// on their state. The numbered parameters follow the order of `params` in the `list` function.
-macro_rules! list {
-    ($with:expr, $of:literal, $states:literal) => {
-        concat!(
-            $with,
-            "SELECT ",
-            columns!(),
-            " FROM ",
-            $of,
-            " LEFT JOIN idempotency_nodes AS n ON n.owner = k.owner WHERE k.claim_no < $2 AND ",
-            $states,
-            " AND ", in_namespace!("$10"), " AND ($3 IS NULL OR k.namespace = $3) AND ($4 IS NULL OR k.account_id = $4) \
-             AND ($5 IS NULL OR k.idempotency_key = $5) AND ($6 IS NULL OR k.route = $6) \
-             AND ($7 IS NULL OR k.started_at <= coalesce($1, statement_timestamp()) - $7 * interval '1 microsecond') \
-             ORDER BY k.claim_no DESC LIMIT $9"
-        )
-    };
-}
+/// `CASE` and the subquery hide the filter and the limit from the planner. Without table statistics, it
+/// would expect few matches and sort the whole table.
+static LIST: Statement = Statement::new(|| {
+    format!(
+        "WITH page AS (
+             (SELECT * FROM idempotency_keys AS k
+              WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
+                  AND CASE WHEN ($8 IS NULL OR k.status = $8) AND {matches_filter} THEN true END
+              ORDER BY k.claim_no DESC LIMIT (SELECT $9))
+             UNION ALL
+             SELECT * FROM idempotency_keys AS k
+             WHERE $8 IS NULL AND k.id = ANY (ARRAY({running_ids})) AND k.claim_no < $2 AND {matches_filter}
+         )
+         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+         ORDER BY k.claim_no DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER,
+        running_ids = *RUNNING_IDS
+    )
+});
 
-/// All records, newest claim first.
-const LIST: &str = list!("", "idempotency_keys AS k", "($8 IS NULL OR k.status = $8)");
-
-/// The few records whose effective state may be processing or unknown. Sweeps have already handled
-/// the claims with a deadline before `lapsed_until`, so only later deadlines are searched. Queued
-/// records have a far-future deadline and are never unknown.
-const LIST_OPEN: &str = list!(
-    concat!(
-        "WITH open AS MATERIALIZED ( \
-         SELECT id FROM idempotency_keys WHERE unknown_since IS NOT NULL \
-         UNION ALL SELECT id FROM idempotency_keys WHERE status = 'processing' AND deadline > \
-             coalesce((SELECT least(lapsed_until, coalesce($1, statement_timestamp())) - interval '1 minute' \
-              FROM idempotency_sweeps), '-infinity') \
-             AND deadline < CASE $8 WHEN 'unknown' THEN coalesce($1, statement_timestamp()) + ",
-        far_future!(),
-        " ELSE 'infinity' END) "
-    ),
-    "open JOIN idempotency_keys AS k USING (id)",
-    "($8 IS NULL OR k.status = $8 OR k.status = 'processing')"
-);
+/// Lists the few records whose effective state may be `$8`, which is `processing` or `unknown`. A running
+/// claim can have either state, and a queued operation is never unknown.
+static LIST_UNSETTLED: Statement = Statement::new(|| {
+    format!(
+        "WITH candidates AS MATERIALIZED (
+             ({running_ids})
+             UNION SELECT id FROM idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
+             UNION SELECT id FROM idempotency_accepted WHERE $8 = 'processing'
+         )
+         SELECT {RECORD_COLUMNS}
+         FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+         WHERE k.id = ANY (ARRAY(SELECT id FROM candidates)) AND k.claim_no < $2 AND {matches_filter}
+         ORDER BY k.claim_no DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER,
+        running_ids = *RUNNING_IDS
+    )
+});
 
 /// Maximum rows per query, balancing memory use against round trips.
 const CHUNK: i64 = 500;
@@ -71,7 +87,7 @@ pub(crate) async fn list(
     limit: u32,
 ) -> Result<Page, PgError> {
     let mut before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
-    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) { LIST_OPEN } else { LIST };
+    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) { &LIST_UNSETTLED } else { &LIST };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     // One extra row shows whether there is another page.
     let chunk = i64::try_from(limit).unwrap_or(CHUNK).saturating_add(1).min(CHUNK);
@@ -131,18 +147,19 @@ pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, b
         SELECT pg_relation_size('idempotency_keys') / current_setting('block_size')::bigint, \
                pg_total_relation_size('idempotency_keys') + pg_total_relation_size('idempotency_nodes') \
                + pg_total_relation_size('idempotency_audit') + pg_total_relation_size('idempotency_accepted')";
-    const COUNT: &str = concat!(
-        "SELECT CASE WHEN ",
-        is_queued!(),
-        " OR ",
-        safe_to_retry!(),
-        " THEN k.status WHEN k.status = 'processing' AND (k.deadline <= coalesce($1, statement_timestamp()) \
-                    OR n.alive_until IS NULL OR n.alive_until <= coalesce($1, statement_timestamp())) \
-               THEN 'unknown' ELSE k.status END, count(*) \
-        FROM idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN idempotency_nodes AS n USING (owner) WHERE ",
-        in_namespace!("$3"),
-        " GROUP BY 1"
-    );
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT CASE
+                 WHEN k.status <> 'processing' OR {IS_QUEUED} OR {IS_SAFE_TO_RETRY} THEN k.status
+                 WHEN k.deadline > {NOW} AND lease.alive_until > {NOW} THEN 'processing'
+                 ELSE 'unknown'
+             END AS effective_state, count(*)
+             FROM idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN idempotency_nodes AS lease USING (owner)
+             WHERE {in_namespace}
+             GROUP BY effective_state",
+            in_namespace = in_namespace("$3")
+        )
+    });
     let sizes = session.read(SIZE, &[]).await?;
     let size = sizes.first().ok_or(PgError::Other("size query returned no rows"))?;
     let (pages, bytes): (i64, i64) = (size.try_get(0)?, size.try_get(1)?);
@@ -154,7 +171,7 @@ pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, b
     let now = session.server().clock_override();
     let namespace = session.server().namespace().as_str();
     for row in
-        session.read(COUNT, &[(&now, Type::TIMESTAMPTZ), (&percent, Type::FLOAT4), (&namespace, Type::TEXT)]).await?
+        session.read(&COUNT, &[(&now, Type::TIMESTAMPTZ), (&percent, Type::FLOAT4), (&namespace, Type::TEXT)]).await?
     {
         let state = row.try_get::<_, &str>(0)?.parse::<State>().ok();
         let count: i64 = row.try_get(1)?;

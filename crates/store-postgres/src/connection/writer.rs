@@ -1,9 +1,9 @@
 //! Group commit. One writer handles claims and outcomes, and another handles enqueues.
 //!
-//! A writer commits everything that is pending as one batch. It never waits to fill a batch,
-//! because the next one accumulates during the commit. It normally uses one connection, since two
-//! would halve the batches and double the WAL flushes. However, a flood of claims or a locked row
-//! must not delay outcomes, so urgent writes overflow to a second connection.
+//! A writer commits everything that is pending as one batch, and the next one accumulates during the
+//! commit. It normally uses one connection, since two would halve the batches and double the WAL
+//! flushes. However, a flood of claims or a locked row must not delay outcomes, so urgent writes
+//! overflow to a second connection.
 //!
 //! This module handles queueing, batching and errors. The SQL is in `changes` and `enqueue`.
 //!
@@ -21,7 +21,7 @@ use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
@@ -37,9 +37,16 @@ const MAX_ATTEMPTS: u32 = 5;
 /// leaves time for another node's commit without noticeably delaying the rest of the batch.
 const BATCH_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// Urgent writes move to the second connection if their delay or number exceeds these limits.
-const MAX_URGENT_DELAY: Duration = Duration::from_millis(5);
+/// Urgent writes move to the second connection if their delay or number exceeds these limits. The delay
+/// is well above the duration of a normal batch on a busy server, where splitting batches would only
+/// add commits.
+const MAX_URGENT_DELAY: Duration = Duration::from_millis(25);
 const MAX_URGENT_PENDING: usize = 256;
+
+/// Commits a change that has no effect: an expired lease for an owner that does not exist.
+const NO_OP_WRITE: &str = "\
+    INSERT INTO idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
+    ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
 
 /// An operation that can be written in batches.
 pub(crate) trait BatchWrite: Send + Sync + 'static {
@@ -57,6 +64,11 @@ pub(crate) trait BatchWrite: Send + Sync + 'static {
 
     /// Whether this operation takes priority over others.
     fn is_urgent(&self) -> bool {
+        false
+    }
+
+    /// Whether this operation may wait briefly for others to join its batch (see `pacing`).
+    fn can_wait(&self) -> bool {
         false
     }
 
@@ -154,6 +166,21 @@ impl<W: BatchWrite> Queues<W> {
         true
     }
 
+    /// Moves further jobs to `pending` until `deadline`, or until it has a job that cannot wait.
+    async fn gather_until(&mut self, deadline: Instant, pending: &mut VecDeque<Job<W>>) {
+        let mut can_wait = Instant::now() < deadline && pending.iter().all(|job| job.item.can_wait());
+        while can_wait && pending.len() < BATCH_OPERATIONS {
+            let job = tokio::select! {
+                biased;
+                Some(job) = self.urgent.recv() => job,
+                Some(job) = self.normal.recv() => job,
+                () = sleep_until(deadline) => return,
+            };
+            can_wait = job.item.can_wait();
+            pending.push_back(job);
+        }
+    }
+
     /// Waits for a batch. If it is slow, forwards urgent jobs to the second connection meanwhile.
     async fn wait_for_batch(&mut self, write: impl Future<Output = ()>) {
         let mut write = pin!(write);
@@ -195,7 +222,10 @@ impl<W: BatchWrite> WriterTask<W> {
 
     async fn run(mut self, mut queues: Queues<W>) {
         let mut pending = VecDeque::new();
+        let mut last_start = Instant::now();
         while queues.fill(&mut pending).await {
+            queues.gather_until(last_start + self.session.server().pacing().interval(), &mut pending).await;
+            last_start = Instant::now();
             queues.wait_for_batch(self.write_all(next_batch(&mut pending))).await;
         }
     }
@@ -272,7 +302,7 @@ impl<W: BatchWrite> WriterTask<W> {
         if unconfirmed == self.confirmed {
             return Ok(());
         }
-        let result = self.session.query("UPDATE idempotency_sweeps SET one = one", &[]).await;
+        let result = self.session.query(NO_OP_WRITE, &[]).await;
         if self.session.take_warning().await || result.is_err() {
             return Err(PgError::NotReplicated);
         }

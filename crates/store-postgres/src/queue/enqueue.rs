@@ -5,7 +5,7 @@
 //!
 //! The queue is the table `idempotency_accepted`. A *turn* is an operation's position in the queue's
 //! round-robin order across scopes. Lower turns run first, and `since`, the enqueue time, breaks
-//! ties. The header of `schema.rs` explains the tables and the SQL conventions.
+//! ties.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,12 +18,11 @@ use tokio_postgres::types::Type;
 use crate::connection::Session;
 use crate::connection::writer::{BatchWrite, ItemResult};
 use crate::error::PgError;
-use crate::queue::forever;
 use crate::records::claims::{
-    ClaimAttempt, ExpectedColumns, PendingClaim, claims, claims_cte, collect_results, expected_ctes, insert, replace,
-    run,
+    CLAIMS, ClaimAttempt, ExpectedColumns, PendingClaim, Purpose, collect_results, insert_sql, query_with_claims,
+    replace_ctes,
 };
-use crate::schema::row::{few_rows_hint, lock_timeout, now};
+use crate::sql::{FEW_ROWS_HINT, NOW, Statement};
 
 /// See [`oncekey_store::OperationQueue::enqueue`].
 pub(crate) struct Enqueue {
@@ -39,7 +38,11 @@ impl Enqueue {
     }
 }
 
-/// Stores `$requests` for the `granted` claims, replacing leftover requests, and returns those claims.
+/// Returns the end of a statement that has the CTEs `claims` and `granted`. It stores the requests of the
+/// granted claims, replacing leftover requests, and selects those claims.
+///
+/// The parameters from number `first_param` are the requests, the namespace and the turn before which
+/// the queue is known to be empty. `since` is the SQL for the enqueue time.
 ///
 /// An operation gets the turn after the last one of its scope, or the queue's next turn if that is
 /// later. A scope with nothing queued therefore does not wait for the backlog of other scopes
@@ -47,68 +50,57 @@ impl Enqueue {
 ///
 /// The next turn comes from a sequence that all namespaces share, so a busy namespace can push it far
 /// ahead. A new scope would then land behind this namespace's whole backlog. The next turn is
-/// therefore capped at one past the lowest turn queued in this namespace, searching from
-/// `$first_turn`.
+/// therefore capped at one past the lowest turn queued in this namespace.
 ///
 /// `IS TRUE` makes PostgreSQL look up `granted` in a hash table. A join would take quadratic time.
-macro_rules! store_requests {
-    ($requests:literal, $namespace:literal, $first_turn:literal, $since:expr) => {
-        concat!(
-            ", scopes AS MATERIALIZED ( \
-                SELECT id, token, place, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope \
-                FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE \
-            ), next AS MATERIALIZED ( \
-                SELECT least(last_value, (SELECT turn + 1 FROM idempotency_accepted WHERE namespace = ",
-            $namespace,
-            " AND turn >= ",
-            $first_turn,
-            " ORDER BY turn, since LIMIT 1)) AS last_value FROM idempotency_turns \
-            ), kept AS ( \
-                INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, turn) SELECT ",
-            $namespace,
-            ", id, token, (",
-            $requests,
-            "::bytea[])[place], ",
-            $since,
-            ", scope, greatest(last_value, ( \
-                    SELECT a.turn + 1 FROM idempotency_accepted AS a WHERE a.scope = scopes.scope AND a.turn >= last_value \
-                    ORDER BY a.scope DESC, a.turn DESC LIMIT 1)) \
-                    + row_number() OVER (PARTITION BY scope ORDER BY place) - 1 \
-                FROM scopes, next \
-                ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request, since = excluded.since, \
-                    scope = excluded.scope, turn = excluded.turn, due_at = NULL \
-            ) SELECT id, attempts, started_at FROM granted"
-        )
-    };
+fn store_requests_sql(first_param: usize, since: &str) -> String {
+    let [requests, namespace, first_turn] = std::array::from_fn(|offset| first_param + offset);
+    format!(
+        "added AS MATERIALIZED (
+             SELECT id, token, ordinal, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope
+             FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE
+         ), queue AS MATERIALIZED (
+             SELECT least(last_value, (
+                 SELECT turn + 1 FROM idempotency_accepted WHERE namespace = ${namespace} AND turn >= ${first_turn}
+                 ORDER BY turn, since LIMIT 1
+             )) AS next_turn
+             FROM idempotency_turns
+         ), stored_requests AS (
+             INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, turn)
+             SELECT ${namespace}, id, token, (${requests}::bytea[])[ordinal], {since}, scope,
+                 greatest(next_turn, (
+                     SELECT queued.turn + 1 FROM idempotency_accepted AS queued
+                     WHERE queued.scope = added.scope AND queued.turn >= next_turn
+                     ORDER BY queued.scope DESC, queued.turn DESC LIMIT 1
+                 )) + row_number() OVER (PARTITION BY scope ORDER BY ordinal) - 1
+             FROM added, queue
+             ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
+                 since = excluded.since, scope = excluded.scope, turn = excluded.turn, due_at = NULL
+         )
+         SELECT id, attempts, started_at FROM granted"
+    )
 }
 
-/// Like `claims::INSERT`, but the record never expires and starts with 0 attempts. The claims occupy
-/// the parameters up to `$18`.
-const ENQUEUE: &str = concat!(
-    "WITH ",
-    claims_cte!(),
-    ", granted AS (",
-    insert!("claims", forever!(), forever!(), 0),
-    ")",
-    store_requests!("$19", "$20", "$21", now!()),
-);
+/// Inserts new records with their requests. The claims occupy the parameters up to `$18`.
+static ENQUEUE: Statement = Statement::new(|| {
+    format!(
+        "WITH claims AS MATERIALIZED (SELECT * FROM ({CLAIMS}) AS claim WHERE {FEW_ROWS_HINT}),
+         granted AS ({insert_claims}),
+         {store_requests}",
+        insert_claims = insert_sql("claims", Purpose::Enqueue),
+        store_requests = store_requests_sql(19, NOW)
+    )
+});
 
-/// See `claims::REPLACE`. The old record's `created_at` may be in the future if a server with a
-/// different clock wrote it. `since` is raised to match, because a request that is older than its
-/// record is deleted as an orphan.
-const REENQUEUE: &str = concat!(
-    "WITH ",
-    expected_ctes!(),
-    ", granted AS (",
-    replace!(forever!(), forever!(), 0, "k.attempts"),
-    ", k.created_at)",
-    store_requests!(
-        "$23",
-        "$24",
-        "$25",
-        "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = scopes.id)"
-    ),
-);
+/// Replaces existing records and stores their requests.
+///
+/// The old record's `created_at` may be in the future if a server with a different clock wrote it. The
+/// enqueue time is raised to match, because a request that is older than its record is deleted as an
+/// orphan.
+static REENQUEUE: Statement = Statement::new(|| {
+    let since = "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = added.id)";
+    format!("WITH {}, {}", replace_ctes(Purpose::Enqueue), store_requests_sql(23, since))
+});
 
 impl BatchWrite for Enqueue {
     type Output = ClaimAttempt;
@@ -133,19 +125,22 @@ impl BatchWrite for Enqueue {
         let mut results = HashMap::with_capacity(batch.len());
         let replacing: Vec<&Self> = batch.iter().filter(|item| item.claim.replaces()).copied().collect();
         if !replacing.is_empty() {
-            let (claims, requests) = unzip(&replacing);
+            let (claims, requests) = claims_and_requests(&replacing);
             let expected = ExpectedColumns::new(&claims);
-            let [token, state, fresh, cause] = expected.params();
+            let [token, state, expired, cause] = expected.params();
             let extra_params = [
                 token,
                 state,
-                fresh,
+                expired,
                 cause,
                 (&requests as _, Type::BYTEA_ARRAY),
                 (&namespace as _, Type::TEXT),
                 (&first_turn as _, Type::INT8),
             ];
-            collect_results(&mut results, &run(REENQUEUE, &claims, &extra_params, session, lock_timeout).await?)?;
+            collect_results(
+                &mut results,
+                &query_with_claims(&REENQUEUE, &claims, &extra_params, session, lock_timeout).await?,
+            )?;
         }
         // A replacement may have failed because the expected record was deleted. The key is then free,
         // so such claims are also tried as inserts.
@@ -155,15 +150,18 @@ impl BatchWrite for Enqueue {
             .copied()
             .collect();
         if !remaining.is_empty() {
-            let (claims, requests) = unzip(&remaining);
+            let (claims, requests) = claims_and_requests(&remaining);
             let extra_params =
                 [(&requests as _, Type::BYTEA_ARRAY), (&namespace as _, Type::TEXT), (&first_turn as _, Type::INT8)];
-            collect_results(&mut results, &run(ENQUEUE, &claims, &extra_params, session, lock_timeout).await?)?;
+            collect_results(
+                &mut results,
+                &query_with_claims(&ENQUEUE, &claims, &extra_params, session, lock_timeout).await?,
+            )?;
         }
         Ok(batch.iter().map(|item| results.remove(&item.id())).collect())
     }
 }
 
-fn unzip<'a>(batch: &[&'a Enqueue]) -> (Vec<&'a PendingClaim>, Vec<&'a [u8]>) {
+fn claims_and_requests<'a>(batch: &[&'a Enqueue]) -> (Vec<&'a PendingClaim>, Vec<&'a [u8]>) {
     batch.iter().map(|item| (&item.claim, &item.request.0[..])).unzip()
 }

@@ -12,9 +12,9 @@ use oncekey_store::StoreError;
 use crate::connection::Session;
 use crate::connection::writer::{BatchWrite, ItemResult, Writer};
 use crate::error::PgError;
-use crate::records::claims::{self, ClaimAttempt, DuplicateRate, PendingClaim, claim_first, claims, insert};
-use crate::records::outcomes::{self, OutcomeTimes, PendingOutcome, expires, record, record_first};
-use crate::schema::row::{few_rows_hint, lock_timeout, now};
+use crate::records::claims::{self, ClaimAttempt, DuplicateRate, PendingClaim};
+use crate::records::outcomes::{self, OutcomeTimes, PendingOutcome};
+use crate::sql::Statement;
 
 /// A pending write to one record.
 pub(crate) enum Change {
@@ -33,15 +33,17 @@ pub(crate) enum ChangeResult {
 /// nodes' claims, and a statement that is blocked on a claim has not yet locked any row for its own
 /// outcomes.
 ///
-/// `$1` to `$18` are the parameters of `claims::run`, and `$19` to `$25` are `outcomes::Columns`.
+/// `$1` to `$18` are the parameters of `claims::query_with_claims`, and `$19` to `$24` are `outcomes::OutcomeColumns`.
 /// Only the result rows of claims have an attempt count.
-const CLAIM_AND_RECORD: &str = concat!(
-    "WITH claimed AS (",
-    claim_first!(),
-    "), ended AS (",
-    record_first!("$19::bytea[], $20::bytea[], $21::text[], $22::text[], $23::smallint[], $24::bytea[], $25::bytea[]"),
-    ") SELECT id, attempts, started_at, NULL::timestamptz FROM claimed UNION ALL TABLE ended"
-);
+static CLAIM_AND_FINISH: Statement = Statement::new(|| {
+    format!(
+        "WITH claimed AS ({insert_claims}), finished AS ({finish_first_attempts})
+         SELECT id, attempts, started_at, NULL::timestamptz FROM claimed
+         UNION ALL SELECT * FROM finished",
+        insert_claims = *claims::INSERT,
+        finish_first_attempts = outcomes::finish_first_attempts_sql(19)
+    )
+});
 
 impl Writer<Change> {
     /// Writes a claim. Returns `None` if an existing record prevents it.
@@ -80,6 +82,10 @@ impl BatchWrite for Change {
         matches!(self, Self::Outcome(_))
     }
 
+    fn can_wait(&self) -> bool {
+        matches!(self, Self::Claim(claim) if claim.is_transactional())
+    }
+
     async fn write(
         batch: &[&Self],
         session: &Session,
@@ -100,15 +106,16 @@ impl BatchWrite for Change {
         let mut recorded = HashMap::with_capacity(outcomes.len());
         // First write the claims that replace a record. New claims then share one statement with the
         // outcomes of ordinary first attempts (the fast path). All other outcomes follow separately.
-        let new = claims::handle_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
+        let new =
+            claims::replace_or_find_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
         if new.is_empty() {
-            outcomes::write_first(&outcomes, session, lock_timeout, &mut recorded).await?;
+            outcomes::write_first_attempts(&outcomes, session, lock_timeout, &mut recorded).await?;
         } else {
-            let columns = outcomes::Columns::new(&outcomes);
+            let columns = outcomes::OutcomeColumns::new(&outcomes);
             let rows = if outcomes.is_empty() {
-                claims::run(claims::INSERT, &new, &[], session, lock_timeout).await?
+                claims::query_with_claims(&claims::INSERT, &new, &[], session, lock_timeout).await?
             } else {
-                claims::run(CLAIM_AND_RECORD, &new, &columns.params(), session, lock_timeout).await?
+                claims::query_with_claims(&CLAIM_AND_FINISH, &new, &columns.params(), session, lock_timeout).await?
             };
             claims::collect_results(&mut claim_results, &rows)?;
             outcomes::collect_results(&mut recorded, &rows)?;

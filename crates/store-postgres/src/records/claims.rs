@@ -5,8 +5,7 @@
 //! That read normally follows the write. While duplicates are frequent it runs first, so they need
 //! no write at all.
 //!
-//! The SQL is built from macros so that `queue/enqueue.rs` can reuse it with other deadlines and
-//! attempt counts. The header of `schema.rs` explains the tables and the SQL conventions.
+//! `queue/enqueue.rs` reuses the statements to claim records for the queue.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,11 +19,12 @@ use tokio_postgres::types::Type;
 use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::records;
-use crate::schema::row::{self, PgTimestamp, few_rows_hint, lock_timeout, micros, now};
+use crate::records::held::is_not_held;
+use crate::schema::row::{self, PgId, PgTimestamp, micros};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, QUEUED_LIFETIME, SET_LOCK_TIMEOUT, Statement};
 
 /// See [`oncekey_store::Store::claim`].
 pub(crate) struct PendingClaim {
-    id: RecordId,
     claim: Arc<Claim>,
     /// The settings that produced the fingerprint, in their stored form.
     recipe: String,
@@ -43,15 +43,19 @@ type ClaimResults = HashMap<RecordId, Result<ClaimAttempt, PgError>>;
 impl PendingClaim {
     pub(crate) fn new(claim: Arc<Claim>) -> Self {
         let recipe = claim.fingerprint.recipe().to_string();
-        Self { id: claim.identity.id(), claim, recipe }
+        Self { claim, recipe }
     }
 
     pub(crate) fn id(&self) -> RecordId {
-        self.id
+        self.claim.identity.id()
     }
 
     pub(crate) fn must_exist(&self) -> bool {
         self.claim.must_exist
+    }
+
+    pub(crate) fn is_transactional(&self) -> bool {
+        self.claim.transactional
     }
 
     pub(crate) fn replaces(&self) -> bool {
@@ -59,28 +63,47 @@ impl PendingClaim {
     }
 }
 
-/// The claims as a table, in batch order. `$1` is the test clock override and `$2` the lock timeout.
-/// `$18` (`transactional`) is whether the application may complete each attempt by calling
-/// `oncekey_complete`.
-macro_rules! claims {
-    () => {
-        "unnest($3::bytea[], $4::text[], $5::text[], $6::text[], $7::text[], $8::bytea[], $9::bytea[], $10::bytea[], $11::text[], \
-             $12::text[], $13::text[], $14::text[], $15::bigint[], $16::bigint[], $17::bigint[], $18::boolean[]) \
-             WITH ORDINALITY AS claims (id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, \
-                 recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional, place)"
-    };
-}
-pub(crate) use claims;
+/// Selects a batch of claims, as passed by [`query_with_claims`]. `$1` is the clock override and `$2` the lock timeout.
+///
+/// The arrays are unnested in the select list because `FROM unnest(...)` would first copy each of
+/// them into a temporary store.
+pub(crate) const CLAIMS: &str = "\
+    SELECT unnest($3::uuid[]) AS id, unnest($4::text[]) AS namespace, unnest($5::text[]) AS scope_source,
+        unnest($6::text[]) AS account_id, unnest($7::text[]) AS idempotency_key,
+        unnest($8::bytea[]) AS token, unnest($9::bytea[]) AS owner,
+        unnest($10::bytea[]) AS request_hash, unnest($11::text[]) AS recipe,
+        unnest($12::text[]) AS route, unnest($13::text[]) AS method, unnest($14::text[]) AS path,
+        unnest($15::bigint[]) AS run_micros, unnest($16::bigint[]) AS ttl_micros,
+        unnest($17::bigint[]) AS unknown_ttl_micros, unnest($18::boolean[]) AS transactional,
+        generate_series(1, cardinality($3)) AS ordinal";
 
-/// The claims as a materialized CTE, for statements that read them more than once.
-macro_rules! claims_cte {
-    () => {
-        concat!("claims AS MATERIALIZED (SELECT * FROM ", claims!(), few_rows_hint!(), ")")
-    };
+/// What a claim is for.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose {
+    /// The claim starts an attempt.
+    Execute,
+    /// The claim queues the operation. It never expires and does not count as an attempt.
+    Enqueue,
 }
-pub(crate) use claims_cte;
 
-/// Inserts the claims in `$from` with an attempt count of `$attempts`.
+impl Purpose {
+    /// Returns the SQL for the time until the claim's deadline.
+    fn lifetime(self) -> String {
+        match self {
+            Self::Execute => format!("claim.run_micros * {MICROSECOND}"),
+            Self::Enqueue => QUEUED_LIFETIME.to_owned(),
+        }
+    }
+
+    fn added_attempts(self) -> u32 {
+        match self {
+            Self::Execute => 1,
+            Self::Enqueue => 0,
+        }
+    }
+}
+
+/// Returns a statement that inserts the claims of `source`, a table with the columns of [`CLAIMS`].
 ///
 /// Existing IDs are skipped without locking, so a duplicate needs no transaction ID and no disk
 /// flush. It does consume a sequence value, and one in 32 of those is written to the WAL.
@@ -88,124 +111,80 @@ pub(crate) use claims_cte;
 /// An application that has called `oncekey_complete` keeps the row locked until it commits. `ON
 /// CONFLICT` would wait for that commit and stall the whole batch, so claims whose existing record is
 /// `transactional` are filtered out first.
-macro_rules! insert {
-    ($from:expr, $deadline:expr, $sweep_at:expr, $attempts:literal) => {
-        concat!(
-            "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, \
-                 recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional, status, created_at, \
-                 started_at, deadline, sweep_at, claim_no, attempts, replays) \
-             SELECT id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, \
-                 recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional, 'processing', ",
-            now!(),
-            ", ",
-            now!(),
-            ", ",
-            $deadline,
-            ", ",
-            $sweep_at,
-            ", nextval('idempotency_claims'), ",
-            $attempts,
-            ", 0 FROM ",
-            $from,
-            " WHERE ",
-            lock_timeout!(),
-            " AND (SELECT k.transactional FROM idempotency_keys AS k WHERE k.id = claims.id) IS NOT TRUE \
-             ON CONFLICT (id) DO NOTHING RETURNING id, attempts, started_at"
-        )
-    };
+pub(crate) fn insert_sql(source: &str, purpose: Purpose) -> String {
+    let (lifetime, attempts) = (purpose.lifetime(), purpose.added_attempts());
+    format!(
+        "INSERT INTO idempotency_keys (
+             id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
+             route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional,
+             status, created_at, started_at, deadline, claim_no, attempts)
+         SELECT id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
+             route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional,
+             'processing', {NOW}, {NOW}, {NOW} + {lifetime}, nextval('idempotency_claims'), {attempts}
+         FROM {source} AS claim
+         WHERE {SET_LOCK_TIMEOUT}
+             AND (SELECT k.transactional FROM idempotency_keys AS k WHERE k.id = claim.id) IS NOT TRUE
+         ON CONFLICT (id) DO NOTHING
+         RETURNING id, attempts, started_at"
+    )
 }
-pub(crate) use insert;
 
-/// The CTEs that [`replace`] needs: `seen` has the records as the claimants observed them, and
-/// `living` has their owners' leases.
+/// Returns the CTEs that replace records with new claims. The last one, `granted`, lists the replaced
+/// records. A valid claim is never replaced (protocol rule E1).
 ///
-/// `$19` and `$20` are the expected tokens and states. `$21` (`fresh`) is whether the record had
-/// expired and must be reset. `$22` is why an earlier attempt's outcome is unknown, if it is.
+/// `$19` to `$22` are the [`ExpectedColumns`]. If a record had expired, its key starts a new operation.
+/// Otherwise the fingerprint, creation time and counters carry over.
 ///
 /// Leases are read under a lock. Otherwise an owner could renew its expired lease while its claim is
 /// being replaced, and both nodes would execute. With the lock, a heartbeat either commits first and
 /// prevents the replacement, or waits, and the owner then finds that it has lost the claim.
-macro_rules! expected_ctes {
-    () => {
-        concat!(
-            "clock AS MATERIALIZED (SELECT coalesce($1, clock_timestamp()) AS now, ",
-            now!(),
-            " AS seen, set_config('lock_timeout', $2, true)), ",
-            claims_cte!(),
-            ", seen AS MATERIALIZED ( \
-                 SELECT * FROM unnest($19::bytea[], $20::text[], $21::boolean[], $22::text[]) \
-                     WITH ORDINALITY AS seen (token, status, fresh, cause, place)), \
-             living AS MATERIALIZED ( \
-                 SELECT n.owner, n.alive_until FROM idempotency_nodes AS n WHERE n.owner = ANY (ARRAY( \
-                     SELECT o.owner FROM claims JOIN seen USING (place) JOIN idempotency_keys AS o ON o.id = claims.id \
-                     WHERE o.status = 'processing')) \
-                 ORDER BY n.owner FOR SHARE)"
-        )
-    };
+pub(crate) fn replace_ctes(purpose: Purpose) -> String {
+    let (lifetime, attempts) = (purpose.lifetime(), purpose.added_attempts());
+    let is_not_held = is_not_held("claim.id");
+    // The attempt count stops at the largest `integer` instead of overflowing.
+    let max_earlier_attempts = i32::MAX.cast_unsigned() - attempts;
+    format!(
+        "clock AS MATERIALIZED (
+             SELECT coalesce($1, clock_timestamp()) AS now, set_config('lock_timeout', $2, true)
+         ), claims AS MATERIALIZED (
+             SELECT * FROM ({CLAIMS}) AS claim WHERE {FEW_ROWS_HINT}
+         ), expected AS MATERIALIZED (
+             SELECT * FROM unnest($19::bytea[], $20::text[], $21::boolean[], $22::text[])
+                 WITH ORDINALITY AS expected (token, status, had_expired, cause, ordinal)
+         ), leases AS MATERIALIZED (
+             SELECT owner, alive_until FROM idempotency_nodes
+             WHERE owner = ANY (ARRAY(
+                 SELECT k.owner FROM claims JOIN idempotency_keys AS k USING (id) WHERE k.status = 'processing'))
+             ORDER BY owner FOR SHARE
+         ), granted AS (
+             UPDATE idempotency_keys AS k
+             SET status = 'processing', token = claim.token, owner = claim.owner, cause = expected.cause,
+                 transactional = claim.transactional, claim_no = nextval('idempotency_claims'),
+                 route = claim.route, method = claim.method, path = claim.path, run_micros = claim.run_micros,
+                 ttl_micros = claim.ttl_micros, unknown_ttl_micros = claim.unknown_ttl_micros,
+                 started_at = clock.now, deadline = clock.now + {lifetime}, completed_at = NULL, expires_at = NULL,
+                 response_status = NULL, response_headers = NULL, response_body = NULL,
+                 request_hash = CASE WHEN had_expired THEN claim.request_hash ELSE k.request_hash END,
+                 recipe = CASE WHEN had_expired THEN claim.recipe ELSE k.recipe END,
+                 created_at = CASE WHEN had_expired THEN clock.now ELSE k.created_at END,
+                 replays = CASE WHEN had_expired THEN NULL ELSE k.replays END,
+                 attempts = CASE WHEN had_expired THEN 0 ELSE least(k.attempts, {max_earlier_attempts}) END + {attempts}
+             FROM clock, claims AS claim JOIN expected USING (ordinal)
+             WHERE k.id = claim.id AND k.token = expected.token AND k.status = expected.status
+                 AND NOT (k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
+                     SELECT FROM leases WHERE leases.owner = k.owner AND leases.alive_until > {NOW}))
+                 AND {is_not_held}
+             RETURNING k.id, k.attempts, k.started_at, k.created_at
+         )"
+    )
 }
-pub(crate) use expected_ctes;
-
-/// Replaces the expected records with new claims. The last two arguments are the attempt counts for
-/// a reset record and for a retry. A valid claim is never replaced (protocol rule E1).
-macro_rules! replace {
-    ($deadline:expr, $sweep_at:expr, $reset_attempts:literal, $retry_attempts:literal) => {
-        concat!(
-            "UPDATE idempotency_keys AS k SET status = 'processing', token = c.token, owner = c.owner, \
-                 cause = s.cause, transactional = c.transactional, \
-                 request_hash = CASE WHEN s.fresh THEN c.request_hash ELSE k.request_hash END, \
-                 recipe = CASE WHEN s.fresh THEN c.recipe ELSE k.recipe END, \
-                 route = c.route, method = c.method, path = c.path, \
-                 run_micros = c.run_micros, ttl_micros = c.ttl_micros, unknown_ttl_micros = c.unknown_ttl_micros, \
-                 created_at = CASE WHEN s.fresh THEN now ELSE k.created_at END, started_at = now, completed_at = NULL, \
-                 deadline = ",
-            $deadline,
-            ", expires_at = NULL, sweep_at = ",
-            $sweep_at,
-            ", unknown_since = NULL, claim_no = nextval('idempotency_claims'), attempts = CASE WHEN s.fresh THEN ",
-            $reset_attempts,
-            " ELSE ",
-            $retry_attempts,
-            " END, replays = CASE WHEN s.fresh THEN 0 ELSE k.replays END, \
-                 response_status = NULL, response_headers = NULL, response_body = NULL \
-             FROM clock, claims AS c JOIN seen AS s USING (place) \
-             WHERE k.id = c.id AND k.token = s.token AND k.status = s.status \
-                 AND NOT (k.status = 'processing' AND k.deadline > clock.seen AND EXISTS ( \
-                     SELECT FROM living AS n WHERE n.owner = k.owner AND n.alive_until > clock.seen)) AND ",
-            $crate::records::held::not_held!("c.id"),
-            " RETURNING k.id, k.attempts, k.started_at"
-        )
-    };
-}
-pub(crate) use replace;
 
 /// Inserts first attempts.
-macro_rules! claim_first {
-    () => {
-        insert!(
-            claims!(),
-            concat!(now!(), " + run_micros * interval '1 microsecond'"),
-            concat!(now!(), " + least(ttl_micros, unknown_ttl_micros) * interval '1 microsecond'"),
-            1
-        )
-    };
-}
-pub(crate) use claim_first;
+pub(crate) static INSERT: Statement = Statement::new(|| insert_sql(&format!("({CLAIMS})"), Purpose::Execute));
 
-pub(crate) const INSERT: &str = claim_first!();
-
-/// Replaces existing records. The attempt count stops at the largest `integer` instead of
-/// overflowing.
-const REPLACE: &str = concat!(
-    "WITH ",
-    expected_ctes!(),
-    " ",
-    replace!(
-        "now + c.run_micros * interval '1 microsecond'",
-        "now + least(c.ttl_micros, c.unknown_ttl_micros) * interval '1 microsecond'",
-        1,
-        "least(k.attempts, 2147483646) + 1"
-    )
-);
+/// Replaces existing records with new attempts.
+static REPLACE: Statement =
+    Statement::new(|| format!("WITH {} SELECT id, attempts, started_at FROM granted", replace_ctes(Purpose::Execute)));
 
 /// Moving average of duplicates per thousand claims.
 #[derive(Debug, Default)]
@@ -222,8 +201,8 @@ impl DuplicateRate {
     pub(crate) fn update(&mut self, batch: &[&PendingClaim], results: &ClaimResults) {
         let first: Vec<_> = batch.iter().filter(|item| !item.replaces()).collect();
         if !first.is_empty() {
-            let is_granted = |id| matches!(results.get(id), Some(Ok(ClaimAttempt::Granted { .. })));
-            let duplicates = first.iter().filter(|item| !is_granted(&item.id)).count();
+            let is_granted = |id| matches!(results.get(&id), Some(Ok(ClaimAttempt::Granted { .. })));
+            let duplicates = first.iter().filter(|item| !is_granted(item.id())).count();
             // Each batch has a weight of one eighth, so one unusual batch moves the rate only a
             // little.
             self.0 = (self.0 * 7 + duplicates * 1000 / first.len()) / 8;
@@ -233,7 +212,7 @@ impl DuplicateRate {
 
 /// Writes the claims that replace a record. If duplicates are frequent, also looks up existing
 /// records for the others. Returns the claims that remain to be inserted.
-pub(crate) async fn handle_existing<'a>(
+pub(crate) async fn replace_or_find_existing<'a>(
     batch: &[&'a PendingClaim],
     session: &Session,
     lock_timeout: Duration,
@@ -243,10 +222,13 @@ pub(crate) async fn handle_existing<'a>(
     let (replacing, first): (Vec<&PendingClaim>, Vec<&PendingClaim>) = batch.iter().partition(|item| item.replaces());
     if !replacing.is_empty() {
         let expected = ExpectedColumns::new(&replacing);
-        collect_results(results, &run(REPLACE, &replacing, &expected.params(), session, lock_timeout).await?)?;
+        collect_results(
+            results,
+            &query_with_claims(&REPLACE, &replacing, &expected.params(), session, lock_timeout).await?,
+        )?;
     }
     if duplicates.is_high() {
-        let ids: Vec<_> = first.iter().map(|item| item.id).collect();
+        let ids: Vec<_> = first.iter().map(|item| item.id()).collect();
         for ids in ids.chunks(records::MAX_BATCH) {
             let found = records::get_many(session, ids).await?;
             let existing = ids.iter().zip(found).filter_map(|(id, found)| {
@@ -257,14 +239,15 @@ pub(crate) async fn handle_existing<'a>(
     }
     // A replacement may have failed because the expected record was deleted. The key is then free, so
     // such claims are also tried as inserts.
-    Ok(batch.iter().filter(|item| !item.claim.must_exist && !results.contains_key(&item.id)).copied().collect())
+    Ok(batch.iter().filter(|item| !item.claim.must_exist && !results.contains_key(&item.id())).copied().collect())
 }
 
-/// The records that a batch expects to replace, as array parameters.
+/// The records that a batch expects to replace, as array parameters: their tokens and states, whether
+/// they had expired, and why an earlier attempt's outcome is unknown, if it is.
 pub(crate) struct ExpectedColumns<'a> {
     tokens: Vec<&'a [u8]>,
     states: Vec<&'static str>,
-    fresh: Vec<bool>,
+    expired: Vec<bool>,
     causes: Vec<Option<String>>,
 }
 
@@ -274,7 +257,7 @@ impl<'a> ExpectedColumns<'a> {
         Self {
             tokens: expected().map(|record| &record.token.as_bytes()[..]).collect(),
             states: expected().map(|record| record.state.name()).collect(),
-            fresh: expected().map(|record| record.expired).collect(),
+            expired: expected().map(|record| record.expired).collect(),
             causes: batch.iter().map(|item| item.claim.cause.map(|cause| cause.to_string())).collect(),
         }
     }
@@ -283,7 +266,7 @@ impl<'a> ExpectedColumns<'a> {
         [
             (&self.tokens, Type::BYTEA_ARRAY),
             (&self.states, Type::TEXT_ARRAY),
-            (&self.fresh, Type::BOOL_ARRAY),
+            (&self.expired, Type::BOOL_ARRAY),
             (&self.causes, Type::TEXT_ARRAY),
         ]
     }
@@ -296,13 +279,13 @@ pub(crate) fn collect_results(results: &mut ClaimResults, rows: &[Row]) -> Resul
         let Some(attempt) = row.try_get::<_, Option<i32>>(1)? else { continue };
         let attempt = u32::try_from(attempt).unwrap_or(u32::MAX);
         let granted = ClaimAttempt::Granted { attempt, now: row.try_get::<_, PgTimestamp>(2)?.0 };
-        results.insert(row::id(row.try_get(0)?)?, Ok(granted));
+        results.insert(row::first_id(row)?, Ok(granted));
     }
     Ok(())
 }
 
-/// Runs a statement built on [`claims`], appending `extra_params` to the claim parameters.
-pub(crate) async fn run(
+/// Runs a statement built on [`CLAIMS`], appending `extra_params` to the claim parameters.
+pub(crate) async fn query_with_claims(
     sql: &'static str,
     batch: &[&PendingClaim],
     extra_params: &[Param<'_>],
@@ -316,8 +299,8 @@ pub(crate) async fn run(
     let texts = |field: fn(&PendingClaim) -> &str| batch.iter().map(|item| field(item)).collect::<Vec<_>>();
     let durations =
         |field: fn(&PendingClaim) -> Duration| batch.iter().map(|item| micros(field(item))).collect::<Vec<_>>();
-    let columns: [Vec<&[u8]>; 4] = [
-        bytes(|item| item.id.as_bytes()),
+    let ids: Vec<_> = batch.iter().map(|item| PgId(item.id())).collect();
+    let columns: [Vec<&[u8]>; 3] = [
         bytes(|item| item.claim.token.as_bytes()),
         bytes(|item| item.claim.owner.as_bytes()),
         bytes(|item| item.claim.fingerprint.digest()),
@@ -338,7 +321,8 @@ pub(crate) async fn run(
         durations(|item| item.claim.lifetimes.unknown_ttl),
     ];
     let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&lock_timeout, Type::TEXT)];
-    let [id, token, owner, hash] = columns.each_ref().map(|column| (column as _, Type::BYTEA_ARRAY));
+    let id = (&ids as _, Type::UUID_ARRAY);
+    let [token, owner, hash] = columns.each_ref().map(|column| (column as _, Type::BYTEA_ARRAY));
     let [namespace, source, scope, key, recipe, route, method, path] =
         names.each_ref().map(|column| (column as _, Type::TEXT_ARRAY));
     params.extend([id, namespace, source, scope, key, token, owner, hash, recipe, route, method, path]);

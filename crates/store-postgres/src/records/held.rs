@@ -9,46 +9,32 @@ use tokio_postgres::types::Type;
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::schema::row;
+use crate::schema::row::{self, PgId};
 
-/// Whether a statement can change record `k` without waiting for an application. If an application
-/// may have locked the row, the condition tries to lock it and is false if that fails.
+/// Returns the condition that a statement can change record `k` without waiting for an application. If
+/// an application may have locked the row, the condition tries to lock it and is false if that fails.
 ///
-/// `$id` is the ID in the statement's input. If the subquery used `k.id` instead, a table scan
-/// would lock unrelated records.
-macro_rules! not_held {
-    ($id:literal) => {
-        concat!(
-            "(NOT k.transactional OR k.status <> 'processing' OR EXISTS ( \
-                SELECT FROM idempotency_keys AS free WHERE free.id = ",
-            $id,
-            " FOR UPDATE SKIP LOCKED))"
-        )
-    };
+/// `id` is the SQL expression for the ID in the statement's input. If the subquery used `k.id` instead,
+/// a table scan would lock unrelated records.
+pub(crate) fn is_not_held(id: &str) -> String {
+    format!(
+        "(NOT k.transactional OR k.status <> 'processing' OR EXISTS (
+             SELECT FROM idempotency_keys AS unlocked WHERE unlocked.id = {id} FOR UPDATE SKIP LOCKED))"
+    )
 }
-pub(crate) use not_held;
 
-/// The SQL form of [`Record::is_safe_to_retry`] for record `k`.
-macro_rules! safe_to_retry {
-    () => {
-        "(k.transactional AND k.cause IS NULL)"
-    };
-}
-pub(crate) use safe_to_retry;
-
-/// Returns whether an application may have locked `record`, in which case [`not_held`] skips an
+/// Returns whether an application may have locked `record`, in which case [`is_not_held`] skips an
 /// otherwise valid write.
 pub(crate) fn may_be_held(record: &Record) -> bool {
     record.transactional && record.state == State::Processing
 }
 
 /// Returns the IDs for which [`may_be_held`] is true, without decoding the records.
-pub(crate) async fn filter(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordId>, PgError> {
+pub(crate) async fn possibly_held_ids(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordId>, PgError> {
     const SELECT: &str =
         "SELECT id FROM idempotency_keys WHERE id = ANY ($1) AND transactional AND status = 'processing'";
     if ids.is_empty() {
         return Ok(Vec::new());
     }
-    let ids: Vec<&[u8]> = ids.iter().map(|id| &id.as_bytes()[..]).collect();
-    session.read(SELECT, &[(&ids, Type::BYTEA_ARRAY)]).await?.iter().map(|row| row::id(row.try_get(0)?)).collect()
+    session.read(SELECT, &[(&PgId::array(ids), Type::UUID_ARRAY)]).await?.iter().map(row::first_id).collect()
 }

@@ -4,8 +4,6 @@
 //! to `write_remaining`. Every statement returns the ID, NULL, the time of the write and the expiry
 //! time. `changes.rs` writes claims and outcomes in one statement, so they must return the same
 //! columns. The second column is the attempt count for a claim, and NULL for an outcome.
-//!
-//! The header of `schema.rs` explains the tables and the SQL conventions.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -17,8 +15,9 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Param, Session};
 use crate::error::PgError;
-use crate::records::held::not_held;
-use crate::schema::row::{self, PgTimestamp, few_rows_hint, lock_timeout, now};
+use crate::records::held::is_not_held;
+use crate::schema::row::{self, PgId, PgTimestamp};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_LOCK_TIMEOUT, Statement};
 
 /// See [`oncekey_store::Store::record_outcome`].
 pub(crate) struct PendingOutcome {
@@ -28,8 +27,6 @@ pub(crate) struct PendingOutcome {
     head: Option<Vec<u8>>,
     /// The state to write.
     state: State,
-    /// The space-separated states from which the record may change to `state`.
-    from: String,
 }
 
 /// When an outcome was written and when it expires.
@@ -39,136 +36,117 @@ pub(crate) struct OutcomeTimes {
     pub(crate) now: Timestamp,
 }
 
-/// The expiry time of record `k` with outcome `o`.
-macro_rules! expires {
-    () => {
-        concat!(
-            "(",
-            now!(),
-            " + CASE o.state WHEN 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond')"
-        )
-    };
-}
-
-/// Builds the `UPDATE` that writes outcomes. `$1` is the test clock override and `$2` the lock
-/// timeout. `from_states` comes from the core state machine, and `place` is the outcome's position in
-/// the batch. `$set` holds further assignments.
+/// Returns the fast path, which completes or fails running first attempts. The [`OutcomeColumns`] start at the
+/// parameter number `first_param`.
 ///
-/// Indexed columns change only if the record is or was unknown. Otherwise they keep their values,
-/// which allows a heap-only (HOT) update.
-macro_rules! record {
-    ($arrays:literal, $set:literal) => {
-        concat!(
-            "UPDATE idempotency_keys AS k SET ",
-            $set,
-            ", status = o.state, completed_at = ",
-            now!(),
-            ", expires_at = ",
-            expires!(),
-            ", sweep_at = CASE o.state WHEN 'unknown' THEN ",
-            expires!(),
-            " ELSE least(k.sweep_at, ",
-            expires!(),
-            ") END, unknown_since = CASE o.state WHEN 'unknown' THEN ",
-            now!(),
-            " END, response_status = o.response_status, response_headers = o.response_headers, response_body = o.response_body \
-             FROM unnest(",
-            $arrays,
-            ") WITH ORDINALITY AS o (id, token, state, from_states, response_status, response_headers, response_body, place)",
-            few_rows_hint!(),
-            " AND ",
-            lock_timeout!(),
-            " AND k.id = o.id AND k.token = o.token AND k.status = ANY (string_to_array(o.from_states, ' '))"
-        )
-    };
-}
-
-/// Fast path for first attempts that completed or failed. It neither deletes a queued request nor
-/// checks for an application's lock, so it must not match records that need either.
+/// It neither deletes a queued request nor checks for an application's lock, so it must not match
+/// records that need either:
 ///
 /// - `attempts > 0` excludes records that are still queued.
 /// - `created_at = started_at` excludes those that a worker has claimed, which updates `started_at`.
 /// - `NOT transactional` excludes records that an application may have locked.
-macro_rules! record_first {
-    ($arrays:literal) => {
-        concat!(
-            record!($arrays, "cause = NULL"),
-            " AND k.created_at = k.started_at AND k.attempts > 0 AND NOT k.transactional \
-             RETURNING k.id, NULL::integer, k.completed_at, k.expires_at"
-        )
-    };
-}
-pub(crate) use {expires, record, record_first};
-
-const RECORD: &str =
-    record_first!("$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]");
-
-/// Extra conditions for a `transactional` record, which the application can complete by calling
-/// `oncekey_complete`. It must still be `processing`, so that an outcome that is already settled is
-/// not overwritten. The application must not have locked it, because waiting would stall the batch.
-macro_rules! can_end {
-    () => {
-        concat!(" AND (NOT k.transactional OR k.status = 'processing') AND ", not_held!("o.id"))
-    };
+pub(crate) fn finish_first_attempts_sql(first_param: usize) -> String {
+    let [ids, tokens, states, statuses, heads, bodies] = std::array::from_fn(|offset| first_param + offset);
+    format!(
+        "UPDATE idempotency_keys AS k
+         SET status = outcome.state, cause = NULL,
+             completed_at = {NOW}, expires_at = {NOW} + k.ttl_micros * {MICROSECOND},
+             response_status = outcome.status, response_headers = outcome.head, response_body = outcome.body
+         FROM (
+             SELECT unnest(${ids}::uuid[]) AS id, unnest(${tokens}::bytea[]) AS token,
+                 unnest(${states}::text[]) AS state, unnest(${statuses}::smallint[]) AS status,
+                 unnest(${heads}::bytea[]) AS head, unnest(${bodies}::bytea[]) AS body,
+                 generate_series(1, cardinality(${ids})) AS ordinal
+         ) AS outcome
+         WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT}
+             AND k.id = outcome.id AND k.token = outcome.token AND k.status = 'processing'
+             AND k.attempts > 0 AND k.created_at = k.started_at AND NOT k.transactional
+         RETURNING k.id, NULL::integer, k.completed_at, k.expires_at"
+    )
 }
 
-/// Writes all other outcomes and deletes the queued requests of finished operations. `$10` holds the
-/// causes of unknown outcomes. `$11` tells whether each attempt is reverted, which means that it sent
-/// nothing and is not counted.
-const RECORD_AND_DISCARD: &str = concat!(
-    "WITH written AS (",
-    record!(
-        "$3::bytea[], $4::bytea[], $5::text[], $6::text[], $7::smallint[], $8::bytea[], $9::bytea[]",
-        "cause = ($10::text[])[place], attempts = greatest(k.attempts - ($11::boolean[])[place]::integer, 0)"
-    ),
-    can_end!(),
-    " RETURNING k.id, k.expires_at, k.completed_at, k.status), \
-     gone AS (DELETE FROM idempotency_accepted AS a USING written AS w WHERE a.id = w.id AND w.status <> 'unknown') \
-     SELECT id, NULL::integer, completed_at, expires_at FROM written"
-);
+static FINISH_FIRST_ATTEMPTS: Statement = Statement::new(|| finish_first_attempts_sql(3));
+
+/// Returns the condition that record `k` accepts `outcome`. `outcome.from_states` comes from the core
+/// state machine.
+///
+/// The application can complete a `transactional` record by calling `oncekey_complete`. Such a record
+/// must still be `processing`, so that a committed response is not overwritten. The application must
+/// not have locked it, because waiting would stall the batch.
+fn accepts_outcome() -> String {
+    let is_not_held = is_not_held("outcome.id");
+    format!(
+        "k.id = outcome.id AND k.token = outcome.token AND k.status = ANY (string_to_array(outcome.from_states, ' '))
+         AND (NOT k.transactional OR k.status = 'processing') AND {is_not_held}"
+    )
+}
+
+/// Writes any outcome, and deletes the queued request unless the outcome is unknown. A *reverted*
+/// attempt sent nothing and is not counted.
+static FINISH: Statement = Statement::new(|| {
+    format!(
+        "WITH finished AS (
+             UPDATE idempotency_keys AS k
+             SET status = outcome.state, cause = outcome.cause,
+                 attempts = greatest(k.attempts - outcome.is_reverted::integer, 0),
+                 completed_at = {NOW},
+                 expires_at = {NOW} + {MICROSECOND} *
+                     CASE outcome.state WHEN 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END,
+                 response_status = outcome.status, response_headers = outcome.head, response_body = outcome.body
+             FROM unnest($3::uuid[], $4::bytea[], $5::text[], $6::smallint[], $7::bytea[], $8::bytea[],
+                     $9::text[], $10::text[], $11::boolean[])
+                 WITH ORDINALITY AS outcome (id, token, state, status, head, body, from_states, cause, is_reverted, ordinal)
+             WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome}
+             RETURNING k.id, k.completed_at, k.expires_at, k.status
+         ), deleted_requests AS (
+             DELETE FROM idempotency_accepted AS queued USING finished
+             WHERE queued.id = finished.id AND finished.status <> 'unknown'
+         )
+         SELECT id, NULL::integer, completed_at, expires_at FROM finished", accepts_outcome = accepts_outcome()
+    )
+});
 
 /// Deletes released records and their queued requests. It skips records with recovery points
 /// (finished steps that the handler saved in `idempotency_steps`), because a retry would otherwise
-/// repeat those steps. [`RECORD_AND_DISCARD`] then marks the skipped records as failed.
-const RELEASE: &str = concat!(
-    "WITH released AS (DELETE FROM idempotency_keys AS k \
-         USING unnest($3::bytea[], $4::bytea[], $5::text[]) WITH ORDINALITY AS o (id, token, from_states, place)",
-    few_rows_hint!(),
-    " AND ",
-    lock_timeout!(),
-    can_end!(),
-    " AND k.id = o.id AND k.token = o.token AND k.status = ANY (string_to_array(o.from_states, ' ')) \
-         AND NOT EXISTS (SELECT FROM idempotency_steps AS s WHERE s.id = k.id AND s.record_created_at = k.created_at) \
-         RETURNING k.id), \
-     steps AS (DELETE FROM idempotency_steps AS s USING released AS r WHERE s.id = r.id), \
-     gone AS (DELETE FROM idempotency_accepted AS a USING released AS r WHERE a.id = r.id) \
-     SELECT id, NULL::integer, ",
-    now!(),
-    ", ",
-    now!(),
-    " FROM released"
-);
+/// repeat those steps. [`FINISH`] then marks the skipped records as failed.
+static RELEASE: Statement = Statement::new(|| {
+    format!(
+        "WITH released AS (
+             DELETE FROM idempotency_keys AS k
+             USING unnest($3::uuid[], $4::bytea[], $5::text[]) WITH ORDINALITY AS outcome (id, token, from_states, ordinal)
+             WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome} AND NOT EXISTS (
+                 SELECT FROM idempotency_steps AS step WHERE step.id = k.id AND step.record_created_at = k.created_at)
+             RETURNING k.id
+         ), deleted_steps AS (
+             DELETE FROM idempotency_steps AS step USING released WHERE step.id = released.id
+         ), deleted_requests AS (
+             DELETE FROM idempotency_accepted AS queued USING released WHERE queued.id = released.id
+         )
+         SELECT id, NULL::integer, {NOW}, {NOW} FROM released", accepts_outcome = accepts_outcome()
+    )
+});
 
 impl PendingOutcome {
     /// Returns `None` if the event does not finish a claim.
     pub(crate) fn new(id: RecordId, token: Token, outcome: Outcome) -> Option<Self> {
-        let (state, from) = transition_states(outcome.event)?;
+        let state =
+            transition(Some(State::Processing), outcome.event, true).ok().filter(|_| outcome.event.is_outcome())?;
         let head = outcome.response.as_ref().map(|response| response.encode_head());
-        Some(Self { id, token, outcome, head, state, from })
+        Some(Self { id, token, outcome, head, state })
     }
 
     pub(crate) fn id(&self) -> RecordId {
         self.id
     }
 
-    /// Returns whether [`record_first`] can write this kind of outcome.
+    /// Returns whether [`finish_first_attempts_sql`] can write this kind of outcome.
     pub(crate) fn has_fast_path(&self) -> bool {
         matches!(self.outcome.event, Event::Complete | Event::Fail)
     }
 
     /// Returns the body size in bytes.
     pub(crate) fn size(&self) -> usize {
-        self.response().and_then(|response| columns(response).1).map_or(0, <[u8]>::len)
+        self.response().and_then(|response| status_and_body(response).1).map_or(0, <[u8]>::len)
     }
 
     fn response(&self) -> Option<&RecordedResponse> {
@@ -176,55 +154,46 @@ impl PendingOutcome {
     }
 }
 
-/// Returns the target state and the space-separated source states of an outcome event.
-pub(crate) fn transition_states(event: Event) -> Option<(State, String)> {
-    if !event.is_outcome() {
-        return None;
-    }
-    let allowed = |from: &State| transition(Some(*from), event, true);
-    let from: Vec<State> = State::ALL.into_iter().filter(|from| allowed(from).is_ok()).collect();
-    let state = allowed(from.first()?).ok()?;
-    let names: Vec<_> = from.into_iter().map(State::name).collect();
-    Some((state, names.join(" ")))
+/// Returns the space-separated states in which a record accepts `event` from the owner of its token.
+pub(crate) fn states_accepting(event: Event) -> String {
+    let states = State::ALL.into_iter().filter(|state| transition(Some(*state), event, true).is_ok());
+    states.map(State::name).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the status and body columns of a response.
-pub(crate) fn columns(response: &RecordedResponse) -> (i16, Option<&[u8]>) {
+pub(crate) fn status_and_body(response: &RecordedResponse) -> (i16, Option<&[u8]>) {
     let body = response.body.stored_bytes().map(|bytes| &bytes[..]);
     (i16::try_from(response.status.as_u16()).unwrap_or(i16::MAX), body)
 }
 
 /// A batch of outcomes as array parameters.
-pub(crate) struct Columns<'a> {
-    ids: Vec<&'a [u8]>,
+pub(crate) struct OutcomeColumns<'a> {
+    ids: Vec<PgId>,
     tokens: Vec<&'a [u8]>,
     states: Vec<&'static str>,
-    from: Vec<&'a str>,
     statuses: Vec<Option<i16>>,
     heads: Vec<Option<&'a [u8]>>,
     bodies: Vec<Option<&'a [u8]>>,
 }
 
-impl<'a> Columns<'a> {
+impl<'a> OutcomeColumns<'a> {
     pub(crate) fn new(batch: &[&'a PendingOutcome]) -> Self {
-        let responses = || batch.iter().map(|item| item.response().map(columns));
+        let responses = || batch.iter().map(|item| item.response().map(status_and_body));
         Self {
-            ids: batch.iter().map(|item| &item.id.as_bytes()[..]).collect(),
+            ids: batch.iter().map(|item| PgId(item.id)).collect(),
             tokens: batch.iter().map(|item| &item.token.as_bytes()[..]).collect(),
             states: batch.iter().map(|item| item.state.name()).collect(),
-            from: batch.iter().map(|item| &item.from[..]).collect(),
             statuses: responses().map(|response| response.map(|(status, _)| status)).collect(),
             heads: batch.iter().map(|item| item.head.as_deref()).collect(),
             bodies: responses().map(|response| response.and_then(|(_, body)| body)).collect(),
         }
     }
 
-    pub(crate) fn params(&self) -> [Param<'_>; 7] {
+    pub(crate) fn params(&self) -> [Param<'_>; 6] {
         [
-            (&self.ids, Type::BYTEA_ARRAY),
+            (&self.ids, Type::UUID_ARRAY),
             (&self.tokens, Type::BYTEA_ARRAY),
             (&self.states, Type::TEXT_ARRAY),
-            (&self.from, Type::TEXT_ARRAY),
             (&self.statuses, Type::INT2_ARRAY),
             (&self.heads, Type::BYTEA_ARRAY),
             (&self.bodies, Type::BYTEA_ARRAY),
@@ -233,7 +202,7 @@ impl<'a> Columns<'a> {
 }
 
 /// Writes the outcomes of first attempts.
-pub(crate) async fn write_first(
+pub(crate) async fn write_first_attempts(
     batch: &[&PendingOutcome],
     session: &Session,
     lock_timeout: Duration,
@@ -242,7 +211,8 @@ pub(crate) async fn write_first(
     if batch.is_empty() {
         return Ok(());
     }
-    run(RECORD, &Columns::new(batch).params(), session, lock_timeout, recorded).await
+    write_and_collect(&FINISH_FIRST_ATTEMPTS, &OutcomeColumns::new(batch).params(), session, lock_timeout, recorded)
+        .await
 }
 
 /// Writes the outcomes that are not yet in `recorded`.
@@ -254,25 +224,29 @@ pub(crate) async fn write_remaining(
 ) -> Result<(), PgError> {
     let releases: Vec<_> = batch.iter().filter(|item| item.outcome.event == Event::Release).copied().collect();
     if !releases.is_empty() {
-        let columns = Columns::new(&releases);
-        let [ids, tokens, _, from, ..] = columns.params();
-        run(RELEASE, &[ids, tokens, from], session, lock_timeout, recorded).await?;
+        let columns = OutcomeColumns::new(&releases);
+        let [ids, tokens, ..] = columns.params();
+        let from_states = vec![states_accepting(Event::Release); releases.len()];
+        write_and_collect(&RELEASE, &[ids, tokens, (&from_states, Type::TEXT_ARRAY)], session, lock_timeout, recorded)
+            .await?;
     }
     batch.retain(|item| !recorded.contains_key(&item.id));
     if batch.is_empty() {
         return Ok(());
     }
     batch.sort_unstable_by_key(|item| item.id); // All nodes lock rows in the same order.
+    let from_states: Vec<_> = batch.iter().map(|item| states_accepting(item.outcome.event)).collect();
     let causes: Vec<_> = batch.iter().map(|item| item.outcome.event.cause().map(|cause| cause.to_string())).collect();
     let reverted: Vec<_> = batch.iter().map(|item| matches!(item.outcome.event, Event::Revert(_))).collect();
-    let columns = Columns::new(&batch);
+    let columns = OutcomeColumns::new(&batch);
     let mut arrays = columns.params().to_vec();
+    arrays.push((&from_states, Type::TEXT_ARRAY));
     arrays.push((&causes, Type::TEXT_ARRAY));
     arrays.push((&reverted, Type::BOOL_ARRAY));
-    run(RECORD_AND_DISCARD, &arrays, session, lock_timeout, recorded).await
+    write_and_collect(&FINISH, &arrays, session, lock_timeout, recorded).await
 }
 
-async fn run(
+async fn write_and_collect(
     sql: &'static str,
     arrays: &[Param<'_>],
     session: &Session,
@@ -294,7 +268,7 @@ pub(crate) fn collect_results(recorded: &mut HashMap<RecordId, OutcomeTimes>, ro
         }
         let times =
             OutcomeTimes { now: row.try_get::<_, PgTimestamp>(2)?.0, expires: row.try_get::<_, PgTimestamp>(3)?.0 };
-        recorded.insert(row::id(row.try_get(0)?)?, times);
+        recorded.insert(row::first_id(row)?, times);
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Detects the legacy table and provides the SQL that imports it during the first migration.
+//! Detects the legacy table and provides the SQL that imports it when the schema is created.
 //!
 //! The *legacy table* is a hand-written `idempotency_keys` table that an application used before it
 //! adopted oncekey. See "Legacy import" in `docs/design/postgresql.md`.

@@ -14,7 +14,6 @@ use crate::{PostgresOptions, guarantee};
 const MISSING_PRIVILEGES: &str = "SELECT wanted || ' on ' || name \
     FROM (VALUES ('idempotency_keys', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_nodes', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
-                 ('idempotency_sweeps', ARRAY['SELECT', 'UPDATE']), \
                  ('idempotency_audit', ARRAY['SELECT', 'INSERT', 'DELETE']), \
                  ('idempotency_accepted', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_steps', ARRAY['SELECT', 'DELETE']), \
@@ -77,7 +76,7 @@ const CLOCK_AND_CREATE: &str = "SELECT coalesce($1, clock_timestamp()), \
 pub struct PreflightReport {
     /// The server's current time.
     pub now: Timestamp,
-    /// Whether the role can create tables, as the first start and some upgrades require.
+    /// Whether the role can create tables, as the first start requires.
     pub may_create: bool,
     /// Required privileges that the role lacks on existing tables, such as `DELETE on idempotency_keys`.
     pub missing: Vec<String>,

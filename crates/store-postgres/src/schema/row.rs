@@ -2,10 +2,6 @@
 //!
 //! A row that cannot be decoded, or whose identity does not hash to its ID, is reported as
 //! `Corrupt`. It is never skipped.
-//!
-//! The macros are SQL fragments for the whole crate. The *test clock override* is a test's simulated
-//! time, or NULL to use the server's clock. Column numbers are zero-based positions in `columns!`.
-//! The header of `schema.rs` explains the tables and the SQL conventions.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -23,50 +19,17 @@ use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, accepts, to_sql_checke
 
 use crate::error::PgError;
 
-/// The columns that [`decode`] reads: the record (`k`), its owner's lease (`n`) and the current
-/// time. The time is taken before the rows are read, so a concurrently renewed lease cannot appear
-/// expired. `$1` is the test clock override.
-macro_rules! columns {
-    () => {
-        "k.claim_no, k.id, k.namespace, k.scope_source, k.account_id, k.idempotency_key, k.status, k.token, k.owner, \
-         k.request_hash, k.recipe, k.route, k.method, k.path, k.run_micros, k.ttl_micros, k.unknown_ttl_micros, \
-         k.created_at, k.started_at, k.completed_at, k.deadline, k.expires_at, k.response_status, k.attempts, k.replays, \
-         n.alive_until, k.cause, k.transactional, coalesce($1, statement_timestamp())"
-    };
-}
-pub(crate) use columns;
+/// The columns that [`decode`] reads by position: the record (`k`), its owner's `lease` and the
+/// current time. The time is taken before the rows are read, so a concurrently renewed lease cannot
+/// appear expired.
+pub(crate) const RECORD_COLUMNS: &str = "\
+    k.claim_no, k.id, k.namespace, k.scope_source, k.account_id, k.idempotency_key, k.status, k.token, k.owner,
+    k.request_hash, k.recipe, k.route, k.method, k.path, k.run_micros, k.ttl_micros, k.unknown_ttl_micros,
+    k.created_at, k.started_at, k.completed_at, k.deadline, k.expires_at, k.response_status, k.attempts,
+    coalesce(k.replays, 0), lease.alive_until, k.cause, k.transactional, coalesce($1, statement_timestamp())";
 
-/// An always-true filter that lowers the planner's row estimate for a batch. `place` is the row
-/// number that `unnest(...) WITH ORDINALITY` produces.
-///
-/// The planner assumes that a range matches 1 in 200 rows of a function. Without the hint, it would
-/// scan an unanalyzed table, or one of tens of megabytes, instead of looking up a few hundred IDs.
-macro_rules! few_rows_hint {
-    () => {
-        " WHERE place BETWEEN 1 AND 1000000"
-    };
-}
-pub(crate) use few_rows_hint;
-
-/// The timestamp for all rows of a write. It precedes the commit, so a claim may expire early but
-/// never late. `$1` is the test clock override.
-macro_rules! now {
-    () => {
-        "coalesce($1, statement_timestamp())"
-    };
-}
-pub(crate) use now;
-
-/// Sets the lock timeout for the rest of a statement to `$2`, once and before its first row.
-macro_rules! lock_timeout {
-    () => {
-        "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL"
-    };
-}
-pub(crate) use lock_timeout;
-
-/// The number of record columns, and so the index of the first additional column.
-pub(crate) const COLUMNS: usize = 29;
+/// The number of [`RECORD_COLUMNS`], and so the index of the first additional column.
+pub(crate) const COLUMN_COUNT: usize = 29;
 
 #[derive(Debug)]
 pub(crate) struct RecordRow {
@@ -82,11 +45,10 @@ impl RecordRow {
     }
 }
 
-/// Decodes the [`columns`] of a row.
+/// Decodes the [`RECORD_COLUMNS`] of a row.
 pub(crate) fn decode(row: &Row) -> Result<RecordRow, PgError> {
     let claim_no = row.try_get(0)?;
-    let id = row.try_get::<_, &[u8]>(1).ok().and_then(|id| id.try_into().ok());
-    let id = RecordId::from_bytes(id.ok_or(PgError::MissingId { claim_no })?);
+    let PgId(id) = row.try_get(1).map_err(|_| PgError::InvalidId { claim_no })?;
     let columns = RowDecoder { row, id };
     let record = Record {
         identity: columns.identity()?,
@@ -125,20 +87,20 @@ pub(crate) fn decode(row: &Row) -> Result<RecordRow, PgError> {
     Ok(RecordRow { claim_no, record, owner_alive, now })
 }
 
-/// Decodes the [`columns`] followed by `response_headers` and `response_body`.
+/// Decodes the [`RECORD_COLUMNS`] followed by `response_headers` and `response_body`.
 pub(crate) fn decode_with_response(row: &Row) -> Result<RecordSnapshot, PgError> {
     let stored = decode(row)?;
     let columns = RowDecoder { row, id: stored.record.identity.id() };
-    let head: Option<&[u8]> = columns.get(COLUMNS)?;
-    let body: Option<Vec<u8>> = columns.get(COLUMNS + 1)?;
+    let head: Option<&[u8]> = columns.get(COLUMN_COUNT)?;
+    let body: Option<Vec<u8>> = columns.get(COLUMN_COUNT + 1)?;
     let response = stored::decode_response(stored.record.response_status, head, body.map(Into::into));
     let response = response.map_err(|reason| columns.corrupt(reason))?.map(Arc::new);
     Ok(stored.into_snapshot(response))
 }
 
-pub(crate) fn id(bytes: &[u8]) -> Result<RecordId, PgError> {
-    let bytes = bytes.try_into().map_err(|_| PgError::Other("record ID has the wrong length"))?;
-    Ok(RecordId::from_bytes(bytes))
+/// Decodes the record ID in the first column.
+pub(crate) fn first_id(row: &Row) -> Result<RecordId, PgError> {
+    Ok(row.try_get::<_, PgId>(0)?.0)
 }
 
 struct RowDecoder<'a> {
@@ -213,6 +175,35 @@ const MAX_DURATION: Duration = Duration::from_hours(250 * 365 * 24);
 /// Converts a duration to its column value.
 pub(crate) fn micros(duration: Duration) -> i64 {
     i64::try_from(duration.min(MAX_DURATION).as_micros()).unwrap_or(i64::MAX)
+}
+
+/// A record ID as a `uuid`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PgId(pub(crate) RecordId);
+
+impl PgId {
+    /// Converts IDs to the elements of a `uuid[]` parameter.
+    pub(crate) fn array(ids: &[RecordId]) -> Vec<Self> {
+        ids.iter().copied().map(Self).collect()
+    }
+}
+
+impl ToSql for PgId {
+    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> Result<IsNull, Box<dyn Error + Sync + Send>> {
+        out.put_slice(self.0.as_bytes());
+        Ok(IsNull::No)
+    }
+
+    accepts!(UUID);
+    to_sql_checked!();
+}
+
+impl<'a> FromSql<'a> for PgId {
+    fn from_sql(_: &Type, bytes: &'a [u8]) -> Result<Self, Box<dyn Error + Sync + Send>> {
+        Ok(Self(RecordId::from_bytes(bytes.try_into()?)))
+    }
+
+    accepts!(UUID);
 }
 
 /// A `timestamptz` with microsecond precision.

@@ -204,7 +204,7 @@ impl PooledClient {
         }
         let client = self.get()?;
         let cache_size = client.statement_cache.size();
-        let mut insert = client.prepare_typed_cached(INSERT, &INSERT_TYPES).await;
+        let mut insert = client.prepare_typed_cached(&INSERT, &INSERT_TYPES).await;
         // If the driver's cache grew, `INSERT` was new to this connection, so `PREPARE` must run too.
         // A duplicate is harmless: an application that clears the driver's cache removes `INSERT` but
         // leaves the statements of `PREPARE` on the server.

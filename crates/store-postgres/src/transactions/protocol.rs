@@ -133,28 +133,19 @@ pub(super) fn begin(options: &TransactionOptions, idle: Duration) -> String {
     )
 }
 
-/// Converts a time to microseconds since the Unix epoch. `date_part` returns a double, which is
-/// exact enough in this century and much cheaper than the decimal that `extract` returns.
-macro_rules! as_micros {
-    ($time:literal) => {
-        concat!("(date_part('epoch', ", $time, ") * 1000000)::bigint")
-    };
+/// Returns SQL that converts `time` to microseconds since the Unix epoch. `date_part` returns a double,
+/// which is exact enough in this century and much cheaper than the decimal of `extract`.
+pub(super) fn as_micros(time: &str) -> String {
+    format!("(date_part('epoch', {time}) * 1000000)::bigint")
 }
-pub(super) use as_micros;
 
 /// Tries to take the lock, tags the transaction and saves its settings. All columns are text. The
 /// statement reads no table, so its plan never becomes stale.
 fn open(lock: &str, guard: &str, now: &str) -> String {
+    let server_time = as_micros("clock_timestamp()");
     format!(
-        concat!(
-            "SELECT pg_try_advisory_xact_lock({lock})::text, pg_backend_pid()::text, coalesce({now}::bigint, ",
-            as_micros!("clock_timestamp()"),
-            ")::text, set_config('oncekey.claim', {guard}, true), {save_settings}"
-        ),
-        lock = lock,
-        guard = guard,
-        now = now,
-        save_settings = SAVE_SETTINGS
+        "SELECT pg_try_advisory_xact_lock({lock})::text, pg_backend_pid()::text,
+             coalesce({now}::bigint, {server_time})::text, set_config('oncekey.claim', {guard}, true), {SAVE_SETTINGS}"
     )
 }
 
@@ -225,7 +216,7 @@ impl Commit<'_> {
     }
 
     pub(super) fn is_insert(&self) -> bool {
-        self.write == INSERT
+        self.write == *INSERT
     }
 }
 

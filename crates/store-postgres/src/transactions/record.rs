@@ -7,7 +7,7 @@
 //!
 //! - `$1`: a test's simulated time, or NULL to use the server's clock.
 //! - `$2`: the tag that the transaction stored in the setting `oncekey.claim` when it began.
-//! - `$3` to `$14`: the columns from `id` to `path`, in the order of `columns!`.
+//! - `$3` to `$14`: the ID and the columns up to `path`, in the order of [`COLUMNS`].
 //! - `$15` to `$17`: the claim's time limit, the TTL, and the TTL of an unknown outcome.
 //! - `$18` to `$20`: the new state, the attempt's start time and its number.
 //! - `$21` to `$23`: the response's status, headers and body.
@@ -20,49 +20,41 @@ use tokio_postgres::types::Type;
 
 use super::protocol::{Value, as_micros};
 use crate::schema::row::micros;
+use crate::sql::{MICROSECOND, Statement};
 
-macro_rules! columns {
-    () => {
-        "id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe, route, method, path, \
-         run_micros, ttl_micros, unknown_ttl_micros, status, created_at, started_at, completed_at, deadline, expires_at, sweep_at, \
-         unknown_since, claim_no, attempts, replays, response_status, response_headers, response_body, cause"
-    };
-}
+/// The columns of a new record, apart from its ID.
+const COLUMNS: &str = "\
+    namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe, route, method, path,
+    run_micros, ttl_micros, unknown_ttl_micros, status, created_at, started_at, completed_at, deadline, expires_at,
+    claim_no, attempts, response_status, response_headers, response_body, cause";
 
-/// The values for [`columns`], selected from `times`. The cause of an unknown outcome is always
+/// The values for [`COLUMNS`], selected from [`times_sql`]. The cause of an unknown outcome is always
 /// `handler failed`, because it arises only when the handler ends the transaction itself.
-macro_rules! values {
-    () => {
-        "$3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, started, started, \
-         now, deadline, expires, sweep, unknown_since, nextval('idempotency_claims'), $20, 0, $21, $22, $23, \
-         CASE $18 WHEN 'unknown' THEN 'handler failed' END"
-    };
-}
+const VALUES: &str = "\
+    $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14,
+    $15, $16, $17, $18, started, started, now, deadline, expires,
+    nextval('idempotency_claims'), $20, $21, $22, $23, CASE $18 WHEN 'unknown' THEN 'handler failed' END";
 
-/// Computes the record's timestamps from `$clock`.
-macro_rules! times {
-    ($clock:literal) => {
-        concat!(
-            "SELECT now, started, started + $15 * interval '1 microsecond' AS deadline, \
-                now + CASE $18 WHEN 'unknown' THEN $17 ELSE $16 END * interval '1 microsecond' AS expires, \
-                CASE $18 WHEN 'unknown' THEN now END AS unknown_since, \
-                CASE $18 WHEN 'unknown' THEN now + $17 * interval '1 microsecond' \
-                    ELSE started + least($16, $17) * interval '1 microsecond' END AS sweep \
-            FROM (SELECT coalesce(timestamptz 'epoch' + $1 * interval '1 microsecond', ",
-            $clock,
-            ") AS now, timestamptz 'epoch' + $19 * interval '1 microsecond' AS started) AS clock"
-        )
-    };
+/// The record's ID. It is passed as bytes, which every driver supports.
+const ID: &str = "encode($3, 'hex')::uuid";
+
+/// Returns a query for the record's timestamps. `clock` is the SQL for the server's time.
+fn times_sql(clock: &str) -> String {
+    format!(
+        "SELECT now, started, started + $15 * {MICROSECOND} AS deadline,
+             now + CASE $18 WHEN 'unknown' THEN $17 ELSE $16 END * {MICROSECOND} AS expires
+         FROM (
+             SELECT coalesce(timestamptz 'epoch' + $1 * {MICROSECOND}, {clock}) AS now,
+                 timestamptz 'epoch' + $19 * {MICROSECOND} AS started
+         ) AS clock"
+    )
 }
 
 /// Whether the current transaction is the one tagged `$2`. It is not if the handler has sent its own
 /// `COMMIT` or `ROLLBACK`, and the record would then commit apart from the handler's writes. NULL
 /// skips the check, so that another connection can record an unknown outcome.
-macro_rules! same_transaction {
-    () => {
-        "($2::text IS NULL OR current_setting('oncekey.claim', true) IS NOT DISTINCT FROM $2)"
-    };
-}
+const IS_SAME_TRANSACTION: &str =
+    "($2::text IS NULL OR current_setting('oncekey.claim', true) IS NOT DISTINCT FROM $2)";
 
 /// Inserts a new record and returns its expiry and completion times. An existing record violates
 /// the primary key, and a wrong transaction causes a division by zero. Both abort the transaction.
@@ -70,20 +62,16 @@ macro_rules! same_transaction {
 /// The statement reads no record, so its plan never becomes stale and it takes no predicate locks
 /// under SERIALIZABLE. It avoids `ON CONFLICT`, rereads and CTEs, which cost more than inserting
 /// one row.
-pub(super) const INSERT: &str = concat!(
-    "INSERT INTO idempotency_keys (",
-    columns!(),
-    ") SELECT ",
-    values!(),
-    " FROM (",
-    times!("statement_timestamp()"),
-    ") AS times WHERE 1 / ",
-    same_transaction!(),
-    "::int = 1 RETURNING ",
-    as_micros!("expires_at"),
-    ", ",
-    as_micros!("completed_at"),
-);
+pub(super) static INSERT: Statement = Statement::new(|| {
+    format!(
+        "INSERT INTO idempotency_keys (id, {COLUMNS})
+         SELECT {ID}, {VALUES} FROM ({times}) AS times WHERE 1 / {IS_SAME_TRANSACTION}::int = 1
+         RETURNING {expires_at}, {completed_at}",
+        times = times_sql("statement_timestamp()"),
+        expires_at = as_micros("expires_at"),
+        completed_at = as_micros("completed_at")
+    )
+});
 
 /// Replaces the expected record, or inserts a new one if it was deleted and the claim allows that. If
 /// neither is possible, a division by zero aborts the transaction.
@@ -91,47 +79,43 @@ pub(super) const INSERT: &str = concat!(
 /// The previous owner's lease is read under a lock, or that owner could renew it and keep executing
 /// while its claim is replaced. The queued request of a finished operation is deleted. Send this after
 /// `protocol::FORCE_INDEXES`, or it may scan a table that has not been analyzed yet.
-pub(super) const REPLACE: &str = concat!(
-    "WITH times AS MATERIALIZED (",
-    times!("clock_timestamp()"),
-    " WHERE ",
-    same_transaction!(),
-    "), living AS MATERIALIZED ( \
-        SELECT n.owner, n.alive_until FROM idempotency_nodes AS n WHERE n.owner = ( \
-            SELECT o.owner FROM idempotency_keys AS o WHERE o.id = $3 AND o.token = $24 AND o.status = 'processing') \
-        FOR SHARE), \
-    replaced AS ( \
-        UPDATE idempotency_keys AS k SET status = $18, token = $8, owner = $9, transactional = false, \
-            request_hash = CASE WHEN $26 THEN $10 ELSE k.request_hash END, \
-            recipe = CASE WHEN $26 THEN $11 ELSE k.recipe END, \
-            route = $12, method = $13, path = $14, run_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17, \
-            created_at = CASE WHEN $26 THEN started ELSE k.created_at END, started_at = started, completed_at = now, \
-            deadline = t.deadline, expires_at = expires, sweep_at = sweep, unknown_since = t.unknown_since, \
-            claim_no = nextval('idempotency_claims'), \
-            attempts = CASE WHEN $26 THEN 1 ELSE least(k.attempts, 2147483646) + 1 END, \
-            replays = CASE WHEN $26 THEN 0 ELSE k.replays END, \
-            response_status = $21, response_headers = $22, response_body = $23, \
-            cause = CASE $18 WHEN 'unknown' THEN 'handler failed' END \
-        FROM times AS t \
-        WHERE k.id = $3 AND k.token = $24 AND k.status = $25 \
-            AND NOT (k.status = 'processing' AND k.deadline > now AND EXISTS ( \
-                SELECT FROM living AS n WHERE n.owner = k.owner AND n.alive_until > now)) \
-        RETURNING expires_at, completed_at), \
-    inserted AS ( \
-        INSERT INTO idempotency_keys (",
-    columns!(),
-    ") SELECT ",
-    values!(),
-    " FROM times WHERE NOT $27 AND NOT EXISTS (SELECT FROM replaced) \
-        ON CONFLICT (id) DO NOTHING RETURNING expires_at, completed_at), \
-    written AS (SELECT * FROM replaced UNION ALL SELECT * FROM inserted), \
-    gone AS (DELETE FROM idempotency_accepted WHERE id = $3 AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)) \
-    SELECT ",
-    as_micros!("max(expires_at)"),
-    ", ",
-    as_micros!("max(completed_at)"),
-    ", 1 / count(*) FROM written",
-);
+static REPLACE: Statement = Statement::new(|| {
+    format!(
+        "WITH times AS MATERIALIZED (
+             {times} WHERE {IS_SAME_TRANSACTION}
+         ), leases AS MATERIALIZED (
+             SELECT owner, alive_until FROM idempotency_nodes WHERE owner = (
+                 SELECT k.owner FROM idempotency_keys AS k WHERE k.id = {ID} AND k.token = $24 AND k.status = 'processing')
+             FOR SHARE
+         ), replaced AS (
+             UPDATE idempotency_keys AS k
+             SET status = $18, token = $8, owner = $9, transactional = false, claim_no = nextval('idempotency_claims'),
+                 route = $12, method = $13, path = $14, run_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17,
+                 started_at = started, completed_at = now, deadline = times.deadline, expires_at = expires,
+                 response_status = $21, response_headers = $22, response_body = $23,
+                 cause = CASE $18 WHEN 'unknown' THEN 'handler failed' END,
+                 request_hash = CASE WHEN $26 THEN $10 ELSE k.request_hash END,
+                 recipe = CASE WHEN $26 THEN $11 ELSE k.recipe END,
+                 created_at = CASE WHEN $26 THEN started ELSE k.created_at END,
+                 attempts = CASE WHEN $26 THEN 1 ELSE least(k.attempts, 2147483646) + 1 END,
+                 replays = CASE WHEN $26 THEN NULL ELSE k.replays END
+             FROM times
+             WHERE k.id = {ID} AND k.token = $24 AND k.status = $25
+                 AND NOT (k.status = 'processing' AND k.deadline > now AND EXISTS (
+                     SELECT FROM leases WHERE leases.owner = k.owner AND leases.alive_until > now))
+             RETURNING expires_at, completed_at
+         ), inserted AS (
+             INSERT INTO idempotency_keys (id, {COLUMNS})
+             SELECT {ID}, {VALUES} FROM times WHERE NOT $27 AND NOT EXISTS (SELECT FROM replaced)
+             ON CONFLICT (id) DO NOTHING RETURNING expires_at, completed_at
+         ), written AS (
+             SELECT * FROM replaced UNION ALL SELECT * FROM inserted
+         ), deleted_request AS (
+             DELETE FROM idempotency_accepted WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
+         )
+         SELECT {expires_at}, {completed_at}, 1 / count(*) FROM written", times = times_sql("clock_timestamp()"), expires_at = as_micros("max(expires_at)"), completed_at = as_micros("max(completed_at)")
+    )
+});
 
 /// The parameter types of [`INSERT`], in the order of [`PendingRecord::values`].
 #[rustfmt::skip]
@@ -173,7 +157,7 @@ impl PendingRecord {
 
     /// Returns [`INSERT`] or [`REPLACE`].
     pub(super) fn statement(&self) -> &'static str {
-        if self.claim.replaces.is_some() { REPLACE } else { INSERT }
+        if self.claim.replaces.is_some() { &REPLACE } else { &INSERT }
     }
 
     /// Returns the statement's parameters.

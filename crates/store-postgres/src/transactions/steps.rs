@@ -142,7 +142,7 @@ impl PgSteps {
     /// After any other error, or if the future is dropped, the step may have been saved.
     pub async fn save<T: Serialize + ?Sized>(&self, name: &str, value: &T) -> Result<(), PgStepsError> {
         let step = PendingStep::new(StepId::new(&self.fence, name), value, self.shared.context.now())?;
-        match self.shared.query(statements::SAVE, &step.params()).await {
+        match self.shared.query(&statements::SAVE, &step.params()).await {
             Ok(_) => Ok(()),
             // `query` resends the statement after a lost connection, so the existing step may be this
             // call's own write. An equal value therefore counts as success.
@@ -205,7 +205,7 @@ impl PgSteps {
     }
 
     async fn value(&self, name: &str) -> Result<Option<String>, PgStepsError> {
-        let rows = self.shared.query(statements::READ, &StepId::new(&self.fence, name).params()).await;
+        let rows = self.shared.query(&statements::READ, &StepId::new(&self.fence, name).params()).await;
         let rows = rows.map_err(TransactionError::not_applied)?;
         let row = rows.first().ok_or(PgStepsError::TakenOver)?;
         row.try_get(0).map_err(|error| TransactionError::from(error).not_applied().into())

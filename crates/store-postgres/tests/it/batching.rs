@@ -30,8 +30,8 @@ async fn rejected_row_does_not_fail_batch() {
         let store = store.clone();
         claims.spawn(async move { (n % 33 == 5, store.claim(claim).await) });
     }
-    for (is_poison, result) in claims.join_all().await {
-        if is_poison {
+    for (is_invalid, result) in claims.join_all().await {
+        if is_invalid {
             assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
         } else {
             granted(&result);
@@ -156,23 +156,25 @@ async fn claims_and_outcomes_share_commits() {
     assert!(db.count(shared).await > 0, "no transaction wrote claims and outcomes");
 }
 
-/// An outcome changes no indexed column and stays in its page, so no index grows.
+/// Pages have little reserved space, and vacuum makes the space of finished claims available again.
 #[tokio::test]
-async fn outcomes_are_hot_updates() {
-    // On a shared server, the open transactions of other tests can delay page pruning.
+async fn records_are_stored_densely() {
+    // On a shared server, the open transactions of other tests can keep dead rows from being removed.
     let server = PostgresServer::start(Release::V15).expect("PostgreSQL 15 starts");
     let database = migrated(&server).await;
     let store = open(&server.url(&database), clock()).await;
-    for n in 0..100 {
+    let db = SqlClient::connect_to(&server.url(&database)).await;
+    for n in 0..600 {
         let claim = store.grant(&format!("key-{n}")).await;
         written(&store.finish(&claim, samples::completed("an answer")).await);
+        if n % 50 == 0 {
+            db.execute("VACUUM idempotency_keys").await;
+        }
     }
 
-    let db = SqlClient::connect_to(&server.url(&database)).await;
-    let updated = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
-    assert_eq!(db.flushed_count(updated).await, 100);
-    let hot_updates = "SELECT n_tup_hot_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
-    assert!(db.count(hot_updates).await >= 95, "{} of 100 outcomes stayed in their page", db.count(hot_updates).await);
+    let rows = db.count("SELECT sum(pg_column_size(k)) FROM idempotency_keys AS k").await;
+    let table = db.count("SELECT pg_relation_size('idempotency_keys')").await;
+    assert!(table < rows * 3 / 2, "{rows} bytes of rows take {table} bytes");
 }
 
 /// An unchanged `xmax` shows that the row was not even locked.

@@ -20,11 +20,11 @@ use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of
 // Fragments of SQL by which the proxy recognizes the store's statements. `MARK` and `DELETE` belong
 // to a sweep, which marks expired claims unknown and deletes expired records.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
-const REPLACE: &str = "cause = s.cause";
+const REPLACE: &str = "cause = expected.cause";
 const ENQUEUE: &str = "INSERT INTO idempotency_accepted";
-const OUTCOME: &str = "status = o.state";
-const MARK: &str = "FROM lapsed";
-const DELETE: &str = "USING expired";
+const OUTCOME: &str = "status = outcome.state";
+const MARK: &str = "FROM expired_claims";
+const DELETE: &str = "SELECT count(*) FROM expired";
 
 const CUT_POINTS: [CutPoint; 2] = [CutPoint::BeforeCommit, CutPoint::AfterCommit];
 

@@ -6,7 +6,9 @@
 
 use std::sync::Arc;
 
-use oncekey_store::{Store, StoreAdmin};
+use oncekey_core::State;
+use oncekey_store::transfer::StoreTransfer;
+use oncekey_store::{Cursor, Filter, Store, StoreAdmin};
 use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{START, samples, written};
 use oncekey_testkit::Release;
@@ -17,11 +19,15 @@ use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, start_s
 
 const SCANS: &str = "SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
+const FETCHED: &str = "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 
-/// Inserts 5,000 completed records with placeholder values, in the table's column order.
-const FILL: &str = "INSERT INTO idempotency_keys SELECT decode(md5(n::text), 'hex'), 'default', 'static', 'filler', n::text, \
-    'completed', '\\x00000000000000000000000000000000', '\\x00000000000000000000000000000000', nextval('idempotency_claims'), \
-    sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, now(), now(), now(), now(), now(), now(), NULL, 1, 0 \
+/// Inserts 5,000 completed records with placeholder values.
+const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
+        token, owner, claim_no, request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, \
+        created_at, started_at, deadline, completed_at, expires_at, attempts) \
+    SELECT md5(n::text)::uuid, 'default', 'static', 'filler', n::text, 'completed', \
+        'token of 16 byte', 'owner of 16 byte', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+        now(), now(), now(), now(), now(), 1 \
     FROM generate_series(1, 5000) AS n";
 
 async fn unanalyzed_database() -> (String, SqlClient) {
@@ -81,7 +87,7 @@ async fn prepared_plans_survive_table_growth() {
     written(&store.finish(&claim, samples::completed("x")).await);
     store.get(claim.identity.id()).await.expect("read");
     let prepare = "SET plan_cache_mode = force_generic_plan; \
-        PREPARE look (bytea[]) AS SELECT * FROM idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE look ('{}')";
+        PREPARE lookup (uuid[]) AS SELECT * FROM idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE lookup ('{}')";
     db.execute(prepare).await;
 
     db.execute(FILL).await;
@@ -91,49 +97,93 @@ async fn prepared_plans_survive_table_growth() {
     assert_eq!(db.flushed_count(UPDATES).await, 601);
     assert_eq!(db.flushed_count(SCANS).await, before, "scans of the whole table");
 
-    db.execute("EXECUTE look ('{}')").await;
+    db.execute("EXECUTE lookup ('{}')").await;
     assert_eq!(db.flushed_count(SCANS).await, before + 1);
 }
 
 #[tokio::test]
 async fn gauges_sample_large_table() {
     let (database, db) = unanalyzed_database().await;
-    db.execute(&FILL.replace("5000", "15000")).await;
+    db.execute(&FILL.replace("5000", "30000")).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
     let gauges = store.gauges().await.expect("gauges");
     // The count is estimated from a sample of the table, so it needs a wide tolerance.
-    assert!(gauges.stats.records["completed"].abs_diff(15_000) < 4_000, "{gauges:?}");
+    assert!(gauges.stats.records["completed"].abs_diff(30_000) < 8_000, "{gauges:?}");
     assert_eq!((gauges.stats.records["processing"], gauges.oldest_processing), (0, None));
 }
 
-/// Uses 100,000 unanalyzed records with all deadlines in the future or all in the past. As a
-/// control, one gauge query scans when run without its planner settings.
+/// Uses 100,000 unanalyzed records that are all running, all unexpired or all expired. As a control,
+/// a count that cannot use an index raises the scan counter.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gauges_read_bounded_number_of_rows() {
-    const FETCHED: &str =
-        "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
-    const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; \
-        SELECT count(*) FROM (SELECT FROM idempotency_keys WHERE unknown_since IS NOT NULL LIMIT 100000) AS unknown";
-    // The gauges read 5,000 records from each end of the future deadlines, and 1,000 expired records.
-    for (target, year, expected_fetches) in [(Target::Postgres15, 2100, 10_000), (Target::Pooled, 2020, 1_000)] {
+    const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; SET enable_indexscan = off; \
+        SET enable_bitmapscan = off; SELECT count(*) FROM idempotency_keys WHERE status = 'unknown'";
+    for (target, change, expected_fetches) in [
+        (Target::Postgres15, "status = 'processing', completed_at = NULL, expires_at = NULL", 50_000),
+        (Target::Postgres15, "expires_at = '2100-01-01'", 0),
+        (Target::Pooled, "expires_at = '2020-01-01'", 1_000),
+    ] {
         let (database, db) = unanalyzed_database().await;
         db.execute(&FILL.replace("5000", "100000")).await;
-        let times = format!(
-            "UPDATE idempotency_keys SET deadline = t, sweep_at = t, expires_at = t FROM (VALUES (timestamptz '{year}-01-01')) AS v (t)"
-        );
-        db.execute(&times).await;
+        db.execute(&format!("UPDATE idempotency_keys SET {change}")).await;
         let scans = db.flushed_count(SCANS).await;
         let fetched = db.count(FETCHED).await;
         let store = open(&target.url(&database), clock()).await;
-        let gauges = store.gauges().await.expect("gauges");
-        assert!(gauges.stats.records["completed"].abs_diff(100_000) < 25_000, "{gauges:?}");
+        store.gauges().await.expect("gauges");
         drop(store);
-        assert_eq!(db.flushed_count(FETCHED).await, fetched + expected_fetches);
-        assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {target:?}");
+        assert_eq!(db.flushed_count(FETCHED).await, fetched + expected_fetches, "{change}");
+        assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {change}");
 
         db.execute(COUNT_UNKNOWN).await;
         assert_eq!(db.flushed_count(SCANS).await, scans + 1);
     }
+}
+
+/// Listings and exports combine several partial indexes. None of them may fall back to a scan.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn listings_and_exports_never_scan_table() {
+    let (database, db) = unanalyzed_database().await;
+    // The placeholder rows cannot be decoded, so they lie outside the pages that the test reads.
+    db.execute(&FILL.replace("5000", "30000")).await;
+    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    run_requests(&store, 0..20).await;
+    store.grant("running").await;
+    for prepare in ["", "ANALYZE idempotency_keys"] {
+        db.execute(prepare).await;
+        let scans = db.flushed_count(SCANS).await;
+        let fetched = db.count(FETCHED).await;
+        // The running claim has no lease, so it counts as unknown.
+        for (state, expected) in
+            [(None, 10), (Some(State::Completed), 10), (Some(State::Processing), 0), (Some(State::Unknown), 1)]
+        {
+            let page = store.list(&Filter { state, ..Filter::default() }, None, 10).await.expect("listed");
+            assert_eq!(page.records.len(), expected, "{state:?}");
+        }
+        assert_eq!(store.export(Some(Cursor("30000".to_owned()))).await.expect("exported").records.len(), 21);
+        assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {prepare}");
+        assert!(db.count(FETCHED).await - fetched < 200, "{prepare}");
+    }
+}
+
+/// Every finished claim leaves an entry in the index of running claims until the next vacuum. Sweeps must
+/// mark these entries as dead, or each sweep would visit all their rows again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sweeps_visit_finished_claims_once() {
+    const ENTRIES_READ: &str =
+        "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_keys_running'";
+    // On a shared server, the open transactions of other tests would keep the entries alive.
+    let server = start_server(Release::V15, "autovacuum = off\n");
+    let url = server.url(&migrated(&server).await);
+    let db = SqlClient::connect_to(&url).await;
+    db.execute(&FILL.replace("'completed'", "'processing'")).await;
+    db.execute("UPDATE idempotency_keys SET status = 'completed', expires_at = '2100-01-01'").await;
+    open(&url, clock()).await.sweep(START, 1000).await.expect("swept");
+    let after_first_sweep = db.flushed_count(ENTRIES_READ).await;
+    assert!(after_first_sweep >= 5000, "{after_first_sweep}");
+
+    open(&url, clock()).await.sweep(START, 1000).await.expect("swept");
+
+    assert_eq!(db.flushed_count(ENTRIES_READ).await, after_first_sweep);
 }
 
 /// A sweep has a high estimated cost, so PostgreSQL would spend longer JIT-compiling it than running it.

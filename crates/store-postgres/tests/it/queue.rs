@@ -54,12 +54,16 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
         "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off); \
          ALTER TABLE idempotency_accepted SET (autovacuum_enabled = off); \
          CREATE TEMPORARY TABLE filling AS \
-             SELECT n, scope, key, set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128) AS id \
+             SELECT n, scope, key, encode( \
+                 set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128), 'hex')::uuid AS id \
              FROM (SELECT *, {ID} AS name FROM ( \
                  SELECT n, 'acc-' || n % 1000 AS scope, 'k-' || n AS key FROM generate_series(0, {operations} - 1) AS n) AS n) AS n; \
-         INSERT INTO idempotency_keys SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
+         INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
+             token, owner, claim_no, request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, \
+             created_at, started_at, deadline, attempts) \
+         SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
              decode(md5(key), 'hex'), 'accepted, queued', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
-             t, t, NULL, t + interval '2190000 hours', NULL, t + interval '2190000 hours', NULL, 0, 0 \
+             t, t, t + interval '2190000 hours', 0 \
              FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
          INSERT INTO idempotency_accepted SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n / 1000, \
              NULL, 'default' FROM filling"

@@ -11,7 +11,7 @@ use oncekey_store_test::{START, granted, samples, written};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use tokio::task::JoinSet;
 
-use crate::fixture::{StoreExt, migrated, open_with_server_clock, options, store_and_client};
+use crate::fixture::{SqlClient, StoreExt, migrated, open_with_server_clock, options, store_and_client};
 
 /// Creates an unmigrated database and runs `sql` in it.
 pub(crate) async fn database_with(sql: &str) -> String {
@@ -27,7 +27,7 @@ pub(crate) async fn startup_errors(database: &str) -> [StoreError; 2] {
 }
 
 /// The current schema version.
-pub(crate) const LATEST: u32 = 9;
+pub(crate) const LATEST: u32 = 10;
 
 pub(crate) fn schema_error(error: &StoreError) -> &SchemaError {
     match error {
@@ -77,6 +77,21 @@ async fn newer_schema_is_rejected() {
 }
 
 #[tokio::test]
+async fn schema_of_development_build_is_refused_and_untouched() {
+    let database = database_with(
+        "CREATE TABLE oncekey_schema (version INTEGER); INSERT INTO oncekey_schema VALUES (9); \
+         CREATE TABLE idempotency_keys (id BYTEA PRIMARY KEY); INSERT INTO idempotency_keys VALUES ('record')",
+    )
+    .await;
+    for error in startup_errors(&database).await {
+        assert_eq!(*schema_error(&error), SchemaError::Unsupported { found: 9 });
+        assert!(error.to_string().contains("keep using that build"), "{error}");
+    }
+    let db = SqlClient::connect(&database).await;
+    assert_eq!(db.count("SELECT count(*) FROM idempotency_keys, oncekey_schema WHERE version = 9").await, 1);
+}
+
+#[tokio::test]
 async fn foreign_table_is_reported_and_untouched() {
     let create_table = "CREATE TABLE idempotency_keys (id INTEGER); INSERT INTO idempotency_keys VALUES (1)";
     let database = database_with(create_table).await;
@@ -93,7 +108,7 @@ async fn role_without_ddl_can_serve() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_sweeps, \
+         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, \
          idempotency_audit, idempotency_steps, idempotency_accepted TO {database}_app; \
          GRANT SELECT ON oncekey_schema TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app; \

@@ -13,9 +13,8 @@ use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock};
 async fn force_state(store: &PostgresStore, database: &str, key: &str, state: State) -> Claim {
     let claim = store.grant(key).await;
     if state != State::Processing {
-        let unknown = if state == State::Unknown { "started_at" } else { "NULL" };
         let sql = format!(
-            "UPDATE idempotency_keys SET status = '{state}', completed_at = started_at, unknown_since = {unknown}, \
+            "UPDATE idempotency_keys SET status = '{state}', completed_at = started_at, \
              expires_at = started_at + interval '1 hour' WHERE idempotency_key = '{key}'"
         );
         POSTGRES_15.execute(database, &sql).await.expect("state updated");

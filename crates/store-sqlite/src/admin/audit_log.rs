@@ -14,8 +14,8 @@ use rusqlite::{Connection, Row, params};
 use crate::admin::listing::parse_cursor;
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::schema::in_namespace;
 use crate::schema::row::micros;
+use crate::sql::{Statement, in_namespace};
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) struct LogSweep {
@@ -37,7 +37,7 @@ impl Operation for LogSweep {
 /// Appends an entry to the log of `namespace`. Call this in the transaction of the change that it describes.
 pub(crate) fn append(connection: &Connection, namespace: &Namespace, entry: &AuditEntry) -> Result<(), Error> {
     let AuditEntry { at, operator, change } = entry;
-    // The columns `who`, `origin` and `lapsed` store `name`, `address` and `marked_unknown`.
+    // The columns `who` and `origin` store `name` and `address`.
     let Operator { name, via, address, reason, call_id } = operator;
     match change {
         AuditChange::Record { subject, before, after, response_status } => connection
@@ -66,7 +66,7 @@ pub(crate) fn append(connection: &Connection, namespace: &Namespace, entry: &Aud
             ])?,
         AuditChange::Sweep { deleted, marked_unknown } => connection
             .prepare_cached(
-                "INSERT INTO audit (at, action, deleted, lapsed, who, via, origin, reason, call, namespace) \
+                "INSERT INTO audit (at, action, deleted, marked_unknown, who, via, origin, reason, call, namespace) \
                  VALUES (?1, 'sweep', ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
             )?
             .execute(params![
@@ -93,7 +93,7 @@ pub(crate) fn list(
     limit: u32,
 ) -> Result<AuditPage, Error> {
     let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
-    let mut statement = connection.prepare_cached(if filter.id.is_some() { LIST_FOR_RECORD } else { LIST_ALL })?;
+    let mut statement = connection.prepare_cached(if filter.id.is_some() { &LIST_FOR_RECORD } else { &LIST_ALL })?;
     let id = filter.id.as_ref().map(RecordId::as_bytes);
     // One extra row shows whether there is a next page.
     let fetch_limit = i64::from(limit).saturating_add(1);
@@ -120,22 +120,23 @@ pub(crate) fn list(
     Ok(page)
 }
 
-macro_rules! list {
-    ($id:literal) => {
-        concat!(
-            "SELECT no, at, id, namespace, scope_source, scope, key, route, before, after, response_status, \
-             deleted, lapsed, who, via, origin, reason, call FROM audit WHERE no < ?1 AND ",
-            $id,
-            " AND ",
-            in_namespace!("?7"),
-            " AND (?3 IS NULL OR namespace = ?3 AND id IS NOT NULL) AND (?4 IS NULL OR scope = ?4) \
-             AND (?5 IS NULL OR key = ?5) ORDER BY no DESC LIMIT ?6"
-        )
-    };
+/// Returns the query for a page of entries whose record ID satisfies `id_condition`.
+fn list_sql(id_condition: &str) -> String {
+    format!(
+        "SELECT no, at, id, namespace, scope_source, scope, key, route, before, after, response_status,
+             deleted, marked_unknown, who, via, origin, reason, call
+         FROM audit
+         WHERE no < ?1 AND {id_condition} AND {in_namespace}
+             AND (?3 IS NULL OR namespace = ?3 AND id IS NOT NULL)
+             AND (?4 IS NULL OR scope = ?4)
+             AND (?5 IS NULL OR key = ?5)
+         ORDER BY no DESC LIMIT ?6",
+        in_namespace = in_namespace("?7")
+    )
 }
 
-const LIST_ALL: &str = list!("?2 IS NULL");
-const LIST_FOR_RECORD: &str = list!("id = ?2 AND id IS NOT NULL");
+static LIST_ALL: Statement = Statement::new(|| list_sql("?2 IS NULL"));
+static LIST_FOR_RECORD: Statement = Statement::new(|| list_sql("id = ?2 AND id IS NOT NULL"));
 
 fn decode(row: &Row<'_>) -> Result<AuditEntry, Error> {
     let state = |column| -> Result<Option<State>, Error> {
@@ -182,18 +183,23 @@ pub(crate) fn trim(
     // The first SELECT finds entries up to the cutoff time (?1). The second finds those beyond the
     // namespace's newest ?3 entries. That needs a scan, so its LIMIT is 0 unless the range of entry
     // numbers shows that the whole log may exceed the size limit.
-    const EXCESS: &str = concat!(
-        "SELECT no FROM (SELECT no, at FROM audit ORDER BY no LIMIT ?2) WHERE at <= ?1 \
-         UNION SELECT no FROM (SELECT no FROM audit WHERE ",
-        in_namespace!("?4"),
-        " ORDER BY no DESC \
-             LIMIT iif((SELECT max(no) FROM audit) - (SELECT min(no) FROM audit) >= ?3, ?2, 0) OFFSET ?3) LIMIT ?2"
-    );
+    static EXCESS: Statement = Statement::new(|| {
+        format!(
+            "WITH oldest AS (
+                 SELECT no, at FROM audit ORDER BY no LIMIT ?2
+             ), over_limit AS (
+                 SELECT no FROM audit WHERE {in_namespace} ORDER BY no DESC
+                 LIMIT iif((SELECT max(no) FROM audit) - (SELECT min(no) FROM audit) >= ?3, ?2, 0) OFFSET ?3
+             )
+             SELECT no FROM oldest WHERE at <= ?1 UNION SELECT no FROM over_limit LIMIT ?2",
+            in_namespace = in_namespace("?4")
+        )
+    });
     let cutoff = now.as_micros().saturating_sub(micros(AUDIT_RETENTION));
     let parameters = params![cutoff, limit, MAX_AUDIT_ENTRIES.cast_signed(), namespace.as_str()];
     let excess: Vec<i64> = transaction
         .connection()
-        .prepare_cached(EXCESS)?
+        .prepare_cached(&EXCESS)?
         .query_map(parameters, |row| row.get(0))?
         .collect::<Result<_, _>>()?;
     for number in &excess {

@@ -4,9 +4,8 @@
 //! a limit and estimated from samples beyond it. Exact stored counters would add a page to every
 //! commit.
 //!
-//! Queued and running records are both stored as `processing`, and the `waits` column is true for the
-//! queued ones. The seemingly redundant `state IN (...)` in the queries repeats the condition of the
-//! partial index `records_open`. Without it, SQLite cannot use that index.
+//! Queued and running records are both stored as `processing`, and the `is_queued` column is true for the
+//! queued ones.
 
 use std::path::Path;
 use std::time::Duration;
@@ -17,7 +16,7 @@ use rusqlite::{Connection, params};
 
 use crate::admin::listing;
 use crate::error::Error;
-use crate::schema::in_namespace;
+use crate::sql::{IS_OPEN, Statement, in_namespace};
 
 /// The maximum number of index entries read per count.
 const SCAN_LIMIT: i64 = 50_000;
@@ -25,6 +24,18 @@ const SCAN_LIMIT: i64 = 50_000;
 /// The number of samples. Each covers [`SAMPLE_SIZE`] consecutive row IDs (`seq`).
 const SAMPLES: i64 = 200;
 const SAMPLE_SIZE: i64 = 50;
+
+/// Selects the earliest expiry in the namespace `?1`. All namespaces share the expiry index. Reading only
+/// its first 1000 entries bounds the cost when other namespaces have many older records.
+static FIRST_EXPIRY: Statement = Statement::new(|| {
+    format!(
+        "SELECT min(expires) FROM (
+             SELECT expires, namespace FROM records INDEXED BY records_expiry
+             WHERE expires IS NOT NULL ORDER BY expires LIMIT 1000
+         ) WHERE {in_namespace}",
+        in_namespace = in_namespace("?1")
+    )
+});
 
 /// See [`oncekey_store::StoreAdmin::gauges`]. The size includes the write-ahead log.
 pub(crate) fn gauges(
@@ -52,18 +63,12 @@ fn gauges_with_limit(
         (State::Unknown, unknown + expired),
     ];
     let records = records.map(|(state, count)| (state.name(), u64::try_from(count).unwrap_or(0))).into();
-    let time = |select| {
+    let time = |select: &str| {
         let time =
             connection.prepare_cached(select)?.query_row([namespace.as_str()], |row| row.get::<_, Option<i64>>(0))?;
         Ok::<_, Error>(time.map(Timestamp::from_micros))
     };
-    // All namespaces share the expiry index. Reading only its first 1000 entries bounds the cost when
-    // other namespaces have many older records.
-    let first_expiry = time(concat!(
-        "SELECT min(expires) FROM (SELECT expires, namespace FROM records INDEXED BY records_expiry \
-         WHERE expires IS NOT NULL ORDER BY expires LIMIT 1000) WHERE ",
-        in_namespace!("?1")
-    ))?;
+    let first_expiry = time(&FIRST_EXPIRY)?;
     let queued_since = time("SELECT min(since) FROM accepted INDEXED BY accepted_age WHERE namespace = ?1")?;
     Ok(Gauges {
         stats: Stats { records, bytes: listing::size(connection, database)? },
@@ -82,12 +87,17 @@ fn count_running(
     now: Timestamp,
     limit: i64,
 ) -> Result<(i64, i64, Option<Duration>), Error> {
-    let mut select = connection.prepare_cached(
-        concat!("SELECT count(*) FILTER (WHERE live), count(*) FILTER (WHERE NOT live), min(started) FILTER (WHERE live) FROM ( \
-             SELECT started, deadline > ?1 AND ifnull(alive_until > ?1, FALSE) AS live \
-             FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner) \
-             WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 0 AND ", in_namespace!("?3"), " LIMIT ?2)"),
-    )?;
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live), min(started) FILTER (WHERE is_live)
+             FROM (
+                 SELECT started, deadline > ?1 AND ifnull(alive_until > ?1, FALSE) AS is_live
+                 FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
+                 WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND {in_namespace} LIMIT ?2
+             )", in_namespace = in_namespace("?3")
+        )
+    });
+    let mut select = connection.prepare_cached(&COUNT)?;
     Ok(select.query_row(params![now.as_micros(), limit, namespace.as_str()], |row| {
         let started: Option<i64> = row.get(2)?;
         Ok((row.get(0)?, row.get(1)?, started.map(|started| now.since(Timestamp::from_micros(started)))))
@@ -120,9 +130,9 @@ fn count_inactive(connection: &Connection, namespace: &Namespace, limit: i64) ->
 /// may be running or waiting for a retry, and only its record tells which.
 fn count_queued(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<[i64; 2], Error> {
     let mut count = connection.prepare_cached(
-        "SELECT count(*) FILTER (WHERE waits), count(*) FROM ( \
-             SELECT 1 AS waits FROM accepted INDEXED BY accepted_turn WHERE namespace = ?2 AND turn IS NOT NULL \
-             UNION ALL SELECT waits FROM accepted INDEXED BY accepted_again CROSS JOIN records USING (id) \
+        "SELECT count(*) FILTER (WHERE is_queued), count(*) FROM ( \
+             SELECT 1 AS is_queued FROM accepted INDEXED BY accepted_turn WHERE namespace = ?2 AND turn IS NOT NULL \
+             UNION ALL SELECT is_queued FROM accepted INDEXED BY accepted_delayed CROSS JOIN records USING (id) \
              WHERE accepted.namespace = ?2 AND not_before IS NOT NULL LIMIT ?1)",
     )?;
     Ok(count.query_row(params![limit, namespace.as_str()], |row| Ok([row.get(0)?, row.get(1)?]))?)
@@ -131,24 +141,34 @@ fn count_queued(connection: &Connection, namespace: &Namespace, limit: i64) -> R
 /// Returns `[completed, failed, unknown]` among the first `limit` finished records of all
 /// namespaces, and whether that limit was reached.
 fn count_ended(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<([i64; 3], bool), Error> {
-    let mut count = connection.prepare_cached(concat!(
-        "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), \
-             count(*) FILTER (WHERE state = 'unknown'), count(*) >= ?1 FROM (SELECT iif(",
-        in_namespace!("?2"),
-        ", state, NULL) AS state FROM records INDEXED BY records_expiry WHERE expires IS NOT NULL LIMIT ?1)"
-    ))?;
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
+                 count(*) FILTER (WHERE state = 'unknown'), count(*) >= ?1
+             FROM (
+                 SELECT iif({in_namespace}, state, NULL) AS state FROM records INDEXED BY records_expiry
+                 WHERE expires IS NOT NULL LIMIT ?1
+             )",
+            in_namespace = in_namespace("?2")
+        )
+    });
+    let mut count = connection.prepare_cached(&COUNT)?;
     Ok(count.query_row(params![limit, namespace.as_str()], |row| {
         Ok(([row.get(0)?, row.get(1)?, row.get(2)?], row.get(3)?))
     })?)
 }
 
 fn count_unknown(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<i64, Error> {
-    let mut count = connection.prepare_cached(concat!(
-        "SELECT count(*) FROM (SELECT 1 FROM records INDEXED BY records_open \
-         WHERE state IN ('processing', 'unknown') AND state = 'unknown' AND ",
-        in_namespace!("?2"),
-        " LIMIT ?1)"
-    ))?;
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT count(*) FROM (
+                 SELECT 1 FROM records INDEXED BY records_open
+                 WHERE {IS_OPEN} AND state = 'unknown' AND {in_namespace} LIMIT ?1
+             )",
+            in_namespace = in_namespace("?2")
+        )
+    });
+    let mut count = connection.prepare_cached(&COUNT)?;
     Ok(count.query_row(params![limit, namespace.as_str()], |row| row.get(0))?)
 }
 
@@ -156,17 +176,21 @@ fn count_unknown(connection: &Connection, namespace: &Namespace, limit: i64) -> 
 /// sampling each. The sample's offset varies between ranges, so that a repeating pattern in the
 /// data does not bias the result.
 fn estimate_counts(connection: &Connection, namespace: &Namespace) -> Result<[i64; 3], Error> {
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
+                 count(*) FILTER (WHERE is_queued)
+             FROM records WHERE seq >= ?1 AND seq < ?2 AND {in_namespace}",
+            in_namespace = in_namespace("?3")
+        )
+    });
     let bounds = "SELECT (SELECT min(seq) FROM records), (SELECT max(seq) FROM records)";
     let bounds: (Option<i64>, Option<i64>) =
         connection.prepare_cached(bounds)?.query_row([], |row| Ok((row.get(0)?, row.get(1)?)))?;
     let (Some(first), Some(last)) = bounds else { return Ok([0; 3]) };
     let span = last - first + 1;
     let stratum = (span / SAMPLES).max(SAMPLE_SIZE);
-    let mut count = connection.prepare_cached(concat!(
-        "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), \
-             count(*) FILTER (WHERE waits) FROM records WHERE seq >= ?1 AND seq < ?2 AND ",
-        in_namespace!("?3")
-    ))?;
+    let mut count = connection.prepare_cached(&COUNT)?;
     let mut total = [0; 3];
     let mut scanned = 0;
     for sample in 0..span.div_euclid(stratum).min(SAMPLES) {
@@ -220,7 +244,7 @@ mod tests {
             .execute_batch(
                 "UPDATE records SET state = 'processing', ended = NULL, expires = NULL, \
                      owner = CAST('accepted, queued' AS BLOB) WHERE seq % 6 = 1;
-                 INSERT INTO accepted SELECT seq, id, token, 1, 'default', 's', 's', seq, NULL FROM records WHERE waits",
+                 INSERT INTO accepted SELECT seq, id, token, 1, 'default', 's', 's', seq, NULL FROM records WHERE is_queued",
             )
             .expect("enqueue");
         let gauges = gauges_with_limit(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 10_000)

@@ -1,8 +1,7 @@
 //! Listings and statistics. These can scan the table, so they run on a separate thread.
 //!
 //! Every claim inserts a new row, so listing by descending row ID (`seq`) puts the newest claim
-//! first. The seemingly redundant `state IN (...)` in the queries repeats the condition of the
-//! partial index `records_open`. Without it, SQLite cannot use that index.
+//! first.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,36 +12,33 @@ use oncekey_store::{Cursor, Filter, ListedRecord, Page, Stats};
 use rusqlite::{Connection, params};
 
 use crate::error::Error;
-use crate::schema::in_namespace;
-use crate::schema::row::{self, columns, micros};
+use crate::schema::row::{self, RECORD_COLUMNS, micros};
+use crate::sql::{IS_OPEN, Statement, in_namespace};
 
-/// Prefilters by column. `Filter::matches` makes the final decision on the decoded record.
-macro_rules! list {
-    ($index:literal, $states:literal) => {
-        concat!(
-            "SELECT ",
-            columns!(),
-            " FROM records ",
-            $index,
-            " LEFT JOIN nodes USING (owner) WHERE records.seq < ?1 AND ",
-            $states,
-            " AND ",
-            in_namespace!("?8"),
-            " AND (?2 IS NULL OR namespace = ?2) AND (?3 IS NULL OR scope = ?3) AND (?4 IS NULL OR key = ?4) \
-             AND (?5 IS NULL OR route = ?5) AND (?6 IS NULL OR started <= ?6) ORDER BY records.seq DESC"
-        )
-    };
+/// Returns the query for the records of `source` that satisfy `state_condition`. It only prefilters.
+/// `Filter::matches` makes the final decision on the decoded record.
+fn list_sql(source: &str, state_condition: &str) -> String {
+    format!(
+        "SELECT {RECORD_COLUMNS} FROM {source} LEFT JOIN nodes USING (owner)
+         WHERE records.seq < ?1 AND {state_condition} AND {in_namespace}
+             AND (?2 IS NULL OR namespace = ?2)
+             AND (?3 IS NULL OR scope = ?3)
+             AND (?4 IS NULL OR key = ?4)
+             AND (?5 IS NULL OR route = ?5)
+             AND (?6 IS NULL OR started <= ?6)
+         ORDER BY records.seq DESC",
+        in_namespace = in_namespace("?8")
+    )
 }
 
 /// Lists all records in table order, newest claim first.
-const LIST: &str = list!("", "(?7 IS NULL OR state = ?7)");
+static LIST: Statement = Statement::new(|| list_sql("records", "(?7 IS NULL OR state = ?7)"));
 
 /// Lists processing and unknown records, which are rare, through their partial index. A search for
 /// `unknown` also reads `processing` rows, because an expired claim counts as unknown.
-const LIST_OPEN: &str = list!(
-    "INDEXED BY records_open",
-    "state IN ('processing', 'unknown') AND (?7 IS NULL OR state = ?7 OR state = 'processing')"
-);
+static LIST_OPEN: Statement = Statement::new(|| {
+    list_sql("records INDEXED BY records_open", &format!("{IS_OPEN} AND (state = ?7 OR state = 'processing')"))
+});
 
 /// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) fn list(
@@ -55,7 +51,7 @@ pub(crate) fn list(
 ) -> Result<Page, Error> {
     let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
     let is_open = matches!(filter.state, Some(State::Processing | State::Unknown));
-    let mut statement = connection.prepare_cached(if is_open { LIST_OPEN } else { LIST })?;
+    let mut statement = connection.prepare_cached(if is_open { &LIST_OPEN } else { &LIST })?;
     let mut rows = statement.query(params![
         before,
         filter.namespace,
@@ -97,23 +93,24 @@ pub(crate) fn stats(
     path: &Path,
     now: Timestamp,
 ) -> Result<Stats, Error> {
-    let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
-    // The three branches count finished records, queued records (`waits = 1`) and claims. A claim
+    // The three branches count finished records, queued records and claims. A claim
     // counts as unknown once its deadline or its node's lease (`alive_until`) has passed.
-    let mut select = connection.prepare_cached(concat!(
-        "SELECT state, count(*) FROM records INDEXED BY records_expiry WHERE expires IS NOT NULL AND ",
-        in_namespace!("?2"),
-        " GROUP BY state \
-         UNION ALL SELECT state, count(*) FROM records INDEXED BY records_open \
-         WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 1 AND ",
-        in_namespace!("?2"),
-        " GROUP BY state \
-         UNION ALL SELECT iif(deadline <= ?1 OR alive_until IS NULL OR alive_until <= ?1, 'unknown', 'processing'), \
-         count(*) FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner) \
-         WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 0 AND ",
-        in_namespace!("?2"),
-        " GROUP BY 1"
-    ))?;
+    static COUNT: Statement = Statement::new(|| {
+        format!(
+            "SELECT state, count(*) FROM records INDEXED BY records_expiry
+             WHERE expires IS NOT NULL AND {in_namespace} GROUP BY state
+             UNION ALL
+             SELECT state, count(*) FROM records INDEXED BY records_open
+             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 1 AND {in_namespace} GROUP BY state
+             UNION ALL
+             SELECT iif(deadline > ?1 AND alive_until > ?1, 'processing', 'unknown'), count(*)
+             FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
+             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND {in_namespace} GROUP BY 1",
+            in_namespace = in_namespace("?2")
+        )
+    });
+    let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();
+    let mut select = connection.prepare_cached(&COUNT)?;
     let mut rows = select.query(params![now.as_micros(), namespace.as_str()])?;
     while let Some(row) = rows.next()? {
         let state = row.get_ref(0)?.as_str().ok().and_then(|name| name.parse::<State>().ok());

@@ -19,7 +19,7 @@ use crate::queue::{defer, discard};
 
 /// Reserved or rescheduled operations that are due again. They take priority over [`READY`]. In all
 /// three queries, `?1` is the current time, `?2` the limit and `?3` the namespace.
-const DELAYED: &str = "SELECT id, token FROM accepted INDEXED BY accepted_again \
+const DELAYED: &str = "SELECT id, token FROM accepted INDEXED BY accepted_delayed \
     WHERE namespace = ?3 AND not_before <= ?1 ORDER BY not_before LIMIT ?2";
 const READY: &str = "SELECT id, token FROM accepted INDEXED BY accepted_turn \
     WHERE namespace = ?3 AND turn IS NOT NULL ORDER BY turn LIMIT ?2";

@@ -26,13 +26,13 @@ impl InsertClaim {
         Self { id: claim.identity.id(), claim, request }
     }
 
-    fn put(&self, connection: &Connection, replaced: Option<&StoredRecord>, record: &Record) -> Result<(), Error> {
+    fn write(&self, connection: &Connection, replaced: Option<&StoredRecord>, record: &Record) -> Result<(), Error> {
         // An expired record's queued request is obsolete. A retry of an unexpired record keeps the
         // request, because the new attempt may need it.
         if let Some(expired) = replaced.filter(|_| self.claim.replaces.is_some_and(|expected| expected.expired)) {
             queue::discard_for_row(connection, expired.seq)?;
         }
-        put(connection, self.id, replaced, record)?;
+        insert_record(connection, self.id, replaced, record)?;
         self.request.as_ref().map_or(Ok(()), |request| {
             queue::enqueue(connection, &record.identity, record.token, record.times.started, request)
         })
@@ -52,19 +52,19 @@ impl Operation for InsertClaim {
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<ClaimResult, Error> {
         let now = transaction.now();
-        match decide(transaction, self.id, &self.claim, now)? {
+        match evaluate_claim(transaction, self.id, &self.claim, now)? {
             (ClaimChange::Put(record), stored) => {
-                transaction.write(Some(self.id), |connection| self.put(connection, stored.as_ref(), &record))?;
+                transaction.write(Some(self.id), |connection| self.write(connection, stored.as_ref(), &record))?;
                 Ok(ClaimResult::Granted { attempt: record.attempts, now })
             }
             (ClaimChange::AlreadyGranted { attempt }, _) => Ok(ClaimResult::Granted { attempt, now }),
-            (ClaimChange::Exists, stored) => existing(transaction, stored, now).map(ClaimResult::Exists),
+            (ClaimChange::Exists, stored) => existing_snapshot(transaction, stored, now).map(ClaimResult::Exists),
         }
     }
 }
 
 /// Returns the decision for a claim, and the existing record.
-pub(crate) fn decide(
+pub(crate) fn evaluate_claim(
     transaction: &Transaction<'_>,
     id: RecordId,
     claim: &Claim,
@@ -79,7 +79,7 @@ pub(crate) fn decide(
 }
 
 /// Returns the record that blocks a claim, including its response if that is small.
-pub(crate) fn existing(
+pub(crate) fn existing_snapshot(
     transaction: &Transaction<'_>,
     stored: Option<StoredRecord>,
     now: Timestamp,
@@ -90,7 +90,7 @@ pub(crate) fn existing(
 }
 
 /// Inserts a record after deleting the record and response that it replaces.
-pub(crate) fn put(
+pub(crate) fn insert_record(
     connection: &Connection,
     id: RecordId,
     replaced: Option<&StoredRecord>,

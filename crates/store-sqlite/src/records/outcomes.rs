@@ -1,9 +1,11 @@
 //! Writes outcomes, both for claim owners and for manual resolution.
 
+use std::time::Duration;
+
 use oncekey_core::{Event, Record, RecordId, RecordedResponse, State, Timestamp, Token};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
@@ -15,6 +17,44 @@ pub(crate) struct RecordOutcome {
     pub(crate) id: RecordId,
     pub(crate) token: Token,
     pub(crate) outcome: Outcome,
+}
+
+impl RecordOutcome {
+    /// Handles the common case, in which a running claim without a queued request completes, without
+    /// decoding the record. Returns `None` in every other case.
+    fn complete_running_claim(
+        &self,
+        transaction: &mut Transaction<'_>,
+        now: Timestamp,
+    ) -> Result<Option<WriteResult>, Error> {
+        const SELECT: &str = "\
+            SELECT seq, ttl FROM records
+            WHERE id = ?1 AND token = ?2 AND state = 'processing' AND ttl >= 0
+                AND NOT EXISTS (SELECT 1 FROM accepted WHERE id = ?1)";
+        const UPDATE: &str = "\
+            UPDATE records SET state = 'completed', ended = ?2, expires = ?3, response_status = ?4, cause = NULL
+            WHERE seq = ?1";
+        const INSERT_RESPONSE: &str = "INSERT INTO responses (seq, head, body) VALUES (?1, ?2, ?3)";
+
+        let (Event::Complete, Some(response)) = (self.outcome.event, self.outcome.response.as_deref()) else {
+            return Ok(None);
+        };
+        let mut select = transaction.connection().prepare_cached(SELECT)?;
+        let found = select.query_row([self.id.as_bytes(), self.token.as_bytes()], |row| row.try_into()).optional()?;
+        let Some((seq, ttl)): Option<(i64, i64)> = found else { return Ok(None) };
+        let expires = now.after(Duration::from_micros(ttl.unsigned_abs()));
+        transaction.write(Some(self.id), |connection| {
+            let status = response.status.as_u16();
+            connection.prepare_cached(UPDATE)?.execute(params![seq, now.as_micros(), expires.as_micros(), status])?;
+            connection.prepare_cached(INSERT_RESPONSE)?.execute(params![
+                seq,
+                response.encode_head(),
+                body(response)
+            ])?;
+            Ok(())
+        })?;
+        Ok(Some(WriteResult::Written { expires, now }))
+    }
 }
 
 impl Operation for RecordOutcome {
@@ -31,6 +71,9 @@ impl Operation for RecordOutcome {
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<WriteResult, Error> {
         check_event(self.outcome.event)?;
         let now = transaction.now();
+        if let Some(written) = self.complete_running_claim(transaction, now)? {
+            return Ok(written);
+        }
         let Some(stored) = transaction.find(self.id)? else { return Ok(WriteResult::Fenced(None)) };
         let status = self.outcome.response.as_ref().map(|response| response.status.as_u16());
         match change::on_outcome(&stored.record, self.token, self.outcome.event, status, now) {

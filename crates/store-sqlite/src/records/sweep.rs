@@ -11,6 +11,7 @@ use crate::admin::audit_log;
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 use crate::queue::discard_for_row;
+use crate::sql::{IS_OPEN, Statement};
 
 /// Limits the body bytes deleted per call. Deleting a body reads all its pages and blocks claims.
 const MAX_SWEEP_BYTES: u64 = 8 * 1024 * 1024;
@@ -64,15 +65,18 @@ struct ExpiredClaim {
     expires: Timestamp,
 }
 
-/// Finds claims that are past their deadline or their node's lease (`alive_until`). `waits = 0`
-/// excludes queued records, which belong to no node and would otherwise look expired. The redundant
-/// `state IN (...)` repeats the condition of the partial index, so that SQLite can use it.
+/// Finds claims that are past their deadline or their node's lease (`alive_until`). `is_queued = 0`
+/// excludes queued records, which belong to no node and would otherwise look expired.
 fn find_expired_claims(connection: &Connection, sweep: &Sweep) -> Result<Vec<ExpiredClaim>, Error> {
-    let mut select = connection.prepare_cached(
-        "SELECT seq, deadline, unknown_ttl FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner) \
-         WHERE state IN ('processing', 'unknown') AND state = 'processing' AND waits = 0 \
-         AND (deadline <= ?1 OR alive_until IS NULL OR alive_until <= ?1) LIMIT ?2",
-    )?;
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT seq, deadline, unknown_ttl FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
+             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0
+                 AND (deadline <= ?1 OR alive_until IS NULL OR alive_until <= ?1)
+             LIMIT ?2"
+        )
+    });
+    let mut select = connection.prepare_cached(&SELECT)?;
     let rows = select.query_map(params![sweep.now.as_micros(), sweep.limit], |row| {
         let (deadline, unknown_ttl): (i64, i64) = (row.get(1)?, row.get(2)?);
         // Backdate to the deadline, so that the expiry does not depend on how late the sweep runs.

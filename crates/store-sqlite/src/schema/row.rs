@@ -3,8 +3,8 @@
 //! A row that cannot be decoded, or whose identity does not match its ID, is reported as `Corrupt`.
 //! It is never skipped.
 //!
-//! Column numbers are zero-based positions in the `columns!` list. `seq` is the row ID, and the owner
-//! is the node that holds the claim. `migrations/0001.sql` describes the columns.
+//! Column numbers are zero-based positions in [`RECORD_COLUMNS`]. `seq` is the row ID, and the owner
+//! is the node that holds the claim. `tables.sql` describes the columns.
 
 use std::time::Duration;
 
@@ -18,18 +18,15 @@ use rusqlite::types::FromSql;
 use rusqlite::{Connection, Row};
 
 use crate::error::Error;
+use crate::sql::Statement;
 
 /// The columns of a record and its owner's lease, in the order that [`decode`] expects.
-macro_rules! columns {
-    () => {
-        "records.seq, records.id, namespace, scope_source, scope, key, state, token, records.owner, fingerprint, recipe, \
-         route, method, path, run, ttl, unknown_ttl, created, started, ended, deadline, expires, response_status, \
-         attempts, replays, alive_until, cause"
-    };
-}
-pub(crate) use columns;
+pub(crate) const RECORD_COLUMNS: &str = "\
+    records.seq, records.id, namespace, scope_source, scope, key, state, token, records.owner, fingerprint, recipe,
+    route, method, path, run, ttl, unknown_ttl, created, started, ended, deadline, expires, response_status,
+    attempts, replays, alive_until, cause";
 
-/// The length of [`columns`], and so the index of the first additional column in a query.
+/// The length of [`RECORD_COLUMNS`], and so the index of the first additional column in a query.
 pub(crate) const COLUMN_COUNT: usize = 27;
 
 #[derive(Debug)]
@@ -52,11 +49,12 @@ impl StoredRecord {
 
 /// Reads a record without its response.
 pub(crate) fn find(connection: &Connection, id: RecordId) -> Result<Option<StoredRecord>, Error> {
-    const FIND: &str = concat!("SELECT ", columns!(), " FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1");
-    connection.prepare_cached(FIND)?.query([id.as_bytes()])?.next()?.map(decode).transpose()
+    static FIND: Statement =
+        Statement::new(|| format!("SELECT {RECORD_COLUMNS} FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1"));
+    connection.prepare_cached(&FIND)?.query([id.as_bytes()])?.next()?.map(decode).transpose()
 }
 
-/// Reads the [`columns`] of a row.
+/// Reads the [`RECORD_COLUMNS`] of a row.
 pub(crate) fn decode(row: &Row<'_>) -> Result<StoredRecord, Error> {
     let seq = row.get(0)?;
     let id = RecordId::from_bytes(row.get(1).map_err(|_| Error::UnreadableId { seq })?);

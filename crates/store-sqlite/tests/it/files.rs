@@ -5,11 +5,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::thread;
 
-use oncekey_core::{OwnerId, State};
-use oncekey_store::{Claim, OperationQueue, QueuedRequest, Store, StoreError};
+use oncekey_store::{Store, StoreError};
 use oncekey_store_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
-use oncekey_store_test::{LEASE, START, granted, samples};
-use rusqlite::{Connection, params};
+use oncekey_store_test::{granted, samples};
 
 use crate::fixture::{TestDatabase, clock, new_store};
 
@@ -19,7 +17,7 @@ fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaErr
 }
 
 /// The current schema version.
-const LATEST: u32 = 7;
+const LATEST: u32 = 8;
 
 fn open_error(database: &TestDatabase) -> SchemaError {
     schema_error(&SqliteStore::open(database.options(), clock()))
@@ -32,64 +30,18 @@ fn migration_is_idempotent() {
     assert_eq!(migrate(&database.options()).expect("nothing to do"), MigrationReport { from: LATEST, to: LATEST });
 }
 
-#[tokio::test]
-async fn version_2_is_upgraded_in_place() {
+#[test]
+fn schema_of_development_build_is_refused_and_untouched() {
     let database = TestDatabase::empty();
-    let (done, running) = (samples::claim_for("done"), samples::claim_for("running"));
-    {
-        let connection = database.raw();
-        for migration in
-            [include_str!("../../src/schema/migrations/0001.sql"), include_str!("../../src/schema/migrations/0002.sql")]
-        {
-            connection.execute_batch(migration).expect("apply migration");
-        }
-        connection.execute_batch("PRAGMA application_id = 0x6f6b6579; PRAGMA user_version = 2").expect("set version");
-        insert_as_version_2(&connection, &done, true);
-        insert_as_version_2(&connection, &running, false);
-    }
-    let error = open_error(&database);
-    assert!(matches!(error, SchemaError::Older { found: 2, supported: LATEST, .. }), "{error:?}");
-    assert_eq!(migrate(&database.options()).expect("upgraded"), MigrationReport { from: 2, to: LATEST });
+    let version_7 = "PRAGMA application_id = 0x6f6b6579; PRAGMA user_version = 7; \
+        CREATE TABLE records (key TEXT); INSERT INTO records VALUES ('kept')";
+    database.raw().execute_batch(version_7).expect("create database");
 
-    let store = database.open(clock());
-    let found = store.get(done.identity.id()).await.expect("read").expect("record exists");
-    assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("x"))));
-    assert_eq!(store.sweep(START, 10).await.expect("sweep").marked_unknown, 1, "the owner has no lease");
-    let found = store.get(running.identity.id()).await.expect("read").expect("record exists");
-    assert_eq!((found.record.state, found.record.token), (State::Unknown, running.token));
-    let queued = samples::claim(&samples::identity("acc-1", "later"), OwnerId::UNASSIGNED);
-    assert_eq!(granted(&store.enqueue(queued, QueuedRequest("a request".into())).await), 0);
-    assert_eq!(store.reserve_due(10, LEASE).await.expect("reserve").len(), 1);
-}
-
-/// Inserts a record with raw SQL, since the store cannot open the old schema. Its deadline and expiry
-/// are one second after `START`, so neither has passed. The other literals are placeholders.
-fn insert_as_version_2(connection: &Connection, claim: &Claim, is_done: bool) {
-    let identity = &claim.identity;
-    let response = samples::response("x");
-    connection
-        .execute(
-            "INSERT INTO records VALUES (NULL, ?1, ?2, ?3, ?4, ?5, iif(?10, 'completed', 'processing'), ?6, ?7, zeroblob(32), 'v1', \
-             '/', 'POST', '/', 1, 1, 1, ?8, ?8, iif(?10, ?8, NULL), ?8 + 1000000, iif(?10, ?8 + 1000000, NULL), ?9, 1, 0)",
-            params![
-                identity.id().as_bytes(),
-                identity.namespace().as_str(),
-                identity.scope().source(),
-                identity.scope().value(),
-                identity.key().as_str(),
-                claim.token.as_bytes(),
-                claim.owner.as_bytes(),
-                START.as_micros(),
-                is_done.then_some(201),
-                is_done,
-            ],
-        )
-        .expect("insert record");
-    if is_done {
-        let insert = "INSERT INTO responses VALUES (last_insert_rowid(), ?1, ?2)";
-        let body = response.body.stored_bytes().map(|body| &body[..]);
-        connection.execute(insert, params![response.encode_head(), body]).expect("insert response");
+    for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
+        assert!(matches!(error, SchemaError::Unsupported { found: 7, .. }), "{error:?}");
+        assert!(error.to_string().contains("keep using that build"), "{error}");
     }
+    assert_eq!(database.strings("SELECT key || user_version FROM records, pragma_user_version"), ["kept7"]);
 }
 
 #[test]

@@ -226,7 +226,7 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     for (change, expected) in [
         ("ALTER TABLE private.idempotency_nodes ENABLE ROW LEVEL SECURITY", "row security"),
         ("DROP TABLE private.idempotency_nodes CASCADE", "the table idempotency_nodes"),
-        ("UPDATE private.oncekey_schema SET version = version - 1", "ownership of"),
+        ("UPDATE private.oncekey_schema SET version = version - 1", "development build"),
     ] {
         execute(change).await;
         assert_both_fail(&store, &[], expected).await;

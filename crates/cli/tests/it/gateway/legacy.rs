@@ -146,8 +146,8 @@ async fn sweep_keeps_running_records() {
     let running = gateway.send_in_background(&slow);
     upstream.wait_for_requests(1).await;
     // Backdate the row's timestamps far beyond any TTL.
-    let old = "UPDATE idempotency_keys SET created_at = now() - interval '99 days', started_at = now() - interval '99 days', \
-               sweep_at = now() - interval '90 days'";
+    let old =
+        "UPDATE idempotency_keys SET created_at = now() - interval '99 days', started_at = now() - interval '99 days'";
     POSTGRES_15.execute(&database, old).await.expect("backdate record");
     let swept = gateway.run_cli(&["sweep"]);
     assert!(swept.status.success(), "{swept:?}");

@@ -1,4 +1,3 @@
-
 -- Converts legacy rows into records, keeping account, key, state, response and expiry. Rows that
 -- are still processing or lack a valid result may have taken effect, so they become `unknown`.
 DO $legacy$
@@ -17,14 +16,13 @@ BEGIN
     END IF;
     INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, token, owner, claim_no,
         request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, created_at, started_at, deadline,
-        attempts, replays, status, completed_at, expires_at, sweep_at, unknown_since,
-        response_status, response_headers, response_body)
-    SELECT set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128),
+        attempts, status, completed_at, expires_at, response_status, response_headers, response_body)
+    -- The `set_byte` calls set the version and variant bits of the UUID.
+    SELECT encode(set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128), 'hex')::uuid,
         'default', 'header:X-Account-Id', account_id, idempotency_key, uuid_send(gen_random_uuid()), decode(repeat('00', 16), 'hex'),
         nextval('idempotency_claims'), digest, 'seed ' || encode(digest, 'hex'), '*', '', '',
-        0, 172800000000, 2592000000000, created_at, created_at, created_at, 1, 0,
-        state, ended, expires, expires, CASE state WHEN 'unknown' THEN ended END,
-        http_status,
+        0, 172800000000, 2592000000000, created_at, created_at, created_at, 1,
+        state, ended, expires, http_status,
         CASE WHEN http_status IS NOT NULL THEN convert_to(format(E'1 %s %s\n%s\n', http_status,
             CASE WHEN body IS NULL THEN 'not-stored' ELSE 'stored' END,
             CASE WHEN body <> '' THEN E'content-type:application/json\n' END), 'UTF8') END,

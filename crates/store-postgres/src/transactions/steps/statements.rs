@@ -14,8 +14,9 @@ use tokio_postgres::types::Type;
 
 use super::error::{self, PgStepsError};
 use crate::connection::Param;
-use crate::records::outcomes::transition_states;
-use crate::schema::row::PgTimestamp;
+use crate::records::outcomes::states_accepting;
+use crate::schema::row::{PgId, PgTimestamp};
+use crate::sql::Statement;
 use crate::transactions::error::TransactionError;
 use crate::transactions::pooled::PooledClient;
 use crate::transactions::protocol::{FORCE_INDEXES, SAVE_SETTINGS, millis, restore_settings};
@@ -33,52 +34,54 @@ pub(super) static SETUP: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The states in which a record accepts this attempt's outcome, and therefore its steps.
-static OPEN_STATES: LazyLock<String> =
-    LazyLock::new(|| transition_states(Event::Complete).map(|(_, from)| from).unwrap_or_default());
+static OPEN_STATES: LazyLock<String> = LazyLock::new(|| states_accepting(Event::Complete));
 
 /// Whether this attempt still owns record `k`. `$1` is the ID, `$2` the token and `$3` the states.
-macro_rules! fenced {
-    () => {
-        "k.id = $1 AND k.token = $2 AND k.status = ANY (string_to_array($3, ' '))"
-    };
-}
+const OWNS_RECORD: &str = "k.id = $1 AND k.token = $2 AND k.status = ANY (string_to_array($3, ' '))";
 
 /// Reads a step's value. Returns no row if another attempt has taken over, and NULL if the step was
 /// never saved.
-pub(super) const READ: &str = concat!(
-    "SELECT s.value FROM idempotency_keys AS k LEFT JOIN idempotency_steps AS s \
-         ON s.id = k.id AND s.record_created_at = k.created_at AND s.name = $4 WHERE ",
-    fenced!()
-);
+pub(super) static READ: Statement = Statement::new(|| {
+    format!(
+        "SELECT step.value
+         FROM idempotency_keys AS k LEFT JOIN idempotency_steps AS step
+             ON step.id = k.id AND step.record_created_at = k.created_at AND step.name = $4
+         WHERE {OWNS_RECORD}"
+    )
+});
 
 /// Saves a step and locks the record until commit, so that any successor sees the step.
 ///
 /// If the attempt was taken over, the statement must raise an error, because `COMMIT` may already have
-/// been sent. `held` is then empty, so `record_created_at` violates its NOT NULL constraint and aborts
+/// been sent. `owned` is then empty, so `record_created_at` violates its NOT NULL constraint and aborts
 /// the transaction. With `$7` set, this also happens if the handler ended the transaction.
-pub(super) const SAVE: &str = concat!(
-    "WITH held AS MATERIALIZED (SELECT k.created_at, k.attempts FROM idempotency_keys AS k WHERE ",
-    fenced!(),
-    " AND (NOT $7 OR current_setting('oncekey.step', true) = 'open') FOR SHARE) \
-     INSERT INTO idempotency_steps (id, record_created_at, name, attempt, value, created_at) \
-     VALUES ($1, (SELECT created_at FROM held), $4, coalesce((SELECT attempts FROM held), 0), $5, \
-         coalesce($6, statement_timestamp()))"
-);
+pub(super) static SAVE: Statement = Statement::new(|| {
+    format!(
+        "WITH owned AS MATERIALIZED (
+             SELECT k.created_at, k.attempts FROM idempotency_keys AS k
+             WHERE {OWNS_RECORD} AND (NOT $7 OR current_setting('oncekey.step', true) = 'open')
+             FOR SHARE
+         )
+         INSERT INTO idempotency_steps (id, record_created_at, name, attempt, value, created_at)
+         VALUES ($1, (SELECT created_at FROM owned), $4, coalesce((SELECT attempts FROM owned), 0), $5,
+             coalesce($6, statement_timestamp()))"
+    )
+});
 
 pub(super) struct StepId<'a> {
-    id: &'a [u8],
+    id: PgId,
     token: &'a [u8],
     name: &'a str,
 }
 
 impl<'a> StepId<'a> {
     pub(super) fn new(fence: &'a Fence, name: &'a str) -> Self {
-        Self { id: fence.id.as_bytes(), token: fence.token.as_bytes(), name }
+        Self { id: PgId(fence.id), token: fence.token.as_bytes(), name }
     }
 
     /// The parameters of [`READ`].
     pub(super) fn params(&self) -> [Param<'_>; 4] {
-        [(&self.id, Type::BYTEA), (&self.token, Type::BYTEA), (&*OPEN_STATES, Type::TEXT), (&self.name, Type::TEXT)]
+        [(&self.id, Type::UUID), (&self.token, Type::BYTEA), (&*OPEN_STATES, Type::TEXT), (&self.name, Type::TEXT)]
     }
 }
 
@@ -129,7 +132,7 @@ impl<'a> PendingStep<'a> {
         let params = self.params_with(&true);
         let (preamble, saved, committed) = tokio::join!(
             client.batch_execute(&preamble),
-            client.query_typed(SAVE, &params),
+            client.query_typed(&SAVE, &params),
             client.batch_execute("COMMIT")
         );
         if let Err(error) = preamble.map_err(TransactionError::from) {

@@ -15,11 +15,11 @@ use crate::server::database;
 
 /// SQL fragments that identify each statement.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
-const OUTCOME: &str = "status = o.state";
+const OUTCOME: &str = "status = outcome.state";
 /// The sweep statement that marks expired claims unknown.
-const MARK: &str = "FROM lapsed";
+const MARK: &str = "FROM expired_claims";
 /// The sweep statement that deletes expired records.
-const DELETE: &str = "USING expired";
+const DELETE: &str = "SELECT count(*) FROM expired";
 
 /// `by_tier` picks the larger number under `cargo xtask test --full`.
 fn cut_count() -> u32 {

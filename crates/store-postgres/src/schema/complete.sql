@@ -1,8 +1,5 @@
--- Schema version 8: applications complete records in their own transactions.
-
--- Whether the current attempt commits through `oncekey_complete`.
-ALTER TABLE idempotency_keys ADD COLUMN transactional BOOLEAN NOT NULL DEFAULT FALSE;
-
+-- The function with which applications complete records in their own transactions.
+--
 -- The signature and the SQLSTATE codes of this function are a public interface. Change its body only
 -- with CREATE OR REPLACE, which keeps the privileges that operators have granted.
 --
@@ -72,7 +69,7 @@ BEGIN
     SET status = 'completed', completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
         response_status = status, response_headers = convert_to(head || E'\n', 'UTF8'), cause = NULL,
         response_body = CASE WHEN status IN (204, 304) THEN '' ELSE body END
-    WHERE k.id = decode(parts[1], 'hex') AND k.transactional AND k.status = 'processing'
+    WHERE k.id = parts[1]::uuid AND k.transactional AND k.status = 'processing'
         AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(parts[4], 'hex');
     IF NOT FOUND THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey_complete: the claim is no longer current',

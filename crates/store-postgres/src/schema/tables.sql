@@ -1,0 +1,189 @@
+-- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
+
+-- One row per operation.
+--
+-- The columns are ordered by alignment, so that rows need no padding. The table has no CHECK
+-- constraints, because PostgreSQL prepares them again for every statement. The store validates each
+-- row when it reads it instead.
+CREATE TABLE idempotency_keys (
+    -- The operation ID. It is derived from the namespace, scope and key, and verified on every read.
+    id UUID NOT NULL PRIMARY KEY,
+    -- The sequence number of the current claim, which orders listings.
+    claim_no BIGINT NOT NULL,
+
+    -- The first claim, the current claim and the expiry of the current claim.
+    created_at TIMESTAMPTZ NOT NULL,
+    started_at TIMESTAMPTZ NOT NULL,
+    deadline TIMESTAMPTZ NOT NULL,
+    -- The end of processing and the expiry of the record. Both are NULL while it is `processing`.
+    completed_at TIMESTAMPTZ,
+    expires_at TIMESTAMPTZ,
+    -- The route's lifetimes, so that any process can expire the record without knowing its route.
+    run_micros BIGINT NOT NULL,
+    ttl_micros BIGINT NOT NULL,
+    unknown_ttl_micros BIGINT NOT NULL,
+
+    -- NULL means 0 and takes no space. Most records are never replayed.
+    replays BIGINT,
+    attempts INTEGER NOT NULL,
+    response_status SMALLINT,
+    -- Whether the current attempt commits through `oncekey_complete`.
+    transactional BOOLEAN NOT NULL DEFAULT FALSE,
+    -- One of `processing`, `completed`, `failed` and `unknown`.
+    status TEXT COLLATE "C" NOT NULL,
+    -- The current claim and the node that made it. Every later write checks the token. The owner of
+    -- a queued record is the 16 bytes `accepted, queued`.
+    token BYTEA NOT NULL,
+    owner BYTEA NOT NULL,
+
+    namespace TEXT COLLATE "C" NOT NULL,
+    scope_source TEXT COLLATE "C" NOT NULL,
+    account_id TEXT COLLATE "C" NOT NULL,
+    idempotency_key TEXT COLLATE "C" NOT NULL,
+    -- The fingerprint: a SHA-256 hash and the recipe used to compute it.
+    request_hash BYTEA NOT NULL,
+    recipe TEXT NOT NULL,
+    -- Request details shown to operators.
+    route TEXT NOT NULL,
+    method TEXT NOT NULL,
+    path TEXT NOT NULL,
+    -- Why the outcome is unknown or, while the record is processing, why that of an earlier attempt is.
+    cause TEXT,
+
+    -- The recorded response, with headers in oncekey's encoding. A NULL body with a status means
+    -- that the body was streamed and not stored, which differs from an empty body.
+    response_headers BYTEA,
+    response_body BYTEA
+) WITH (
+    -- A full page could have a gap that fits a claim but not its outcome. Vacuum would offer that gap
+    -- to new claims again and again, and each would write the whole page to the WAL. This reserve
+    -- lets a small outcome fill the gap for good.
+    fillfactor = 90,
+    -- Each operation leaves two dead rows, its claim and its swept record. Every vacuum rewrites most
+    -- of the primary key, so running it more often would mainly add WAL.
+    autovacuum_vacuum_scale_factor = 0.1,
+    autovacuum_vacuum_insert_scale_factor = 0.05,
+    autovacuum_analyze_scale_factor = 0.05
+);
+
+-- Bodies are often compressed already, so compression would cost more than it saves.
+ALTER TABLE idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
+
+CREATE SEQUENCE idempotency_claims OWNED BY idempotency_keys.claim_no;
+
+-- The indexes are partial, so that a claim adds an entry to the first one and its outcome to the
+-- next two. A query can use them only if it repeats their conditions.
+
+-- Running claims, for sweeps, gauges and listings.
+CREATE INDEX idempotency_keys_running ON idempotency_keys (deadline)
+    WHERE status = 'processing' AND owner <> 'accepted, queued';
+-- All other records, in the order of listings.
+CREATE INDEX idempotency_keys_not_running ON idempotency_keys (claim_no)
+    WHERE status <> 'processing' OR owner = 'accepted, queued';
+-- Finished records, in the order in which sweeps delete them.
+CREATE INDEX idempotency_keys_expiry ON idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
+-- The few records that need an operator's attention.
+CREATE INDEX idempotency_keys_unknown ON idempotency_keys (claim_no) WHERE status = 'unknown';
+
+-- Node leases. A missing row is equivalent to an expired lease.
+CREATE TABLE idempotency_nodes (
+    owner BYTEA NOT NULL PRIMARY KEY CHECK (octet_length(owner) = 16),
+    alive_until TIMESTAMPTZ NOT NULL
+) WITH (fillfactor = 50);
+
+-- The audit log. Each entry is written by the statement that makes the change. It copies the
+-- record's identity because the record may be deleted.
+CREATE TABLE idempotency_audit (
+    -- The sequence number, which orders listings.
+    no BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    at TIMESTAMPTZ NOT NULL,
+    action TEXT COLLATE "C" NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
+
+    -- The affected record. A sweep has only a namespace, that of the operator who started it.
+    id UUID,
+    namespace TEXT COLLATE "C",
+    scope_source TEXT COLLATE "C",
+    account_id TEXT COLLATE "C",
+    idempotency_key TEXT COLLATE "C",
+    route TEXT,
+    -- The effective state before, the state after (NULL if purged), and the status to replay.
+    before TEXT COLLATE "C",
+    after TEXT COLLATE "C",
+    response_status SMALLINT,
+
+    -- The number of records that a sweep deleted, and of claims that it marked unknown.
+    deleted BIGINT,
+    marked_unknown BIGINT,
+
+    -- The operator, interface, source address and reason, and the ID of the call.
+    who TEXT NOT NULL,
+    via TEXT NOT NULL,
+    origin TEXT,
+    reason TEXT,
+    call TEXT NOT NULL,
+    CHECK ((action = 'sweep') = (id IS NULL))
+);
+
+-- The history of one record.
+CREATE INDEX idempotency_audit_record ON idempotency_audit (id) WHERE id IS NOT NULL;
+
+-- Recovery points: named steps from which the next attempt resumes. A row is written only while the
+-- record has the attempt's token, and is deleted with the record.
+CREATE TABLE idempotency_steps (
+    -- The operation ID.
+    id UUID NOT NULL,
+    -- The record's `created_at`, so that a key reused after expiry starts without steps.
+    record_created_at TIMESTAMPTZ NOT NULL,
+    name TEXT COLLATE "C" NOT NULL CHECK (octet_length(name) BETWEEN 1 AND 64),
+    -- The attempt that saved the step.
+    attempt INTEGER NOT NULL,
+    -- JSON, stored verbatim.
+    value TEXT COLLATE "C" NOT NULL CHECK (octet_length(value) <= 65536),
+    created_at TIMESTAMPTZ NOT NULL,
+    PRIMARY KEY (id, record_created_at, name)
+);
+
+-- The queue: the requests and schedule of unfinished queued operations. Each namespace has its own
+-- queue. The record, not this table, determines who owns an operation.
+CREATE TABLE idempotency_accepted (
+    -- The operation ID and the token of the claim that enqueued it.
+    id UUID NOT NULL PRIMARY KEY,
+    token BYTEA NOT NULL CHECK (octet_length(token) = 16),
+    -- Includes credentials. Encrypted if encryption is configured.
+    request BYTEA NOT NULL,
+    -- Never before the record's `created_at`. A newer record means that the key was reused.
+    since TIMESTAMPTZ NOT NULL,
+    -- A hash of namespace and scope. Colliding scopes share their turns.
+    scope BIGINT NOT NULL,
+    -- A new operation has a turn. A reserved or rescheduled one has a due time.
+    turn BIGINT,
+    due_at TIMESTAMPTZ,
+    namespace TEXT COLLATE "C" NOT NULL,
+    CHECK ((turn IS NULL) <> (due_at IS NULL))
+) WITH (
+    -- Rows are short-lived but the backlog can be large, so vacuum should depend mostly on the
+    -- number of dead rows and little on the table size.
+    autovacuum_vacuum_scale_factor = 0.01,
+    autovacuum_vacuum_threshold = 1000,
+    autovacuum_vacuum_insert_scale_factor = 0.05,
+    autovacuum_analyze_scale_factor = 0.2,
+    toast.autovacuum_vacuum_scale_factor = 0.01,
+    toast.autovacuum_vacuum_threshold = 1000
+);
+
+-- Requests are often compressed or encrypted, and are read once.
+ALTER TABLE idempotency_accepted ALTER COLUMN request SET STORAGE EXTERNAL;
+
+-- Queue order: by turn, then by age. Deduplication is off because scans reread a posting list until
+-- all its entries are dead, and here they die one at a time.
+CREATE INDEX idempotency_accepted_turn ON idempotency_accepted (namespace, turn, since)
+    WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
+-- The last turn of a scope.
+CREATE INDEX idempotency_accepted_scope ON idempotency_accepted (scope, turn) WHERE turn IS NOT NULL;
+-- Reserved and rescheduled operations.
+CREATE INDEX idempotency_accepted_due ON idempotency_accepted (namespace, due_at)
+    WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
+
+-- The turn for a scope with nothing queued: one after the last reserved turn. It is a sequence
+-- because it changes constantly and small errors affect only fairness.
+CREATE SEQUENCE idempotency_turns MINVALUE 0 OWNED BY idempotency_accepted.turn;

@@ -1,0 +1,61 @@
+//! SQL fragments that several statements share, and the conventions that all statements follow.
+//!
+//! `schema/tables.sql` describes the tables.
+//!
+//! - The alias `k` is a record in `idempotency_keys`, and `lease` is a row of `idempotency_nodes`.
+//! - A batch is passed as one array per column. Its `ordinal` column numbers the rows from 1.
+//! - In a statement that needs the time, `$1` is the *clock override*: a test's simulated time, or
+//!   NULL to use the server's clock.
+//! - A statement that uses fragments is a `static` of type [`Statement`], which is formatted once.
+
+use std::sync::LazyLock;
+
+use oncekey_core::OwnerId;
+use oncekey_store::queue::FOREVER;
+
+/// The text of a statement that is assembled from fragments on first use.
+pub(crate) type Statement = LazyLock<String>;
+
+/// The time of a statement. It precedes the commit, so a claim may expire early but never late.
+pub(crate) const NOW: &str = "coalesce($1, statement_timestamp())";
+
+/// Converts a number of microseconds to an interval by multiplication.
+pub(crate) const MICROSECOND: &str = "interval '1 microsecond'";
+
+/// The owner of a queued record.
+pub(crate) const NO_OWNER: &str = "'accepted, queued'";
+const _: () = assert!(matches!(OwnerId::UNASSIGNED.as_bytes(), b"accepted, queued"), "must match `NO_OWNER`");
+
+/// The time until the deadline of a queued record: 250 years, so that it cannot expire in the queue.
+pub(crate) const QUEUED_LIFETIME: &str = "interval '2190000 hours'";
+const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match `QUEUED_LIFETIME`");
+
+/// Whether record `k` is waiting for a worker.
+pub(crate) const IS_QUEUED: &str = "(k.status = 'processing' AND k.owner = 'accepted, queued')";
+
+/// Whether a node has claimed record `k` and not finished it. The claim may have expired.
+///
+/// This is the condition of the index `idempotency_keys_running`. Statements that look up records by
+/// ID must not use it, or the planner could choose that index instead of the primary key.
+pub(crate) const IS_RUNNING: &str = "(k.status = 'processing' AND k.owner <> 'accepted, queued')";
+
+/// The opposite of [`IS_RUNNING`], and the condition of the index `idempotency_keys_not_running`.
+pub(crate) const IS_NOT_RUNNING: &str = "(k.status <> 'processing' OR k.owner = 'accepted, queued')";
+
+/// The SQL form of [`oncekey_core::Record::is_safe_to_retry`] for record `k`.
+pub(crate) const IS_SAFE_TO_RETRY: &str = "(k.transactional AND k.cause IS NULL)";
+
+/// An always-true condition that lowers the planner's row estimate for a batch.
+///
+/// The planner assumes that a range matches 1 in 200 rows of a function. Without the hint, it would
+/// scan an unanalyzed table, or one of tens of megabytes, instead of looking up a few hundred IDs.
+pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
+
+/// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
+pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
+
+/// Returns the condition that the `namespace` column holds `namespace` or one of its shadow mode
+/// namespaces, as in [`oncekey_core::Namespace::contains`]. `namespace` is an SQL expression.
+pub(crate) fn in_namespace(namespace: &str) -> String {
+    format!("namespace IN ({namespace}, {namespace} || '~shadow', {namespace} || '~keys')")
+}
