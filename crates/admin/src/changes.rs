@@ -127,7 +127,7 @@ impl RecordAction {
 /// The records that match a filter and are eligible for an action.
 #[derive(Clone, Debug, Default)]
 pub struct Matches {
-    /// The operation IDs, newest claim first.
+    /// The operation IDs, in the order of the store's listing.
     pub ids: Vec<RecordId>,
     /// The number of records that match the filter but are not eligible.
     pub skipped: usize,
@@ -146,6 +146,7 @@ pub async fn find_matches(
 ) -> Result<Matches, StoreError> {
     let filter = action.effective_filter(filter);
     let mut matches = Matches::default();
+    let mut seen = HashSet::new();
     let mut cursor: Option<Cursor> = None;
     loop {
         let page = store.list(&filter, cursor.take(), PAGE_SIZE).await?;
@@ -153,6 +154,10 @@ pub async fn find_matches(
             let Some(view) = RecordView::from_listed(listed, trust_clock) else { continue };
             if !action.applies_to(&view) {
                 matches.skipped += 1;
+                continue;
+            }
+            // Redis can list a record twice.
+            if !seen.insert(listed.record.identity.id()) {
                 continue;
             }
             if matches.ids.len() == limit {

@@ -30,6 +30,8 @@ use crate::view::{ListView, RecordDetail, RecordView, ResponseView};
 pub(crate) type QueryParams = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
 /// Lists unexpired records, newest claim first.
+///
+/// On Redis, completed and failed records come last, in no particular order.
 #[utoipa::path(
     get, path = "/api/records", operation_id = "listRecords",
     params(

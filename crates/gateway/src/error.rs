@@ -68,8 +68,5 @@ impl From<StoreError> for GatewayError {
 pub(crate) fn needs_migration(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
     let is_old_file = matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }));
-    let is_old_layout = matches!(cause.downcast_ref(), Some(oncekey_store_redis::Error::OlderLayout));
-    is_old_file
-        || is_old_layout
-        || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
+    is_old_file || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
 }

@@ -16,9 +16,7 @@ use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::options::RedisOptions;
-use crate::records::notifications::{self, CompletionListener};
-use crate::schema::keys;
-use crate::schema::record::encode_time;
+use crate::records::notifications::CompletionListener;
 use crate::scripts::{CACHE_END, CACHE_GET, CACHE_INVALIDATE, CACHE_PUT, Script};
 
 /// The maximum time between a cache lookup and the write that fills the entry.
@@ -110,7 +108,7 @@ impl RecordCache {
     ) -> Result<bool, Error> {
         let head = [&[entry.kind.tag()][..], &entry.token.as_bytes()[..]].concat();
         let arguments = vec![
-            encode_time(lookup_time).into_bytes(),
+            lookup_time.as_micros().to_string().into_bytes(),
             MAX_READ_AGE.as_micros().to_string().into_bytes(),
             head,
             entry.bytes,
@@ -122,7 +120,7 @@ impl RecordCache {
     /// Marks a claim as ended, so that it is no longer cached as running, and notifies waiters.
     pub async fn mark_ended(&self, id: RecordId, token: Token) -> Result<(), Error> {
         let mut arguments = vec![token.as_bytes().to_vec(), millis(END_MARKER_TTL)];
-        arguments.extend(notifications::script_arguments(self.client.keys(), id));
+        arguments.extend(self.notification(id));
         self.run(&CACHE_END, id, arguments).await.map(drop)
     }
 
@@ -130,14 +128,19 @@ impl RecordCache {
     /// restore it.
     pub async fn invalidate(&self, id: RecordId) -> Result<(), Error> {
         let mut arguments = vec![millis(INVALIDATION_TTL)];
-        arguments.extend(notifications::script_arguments(self.client.keys(), id));
+        arguments.extend(self.notification(id));
         self.run(&CACHE_INVALIDATE, id, arguments).await.map(drop)
+    }
+
+    /// Returns the channel and message that wake the waiters of a record.
+    fn notification(&self, id: RecordId) -> [Vec<u8>; 2] {
+        [self.client.keys().channel().into(), id.as_bytes().to_vec()]
     }
 
     async fn run(&self, script: &'static Script, id: RecordId, arguments: Vec<Vec<u8>>) -> Result<Value, Error> {
         // Cache TTLs always use the server's clock, even if the records use a test clock.
         let arguments = std::iter::once(Vec::new()).chain(arguments);
-        let call = Call::script(script, keys::bucket(id), [self.client.keys().cache_entry(id)], arguments);
+        let call = Call::script(script, self.client.keys().bucket(id), [self.client.keys().cache_entry(id)], arguments);
         self.client.run(call).await
     }
 }

@@ -1,7 +1,7 @@
 //! Routes calls to the server that owns a bucket, and retries when the topology changes.
 //!
-//! A bucket is one of the store's 64 partitions, whose keys share a cluster slot. In this module, a
-//! `Node` is a Redis server, not a oncekey process.
+//! A bucket is a partition of the store, whose keys share a cluster slot. In this module, a `Node`
+//! is a Redis server, not a oncekey process.
 
 pub(crate) mod node;
 mod replication;
@@ -13,23 +13,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use oncekey_core::Timestamp;
 use parking_lot::{Mutex, RwLock};
-use redis::Cmd;
+use redis::{Cmd, ToRedisArgs};
 use tokio::time::{Instant, sleep};
 
 use crate::connection::node::{Command, ConnectOptions, Node};
 use crate::connection::value::Value;
 use crate::error::Error;
 use crate::options::{Address, RedisOptions, Topology};
-use crate::schema::keys::{self, BUCKETS, Keys};
+use crate::schema::keys::{self, Keys};
 use crate::scripts::Script;
 
 const INITIAL_BACKOFF: Duration = Duration::from_millis(10);
 const MAX_BACKOFF: Duration = Duration::from_millis(250);
-
-/// Initial capacity of a script command.
-const COMMAND_ARGUMENTS: usize = 32;
-const COMMAND_BYTES: usize = 1024;
 
 /// A client for a standalone server, a Sentinel-managed master or a cluster. All tasks of a store share it.
 pub(crate) struct RedisClient {
@@ -63,8 +60,8 @@ impl Call {
         keys: [impl AsRef<[u8]>; KEYS],
         arguments: impl IntoIterator<Item: AsRef<[u8]>>,
     ) -> Self {
-        let mut command = Cmd::with_capacity(COMMAND_ARGUMENTS, COMMAND_BYTES);
-        command.arg("EVALSHA").arg(script.digest.as_str()).arg(KEYS);
+        let mut command = redis::cmd("EVALSHA");
+        command.arg(script.digest.as_str()).arg(KEYS);
         for key in keys {
             command.arg(key.as_ref());
         }
@@ -72,6 +69,13 @@ impl Call {
             command.arg(argument.as_ref());
         }
         Self { bucket, command: Command::Script(script, command), wait_for_replicas: false, at_most_once: false }
+    }
+
+    /// Appends an argument.
+    pub(crate) fn arg(mut self, argument: impl ToRedisArgs) -> Self {
+        let (Command::Script(_, command) | Command::Plain(command)) = &mut self.command;
+        command.arg(argument);
+        self
     }
 
     /// Creates a call for a read-only or idempotent command on the bucket's keys.
@@ -105,10 +109,18 @@ impl RedisClient {
         &self.options.keys
     }
 
-    /// Returns the test clock's time as a script argument. An empty value selects the server's clock.
-    pub(crate) fn time_override(&self) -> Vec<u8> {
-        let time = self.options.clock.as_ref().map(|clock| crate::schema::record::encode_time(clock.now()));
-        time.unwrap_or_default().into_bytes()
+    /// Starts a call to a script that uses `scripts/bucket.lua`. The caller appends the script's own
+    /// arguments.
+    pub(crate) fn script(&self, script: &'static Script, bucket: u8) -> Call {
+        self.script_at(script, bucket, None)
+    }
+
+    /// Like [`script`](Self::script), but the script uses `now`, if given, instead of the store's clock.
+    pub(crate) fn script_at(&self, script: &'static Script, bucket: u8, now: Option<Timestamp>) -> Call {
+        let now = now.or_else(|| self.options.clock.as_ref().map(|clock| clock.now()));
+        let now = now.map(|now| now.as_micros().to_be_bytes());
+        let arguments = [now.as_slice().as_flattened(), self.keys().channel().as_bytes()];
+        Call::script(script, bucket, self.keys().for_script(bucket).each_ref(), arguments)
     }
 
     /// Runs a call, retrying transient errors until the configured timeout. Unless `at_most_once` is
@@ -188,7 +200,7 @@ impl RedisClient {
 
     /// Runs one call per bucket. Fails if any call fails.
     pub(crate) async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
-        self.run_all((0..BUCKETS).map(call)).await.into_iter().collect()
+        self.run_all(self.keys().buckets().map(call)).await.into_iter().collect()
     }
 
     /// Returns the distinct servers that own buckets.
@@ -203,7 +215,8 @@ impl RedisClient {
         Ok(masters)
     }
 
-    async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
+    /// Returns the server that owns a bucket.
+    pub(crate) async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
         if let Some(node) = self.map.read().get(usize::from(bucket)) {
             return Ok(Arc::clone(node));
         }
@@ -230,10 +243,8 @@ impl RedisClient {
             return Ok(());
         }
         let map: Vec<Arc<Node>> = match &self.options.topology {
-            Topology::Single(address) => vec![self.node_at(address.clone()); usize::from(BUCKETS)],
-            Topology::Sentinel(_, master) => {
-                vec![self.node_at(self.query_sentinels(master).await?); usize::from(BUCKETS)]
-            }
+            Topology::Single(address) => vec![self.node_at(address.clone())],
+            Topology::Sentinel(_, master) => vec![self.node_at(self.query_sentinels(master).await?)],
             Topology::Cluster(seeds) => self.query_cluster(seeds).await?,
         };
         // Close connections to servers that no longer own a bucket.
@@ -303,7 +314,7 @@ impl RedisClient {
             let slot = i64::from(keys::slot(self.keys(), bucket));
             ranges.iter().find(|(range, _)| range.contains(&slot)).map(|(_, node)| Arc::clone(node))
         };
-        Ok((0..BUCKETS).map(master).collect())
+        Ok(self.keys().buckets().map(master).collect())
     }
 }
 

@@ -63,26 +63,43 @@ pub enum Error {
     /// Concurrent writes prevented an update.
     #[error("the record was modified concurrently; try again")]
     Contended,
-    /// The store was written with a different layout version.
+    /// An update failed after one of its writes may have been applied.
+    #[error(transparent)]
+    Unconfirmed(Box<Self>),
+    /// The servers changed during a scan, so it could miss records.
+    #[error("Redis restarted, failed over or moved a slot while its records were being listed; start again")]
+    ScanInterrupted,
+    /// The store was written with an earlier layout version.
+    #[error(
+        "the keys with the prefix `{prefix}` were written by an earlier version of oncekey and cannot be \
+         upgraded; keep using that version until their records are no longer needed, then delete the keys \
+         `{{{prefix}:*` or set another `prefix`"
+    )]
+    OlderLayout {
+        /// The key prefix.
+        prefix: String,
+    },
+    /// The store was written with a later layout version.
     #[error(
         "the store has layout {found}, but this version supports layout {supported}; use the oncekey version \
          that created it, or another `prefix`"
     )]
-    LayoutMismatch {
+    NewerLayout {
         /// The store's layout version.
         found: i64,
         /// The layout version of this build.
         supported: u32,
     },
-    /// The store has an earlier layout that has not been upgraded yet.
-    #[error("the store has the layout of an earlier version; run `oncekey migrate`")]
-    OlderLayout,
-    /// The store's layout cannot be upgraded while it has records of this namespace.
+    /// The store's keys were written for a cluster and are opened without one, or the reverse.
     #[error(
-        "the store has records of the namespace `{0}` in an earlier layout that cannot be upgraded; let them \
-         expire, or use the oncekey version that created them"
+        "the store was created {} a redis-cluster:// URL, which changes its key names; use the original \
+         kind of URL, or move the records to a new store with `oncekey copy`",
+        if *.created_as_cluster { "with" } else { "without" }
     )]
-    MixedNamespaces(String),
+    TopologyMismatch {
+        /// Whether the store was created in a cluster.
+        created_as_cluster: bool,
+    },
     /// TLS configuration failed.
     #[error("TLS: {0}")]
     Tls(Arc<str>),
@@ -118,6 +135,11 @@ impl Error {
         }
     }
 
+    /// Reclassifies an error that follows a write with an unknown effect.
+    pub(crate) fn into_ambiguous(self) -> Self {
+        Self::Unconfirmed(Box::new(self))
+    }
+
     /// Returns the error code if the server rejected the command.
     pub fn code(&self) -> Option<&str> {
         match self {
@@ -151,13 +173,13 @@ impl From<Error> for StoreError {
     fn from(error: Error) -> Self {
         match &error {
             // A claim that is not replicated was still written on the master.
-            Error::NoReply { .. } | Error::NotReplicated { .. } | Error::UnexpectedReply => {
+            Error::NoReply { .. } | Error::NotReplicated { .. } | Error::Unconfirmed(_) | Error::UnexpectedReply => {
                 Self::MayHaveBeenApplied(error.into())
             }
             Error::Rejected { code, .. } if matches!(code.as_str(), "NOAUTH" | "WRONGPASS" | "NOPERM" | "NOPROTO") => {
                 Self::Misconfigured(error.into())
             }
-            Error::LayoutMismatch { .. } | Error::OlderLayout | Error::MixedNamespaces(_) | Error::Tls(_) => {
+            Error::OlderLayout { .. } | Error::NewerLayout { .. } | Error::TopologyMismatch { .. } | Error::Tls(_) => {
                 Self::Misconfigured(error.into())
             }
             Error::Corrupt { .. } => Self::Corrupt(error.into()),
@@ -165,6 +187,7 @@ impl From<Error> for StoreError {
             | Error::Rejected { .. }
             | Error::NoMaster(_)
             | Error::InvalidArgument(_)
+            | Error::ScanInterrupted
             | Error::Contended => Self::NotApplied(error.into()),
         }
     }

@@ -1,12 +1,11 @@
 //! The oncekey store for Redis and Valkey: standalone, Sentinel or Cluster.
 //!
-//! Each record is one hash, shared by all oncekey nodes. As in every store, `oncekey_core` defines
-//! the valid state transitions and `oncekey_store::change` classifies rejected writes.
+//! Each record is one binary string, shared by all oncekey nodes. Completed and failed records are
+//! *settled*: they are in no index, and Redis expires them itself. Only running, queued and unknown
+//! records are indexed.
 //!
-//! A record's ID assigns it to one of 64 buckets. The keys of a bucket share a hash tag, so one
-//! script updates a record and its indexes atomically, even in a cluster. This keeps listings,
-//! counts, sweeps and the audit log consistent. In exchange, store-wide queries take 64 calls, and
-//! claims wait while their bucket's slot is migrating.
+//! Concurrent claims share one script call, and so do the outcomes of first attempts. Every other change
+//! is computed by `oncekey_store::change` and written with a compare-and-set.
 //!
 //! ```no_run
 //! use oncekey_store_redis::{RedisOptions, RedisStore, migrate};
@@ -28,8 +27,9 @@
 //! - If the server loses a record (FLUSHALL, eviction, restart without AOF), its idempotency key
 //!   can be claimed again.
 //! - A bulk admin command is atomic for each record and its audit entry, but not as a whole.
-//! - Sizes are estimated from a sample. Until the next sweep, statistics check only a few hundred
-//!   claims per bucket for expired leases.
+//! - If the server's clock jumps ahead, Redis deletes settled records early.
+//! - Settled records are listed by a scan, in no particular order. Their counts and all sizes are
+//!   estimates.
 
 mod admin;
 mod cache;

@@ -10,7 +10,7 @@ use oncekey_store_tls::{TlsOptions, Verification};
 use percent_encoding::percent_decode_str;
 
 use crate::guarantee::{DeclarationError, DeclaredSettings};
-use crate::schema::keys::Keys;
+use crate::schema::keys::{BUCKETS, Keys};
 
 /// A server's host and port.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -134,13 +134,14 @@ impl RedisOptions {
         let (credentials, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
         let (topology, database) = parse_topology(kind, hosts, path)?;
         let uses_tls = kind == Scheme::SingleTls || parameters.split('&').any(|pair| pair == "tls=true");
+        let buckets = if kind == Scheme::Cluster { BUCKETS } else { 1 };
         let mut options = Self {
             topology,
             tls: uses_tls.then(|| TlsOptions { verification: Verification::HostUnlessPinned, ..TlsOptions::default() }),
             credentials: parse_credentials(credentials)?,
             sentinel_credentials: Credentials::default(),
             database,
-            keys: Keys::new("oncekey"),
+            keys: Keys::with_buckets("oncekey", Namespace::default(), buckets),
             clock: None,
             connections: 2,
             timeout: Duration::from_secs(5),
@@ -181,7 +182,7 @@ impl RedisOptions {
             ("prefix", _) if value.is_empty() || value.contains(['{', '}']) => {
                 return invalid("`prefix` must not be empty or contain braces");
             }
-            ("prefix", _) => self.keys = Keys::new(&value),
+            ("prefix", _) => self.keys = self.keys.with_prefix(&value),
             ("sentinel_user", _) if is_sentinel => self.sentinel_credentials.user = Some(value),
             ("sentinel_password", _) if is_sentinel => self.sentinel_credentials.password = Some(value),
             _ => {
@@ -244,14 +245,14 @@ impl RedisOptions {
     /// Sets the key prefix. Defaults to `oncekey`.
     #[must_use]
     pub fn with_prefix(mut self, prefix: &str) -> Self {
-        self.keys = Keys::in_namespace(prefix, self.keys.namespace().clone());
+        self.keys = self.keys.with_prefix(prefix);
         self
     }
 
     /// Appends `subprefix` to the key prefix to get a separate key space. It must not contain braces.
     #[must_use]
     pub fn with_subprefix(mut self, subprefix: &str) -> Self {
-        self.keys = self.keys.with_subprefix(subprefix);
+        self.keys = self.keys.with_prefix(&format!("{}:{subprefix}", self.keys.prefix()));
         self
     }
 

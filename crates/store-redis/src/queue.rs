@@ -1,29 +1,29 @@
 //! Reserves, reschedules and discards queued operations. The `claims` module enqueues them.
 //!
-//! The store is split into 64 buckets (groups of keys in one cluster slot), each with its own queue. A
-//! worker reserves operations, which hides them from other workers for a while. So that one long queue
-//! cannot starve the rest, this module serves buckets round-robin, and `scripts/reserve_due.lua` does
-//! the same for scopes within a bucket.
+//! Each bucket (see `schema/keys.rs`) has its own queue. A worker reserves operations, which hides them
+//! from other workers for a while. So that one long queue cannot starve the rest, this module serves
+//! buckets round-robin, and `scripts/reserve_due.lua` does the same for scopes within a bucket.
 //!
-//! The request is a field of its record, so both are deleted together. Calls that change a request pass
-//! `queue_token`, the token of the claim that queued it, so that they cannot affect a newer request
+//! The request is part of its record's value, so both are deleted together. Calls that change a request
+//! pass `queue_token`, the token of the claim that queued it, so that they cannot affect a newer request
 //! with the same key.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{OwnerId, RecordId, Token};
-use oncekey_store::queue::FOREVER;
-use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
+use oncekey_core::{RecordId, State, Timestamp, Token};
+use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule, change};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::connection::value::{Fields, Value};
+use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::schema::keys::{self, BUCKETS};
-use crate::schema::record::{self, METADATA_FIELDS, RawRecord};
-use crate::scripts::{DISCARD, QUEUED_BYTES, READY, REPLACE_REQUEST, RESCHEDULE, RESERVE_DUE};
+use crate::records::update::{Plan, Purpose, Write, update_existing};
+use crate::records::{self, Reading};
+use crate::schema::keys::BUCKETS;
+use crate::schema::record::{self, Payload};
+use crate::scripts::{QUEUED_BYTES, READY, RESERVE_DUE};
 
 /// How long cached queue lengths are used. A bucket that was empty is skipped until the next refresh,
 /// so without this limit its new operations would wait for the other buckets to drain.
@@ -85,7 +85,6 @@ impl Scheduler {
     /// Reads the queue lengths. A bucket that does not reply counts as empty.
     async fn refresh(&self, client: &RedisClient, except: &[u8]) -> Result<(), Error> {
         let keys = client.keys();
-        let time = client.time_override();
         // The queues are usually empty, so try a cheap EXISTS before running a script.
         // `waiting` holds ready operations, and `later` holds reserved or rescheduled ones.
         let exists_call = |bucket| {
@@ -93,10 +92,9 @@ impl Scheduler {
             command.arg(keys.index(bucket, "waiting")).arg(keys.index(bucket, "later"));
             Call::plain(bucket, command)
         };
-        let non_empty = poll_buckets(client, (0..BUCKETS).map(exists_call)).await?;
+        let non_empty = poll_buckets(client, keys.buckets().map(exists_call)).await?;
         let non_empty = non_empty.into_iter().filter(|(_, found)| !matches!(found, Value::Number(0)));
-        let calls =
-            non_empty.map(|(bucket, _)| Call::script(&READY, bucket, keys.for_bucket(bucket), [&time[..], except]));
+        let calls = non_empty.map(|(bucket, _)| client.script(&READY, bucket).arg(except));
         let mut ready = [0; BUCKETS as usize];
         for (bucket, count) in poll_buckets(client, calls).await? {
             ready[usize::from(bucket)] = count.count()?;
@@ -116,28 +114,17 @@ impl Scheduler {
         reserved: &mut Vec<ReservedOperation>,
     ) -> Result<(), Error> {
         let shares = self.0.lock().allocate(limit);
-        let reserve_for = record::micros(reserve_for).max(1).to_string();
+        let reserve_for = record::micros(reserve_for).max(1);
         let calls = (0..BUCKETS).zip(shares).filter(|(_, share)| *share > 0).map(|(bucket, share)| {
-            let arguments = [
-                client.time_override(),
-                share.to_string().into_bytes(),
-                reserve_for.clone().into_bytes(),
-                except.to_vec(),
-            ];
-            let arguments = arguments.into_iter().chain(METADATA_FIELDS.map(|name| name.as_bytes().to_vec()));
             // A retry would reserve different operations. If the reply is lost, these become due
             // again when the reservation expires.
-            Call {
-                at_most_once: true,
-                ..Call::script(&RESERVE_DUE, bucket, client.keys().for_bucket(bucket), arguments)
-            }
+            Call { at_most_once: true, ..client.script(&RESERVE_DUE, bucket).arg(share).arg(reserve_for).arg(except) }
         });
         for (bucket, reply) in successful_replies(join_all(calls.map(|call| run_call(client, call))).await)? {
-            let mut reply = reply.into_vec()?.into_iter();
-            let mut next = || reply.next().ok_or(Error::UnexpectedReply);
-            let (now, remaining) = (next()?, next()?.count()?);
+            let (now, mut reply) = reply.stamped()?;
+            let remaining = reply.next().ok_or(Error::UnexpectedReply)?.count()?;
             self.0.lock().ready[usize::from(bucket)] = remaining;
-            reserved.extend(reply.filter_map(|entry| decode_reserved(&now, entry)));
+            reserved.extend(reply.filter_map(|entry| decode_reserved(now, entry)));
         }
         Ok(())
     }
@@ -184,22 +171,14 @@ fn successful_replies(replies: Vec<(u8, Result<Value, Error>)>) -> Result<Vec<(u
 
 /// Decodes one entry from `scripts/reserve_due.lua`. A corrupt entry is skipped so that it does not
 /// block the others.
-fn decode_reserved(now: &Value, entry: Value) -> Option<ReservedOperation> {
+fn decode_reserved(now: Timestamp, entry: Value) -> Option<ReservedOperation> {
     let decode = || -> Result<ReservedOperation, Error> {
-        let [id, alive, values, queue_token, request] = entry.into_array()?;
-        let id = RecordId::from_bytes(decode_id(id)?);
-        let snapshot = RawRecord::new(now, &alive, Fields::from_hmget(&METADATA_FIELDS, values)?)?.decode(id)?;
-        Ok(ReservedOperation {
-            snapshot,
-            request: QueuedRequest(request.bytes()?.into()),
-            queue_token: Token::from_bytes(decode_id(queue_token)?),
-        })
+        let [id, snapshot] = entry.into_array()?;
+        let found = Reading::parse(id.id()?, now, snapshot)?.found.ok_or(Error::UnexpectedReply)?;
+        let (ticket, request) = found.value.request()?.ok_or(Error::UnexpectedReply)?;
+        Ok(ReservedOperation { snapshot: found.metadata()?, request, queue_token: ticket.token })
     };
     decode().inspect_err(|failure| tracing::error!(%failure, "skipping a queued operation that cannot be decoded")).ok()
-}
-
-pub(crate) fn decode_id(value: Value) -> Result<[u8; 16], Error> {
-    value.bytes()?.try_into().map_err(|_| Error::UnexpectedReply)
 }
 
 /// See [`oncekey_store::OperationQueue::reschedule`]. Returns `false` if the request was discarded, since no
@@ -210,44 +189,43 @@ pub(crate) async fn reschedule(
     token: Token,
     schedule: RetrySchedule,
 ) -> Result<bool, Error> {
-    let arguments = [
-        client.time_override(),
-        token.as_bytes().to_vec(),
-        record::micros(schedule.delay).to_string().into_bytes(),
-        schedule.attempts.to_string().into_bytes(),
-        OwnerId::UNASSIGNED.as_bytes().to_vec(),
-        record::micros(FOREVER).to_string().into_bytes(),
-    ];
-    let call = Call::script(&RESCHEDULE, keys::bucket(id), client.keys().for_record(id), arguments);
-    // The script replies `waits` if the operation is back in the queue.
-    Ok(client.run(call).await?.is(b"waits"))
+    update_existing(client, id, false, |found| {
+        let (record, ticket) = found.value.decode()?;
+        Ok(match ticket.and(change::on_reschedule(&record, token, schedule, found.now)) {
+            Some(record) => {
+                let due = Some(found.now.after(schedule.delay));
+                Plan::Write(Write { due, ..Write::put(Purpose::Progress, record, Payload::Unchanged) }, true)
+            }
+            None => Plan::Return(false),
+        })
+    })
+    .await
 }
 
 /// See [`oncekey_store::OperationQueue::discard`].
 pub(crate) async fn discard(client: &RedisClient, id: RecordId, queue_token: Token) -> Result<(), Error> {
-    let arguments = [Vec::new(), queue_token.as_bytes().to_vec()];
-    client.run(Call::script(&DISCARD, keys::bucket(id), client.keys().for_record(id), arguments)).await.map(drop)
+    update_existing(client, id, (), |found| {
+        Ok(match found.value.decode()? {
+            (record, Some(ticket)) if ticket.token == queue_token && record.state == State::Unknown => {
+                Plan::Write(Write::put(Purpose::Progress, record, Payload::None), ())
+            }
+            _ => Plan::Return(()),
+        })
+    })
+    .await
 }
 
 /// See [`oncekey_store::OperationQueue::queued_bytes`]. `scope` is a scope digest.
 pub(crate) async fn queued_bytes(client: &RedisClient, scope: Option<[u8; 8]>) -> Result<u64, Error> {
-    let arguments = [&[][..], scope.as_slice().as_flattened()];
-    let call = |bucket| Call::script(&QUEUED_BYTES, bucket, client.keys().for_bucket(bucket), arguments);
-    let mut total = 0;
-    for bytes in client.run_per_bucket(call).await? {
-        total += bytes.count()?;
-    }
-    Ok(total)
+    let sample_size = (256 / client.keys().buckets().len()).max(16);
+    let call = |bucket| client.script(&QUEUED_BYTES, bucket).arg(scope.as_slice().as_flattened()).arg(sample_size);
+    client.run_per_bucket(call).await?.iter().map(Value::count).sum()
 }
 
 /// See [`oncekey_store::OperationQueue::load_request`].
 pub(crate) async fn load_request(client: &RedisClient, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, Error> {
-    let mut command = redis::cmd("HMGET");
-    // `accepted` is the token of the claim that queued the request.
-    command.arg(client.keys().record(id)).arg("accepted").arg("request");
-    let [queue_token, request] = client.run(Call::plain(keys::bucket(id), command)).await?.into_array()?;
-    let Value::Bytes(request) = request else { return Ok(None) };
-    Ok(Some((Token::from_bytes(decode_id(queue_token)?), QueuedRequest(request.into()))))
+    let Some(value) = records::read_value(client, id).await? else { return Ok(None) };
+    Ok(value.request()?.map(|(ticket, request)| (ticket.token, request)))
 }
 
 /// See [`oncekey_store::OperationQueue::replace_request`].
@@ -257,11 +235,15 @@ pub(crate) async fn replace_request(
     queue_token: Token,
     request: &QueuedRequest,
 ) -> Result<bool, Error> {
-    let arguments: [&[u8]; 3] = [b"", queue_token.as_bytes(), &request.0];
-    let call = Call::script(&REPLACE_REQUEST, keys::bucket(id), client.keys().for_record(id), arguments);
-    // Key rotation calls this, and the operator may delete the old key next. Wait for replicas, or a
-    // failover could restore a request that can no longer be decrypted.
-    Ok(client.run(Call { wait_for_replicas: true, ..call }).await?.is(b"done"))
+    update_existing(client, id, false, |found| {
+        Ok(match found.value.decode()? {
+            (record, Some(ticket)) if ticket.token == queue_token => {
+                Plan::Write(Write::put(Purpose::Rewrite, record, Payload::Request(ticket, request)), true)
+            }
+            _ => Plan::Return(false),
+        })
+    })
+    .await
 }
 
 #[cfg(test)]

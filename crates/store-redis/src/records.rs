@@ -1,63 +1,160 @@
 //! The operations behind [`Store`](oncekey_store::Store).
 //!
-//! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
-//!
-//! The store is split into 64 buckets (groups of keys in one cluster slot). A script can touch only one
-//! slot, so store-wide operations make one call per bucket.
+//! This module reads records, and writes leases and replay counts. A script can use only one bucket (see
+//! `schema/keys.rs`), so operations on many records make a call per bucket.
 
+pub(crate) mod batch;
 pub(crate) mod claims;
 pub(crate) mod notifications;
 pub(crate) mod outcomes;
+pub(crate) mod quota;
+pub(crate) mod scan;
 pub(crate) mod sweep;
+pub(crate) mod update;
 
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_core::{OwnerId, RecordId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 
-use crate::connection::value::{Fields, Value};
+use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::schema::keys::{self, BUCKETS};
-use crate::schema::record::{self, METADATA_FIELDS, RawRecord};
-use crate::scripts::{GET, HEARTBEAT, REPLAYS};
+use crate::schema::record::{self, Header, RecordValue};
+use crate::scripts::{HEARTBEAT, READ, REPLAYS};
 
-fn get_call(client: &RedisClient, id: RecordId, fields: &[&str]) -> Call {
-    let arguments = std::iter::once(client.time_override()).chain(fields.iter().map(|name| name.as_bytes().to_vec()));
-    Call::script(&GET, keys::bucket(id), client.keys().for_record(id), arguments)
+/// Records per script call. This limits how long a script blocks the server.
+const CHUNK_SIZE: usize = 256;
+
+/// The result of reading a record's key.
+pub(crate) struct Reading {
+    pub(crate) id: RecordId,
+    /// The store's time of the read.
+    pub(crate) now: Timestamp,
+    pub(crate) found: Option<StoredRecord>,
 }
 
-/// Parses a script's reply: `{time}` if there is no record, or `{time, alive, values}`, where `alive`
-/// says whether the claiming node's lease is valid. `fields` names the values, or is empty if the whole
-/// hash was read.
-pub(crate) fn parse_reply(reply: Value, fields: &[&str]) -> Result<Option<RawRecord>, Error> {
-    let mut reply = reply.into_vec()?.into_iter();
-    let (now, alive, values) = (reply.next().ok_or(Error::UnexpectedReply)?, reply.next(), reply.next());
-    let (Some(alive), Some(values)) = (alive, values) else { return Ok(None) };
-    let fields = if fields.is_empty() { Fields::from_hgetall(values)? } else { Fields::from_hmget(fields, values)? };
-    RawRecord::new(&now, &alive, fields).map(Some)
+impl Reading {
+    /// Parses the result of `snapshot` in `scripts/bucket.lua`.
+    pub(crate) fn parse(id: RecordId, now: Timestamp, snapshot: Value) -> Result<Self, Error> {
+        let mut parts = snapshot.into_vec()?.into_iter();
+        let Some((alive, value)) = parts.next().zip(parts.next()) else { return Ok(Self { id, now, found: None }) };
+        let found = StoredRecord { value: RecordValue::new(id, value.bytes()?), owner_alive: alive.count()? > 0, now };
+        Ok(Self { id, now, found: Some(found) })
+    }
 }
 
-/// Reads a record and its response.
+/// An undecoded [`RecordSnapshot`].
+pub(crate) struct StoredRecord {
+    pub(crate) value: RecordValue,
+    pub(crate) owner_alive: bool,
+    pub(crate) now: Timestamp,
+}
+
+impl StoredRecord {
+    /// Decodes the record without its response.
+    pub(crate) fn metadata(&self) -> Result<RecordSnapshot, Error> {
+        let (record, _) = self.value.decode()?;
+        Ok(RecordSnapshot { record, response: None, owner_alive: self.owner_alive, now: self.now })
+    }
+
+    /// Decodes a record that was read with its response.
+    pub(crate) fn snapshot(&self) -> Result<RecordSnapshot, Error> {
+        Ok(RecordSnapshot { response: self.value.response()?, ..self.metadata()? })
+    }
+
+    /// Returns the header if the record is `processing` and not queued.
+    pub(crate) fn running(&self) -> Option<Header> {
+        let header = self.value.header().ok()?;
+        (header.state == State::Processing && header.owner != OwnerId::UNASSIGNED).then_some(header)
+    }
+
+    /// Returns whether the record has a valid claim. This works even if its details are corrupt.
+    pub(crate) fn is_live(&self) -> bool {
+        self.owner_alive && self.running().is_some_and(|header| self.now < header.deadline)
+    }
+}
+
+/// Splits items into chunks whose records are in the same bucket.
+fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) -> RecordId) -> Vec<(u8, Vec<T>)> {
+    let mut buckets: BTreeMap<u8, Vec<T>> = BTreeMap::new();
+    for item in items {
+        buckets.entry(client.keys().bucket(id(item))).or_default().push(*item);
+    }
+    let chunks =
+        buckets.iter().flat_map(|(bucket, items)| items.chunks(CHUNK_SIZE).map(|chunk| (*bucket, chunk.to_vec())));
+    chunks.collect()
+}
+
+fn with_ids(call: Call, ids: &[RecordId]) -> Call {
+    ids.iter().fold(call, |call, id| call.arg(&id.as_bytes()[..]))
+}
+
+/// Reads a record with its response.
+pub(crate) async fn read(client: &RedisClient, id: RecordId) -> Result<Reading, Error> {
+    let call = client.script(&READ, client.keys().bucket(id)).arg("responses");
+    let [now, snapshot] = client.run(with_ids(call, &[id])).await?.into_array()?;
+    Reading::parse(id, now.stamp()?, snapshot)
+}
+
+/// Reads records without their responses, in the order of `ids`. Leases are checked at `now` if it is
+/// given.
+pub(crate) async fn read_metadata(
+    client: &RedisClient,
+    ids: &[RecordId],
+    now: Option<Timestamp>,
+) -> Result<Vec<Reading>, Error> {
+    let chunks = chunks_by_bucket(client, ids, |id| *id);
+    let mut calls = Vec::new();
+    for (bucket, ids) in &chunks {
+        calls.push(with_ids(client.script_at(&READ, *bucket, now).arg(""), ids));
+    }
+    let mut readings = Vec::with_capacity(ids.len());
+    for ((_, ids), reply) in chunks.iter().zip(client.run_all(calls).await) {
+        let (now, snapshots) = reply?.stamped()?;
+        for (id, snapshot) in ids.iter().zip(snapshots) {
+            readings.push(Reading::parse(*id, now, snapshot)?);
+        }
+    }
+    let positions: HashMap<RecordId, usize> = ids.iter().copied().zip(0..).collect();
+    readings.sort_by_cached_key(|reading| positions[&reading.id]);
+    Ok(readings)
+}
+
+/// Reads a record's whole value, including a queued request.
+pub(crate) async fn read_value(client: &RedisClient, id: RecordId) -> Result<Option<RecordValue>, Error> {
+    let keys = client.keys();
+    match client.run(Call::plain(keys.bucket(id), redis::cmd("GET")).arg(keys.record(id))).await? {
+        Value::Nil => Ok(None),
+        value => Ok(Some(RecordValue::new(id, value.bytes()?))),
+    }
+}
+
+/// Reads the records of a bucket's running claims, oldest first, after skipping `offset` of them. Returns
+/// an empty list after the last one.
+pub(crate) async fn read_running(
+    client: &RedisClient,
+    bucket: u8,
+    offset: usize,
+    now: Option<Timestamp>,
+) -> Result<Vec<Reading>, Error> {
+    let call = Call::plain(bucket, redis::cmd("ZRANGE")).arg(client.keys().index(bucket, "running"));
+    let ids = client.run(call.arg(offset).arg(offset + CHUNK_SIZE - 1)).await?.into_vec()?;
+    let ids: Vec<_> = ids.into_iter().map(Value::id).collect::<Result<_, _>>()?;
+    read_metadata(client, &ids, now).await
+}
+
+/// See [`oncekey_store::Store::get`].
 pub(crate) async fn get(client: &RedisClient, id: RecordId) -> Result<Option<RecordSnapshot>, Error> {
-    let reply = client.run(get_call(client, id, &[])).await?;
-    parse_reply(reply, &[])?.map(|raw| raw.decode(id)).transpose()
+    read(client, id).await?.found.as_ref().map(StoredRecord::snapshot).transpose()
 }
 
-/// Reads undecoded records without their responses, in the order of `ids`.
-pub(crate) async fn get_raw(client: &RedisClient, ids: &[RecordId]) -> Result<Vec<Option<RawRecord>>, Error> {
-    let replies = client.run_all(ids.iter().map(|id| get_call(client, *id, &METADATA_FIELDS))).await;
-    replies.into_iter().map(|reply| parse_reply(reply?, &METADATA_FIELDS)).collect()
-}
-
-/// Reads records without their responses, skipping missing ones.
+/// See [`oncekey_store::Store::get_metadata`].
 pub(crate) async fn get_metadata(client: &RedisClient, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
-    let raw = get_raw(client, ids).await?;
-    ids.iter().zip(raw).filter_map(|(id, raw)| Some(raw?.decode(*id))).collect()
+    let readings = read_metadata(client, ids, None).await?;
+    readings.iter().filter_map(|reading| reading.found.as_ref()).map(StoredRecord::metadata).collect()
 }
-
-/// Used as both the time and the duration to write a lease that has already expired.
-const EXPIRED_LEASE: &str = "0";
 
 /// See [`oncekey_store::Store::heartbeat`]. Returns the latest time of all masters, so the caller
 /// can detect a clock that runs ahead.
@@ -65,60 +162,25 @@ const EXPIRED_LEASE: &str = "0";
 /// Every bucket holds a copy of each lease, so a script can check a claim and update its record
 /// atomically. The cost of a heartbeat does not depend on the number of records.
 pub(crate) async fn heartbeat(client: &RedisClient, owner: OwnerId, lease: Duration) -> Result<Timestamp, Error> {
-    let times = write_lease(client, owner, &client.time_override(), &record::micros(lease).to_string()).await?;
+    let call = |bucket| client.script(&HEARTBEAT, bucket).arg(&owner.as_bytes()[..]).arg(record::micros(lease));
+    let times: Vec<_> = client.run_per_bucket(call).await?.iter().map(Value::time).collect::<Result<_, _>>()?;
     times.into_iter().max().ok_or(Error::UnexpectedReply)
 }
 
 /// See [`oncekey_store::Store::release_lease`].
 pub(crate) async fn release_lease(client: &RedisClient, owner: OwnerId) -> Result<(), Error> {
-    write_lease(client, owner, EXPIRED_LEASE.as_bytes(), EXPIRED_LEASE).await.map(drop)
-}
-
-async fn write_lease(client: &RedisClient, owner: OwnerId, now: &[u8], lease: &str) -> Result<Vec<Timestamp>, Error> {
     let call = |bucket| {
-        let arguments = [now.to_vec(), owner.as_bytes().to_vec(), lease.as_bytes().to_vec()];
-        Call::script(&HEARTBEAT, bucket, client.keys().for_bucket(bucket), arguments)
+        Call::plain(bucket, redis::cmd("HDEL")).arg(client.keys().index(bucket, "owners")).arg(&owner.as_bytes()[..])
     };
-    client.run_per_bucket(call).await?.iter().map(Value::time).collect()
+    client.run_per_bucket(call).await.map(drop)
 }
-
-/// See [`oncekey_store::Store::count_scope`]. Each bucket maintains its own counters.
-pub(crate) async fn count_scope(
-    client: &RedisClient,
-    namespace: &Namespace,
-    scope: &Scope,
-    limit: u64,
-) -> Result<u64, Error> {
-    let scope = keys::scope_digest(namespace, scope);
-    let call = |bucket| {
-        let mut command = redis::cmd("HGET");
-        command.arg(client.keys().index(bucket, "scopes")).arg(&scope[..]);
-        Call::plain(bucket, command)
-    };
-    let mut sum = 0_u64;
-    for reply in client.run_per_bucket(call).await? {
-        sum += if reply == Value::Nil { 0 } else { reply.count()? };
-    }
-    Ok(sum.min(limit))
-}
-
-/// Records per script call. This limits how long a script blocks the server.
-const REPLAY_BATCH_SIZE: usize = 256;
 
 /// See [`oncekey_store::Store::add_replays`]. A lost reply is not retried, to avoid counting twice.
 pub(crate) async fn add_replays(client: &RedisClient, replays: &[(RecordId, u32)]) -> Result<(), Error> {
-    let mut buckets: [Vec<Vec<u8>>; BUCKETS as usize] = std::array::from_fn(|_| Vec::new());
-    for (id, count) in replays {
-        buckets[usize::from(keys::bucket(*id))].extend([id.as_bytes().to_vec(), count.to_string().into_bytes()]);
-    }
     let mut calls = Vec::new();
-    for (bucket, counts) in (0..BUCKETS).zip(&buckets) {
-        // Each record takes two arguments: its ID and its count.
-        for counts in counts.chunks(2 * REPLAY_BATCH_SIZE) {
-            let arguments = std::iter::once(&[][..]).chain(counts.iter().map(|count| &count[..]));
-            let call = Call::script(&REPLAYS, bucket, client.keys().for_bucket(bucket), arguments);
-            calls.push(Call { at_most_once: true, ..call });
-        }
+    for (bucket, counts) in chunks_by_bucket(client, replays, |(id, _)| *id) {
+        let call = Call { at_most_once: true, ..client.script(&REPLAYS, bucket) };
+        calls.push(counts.iter().fold(call, |call, (id, count)| call.arg(&id.as_bytes()[..]).arg(count)));
     }
     client.run_all(calls).await.into_iter().try_for_each(|result| result.map(drop))
 }

@@ -8,22 +8,21 @@ pub(crate) mod preflight;
 pub(crate) mod record;
 
 use oncekey_core::Namespace;
-use oncekey_store::{Filter, StoreError};
+use oncekey_store::StoreError;
 
 use crate::RedisOptions;
-use crate::admin::listing;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::schema::keys::SHARED_BUCKET;
+use crate::schema::keys::{BUCKETS, SHARED_BUCKET};
 
 /// The layout version of this build.
-const LAYOUT_VERSION: u32 = 3;
-
-/// The layout in which every namespace used the keys that now belong to the default namespace.
-const MIXED_LAYOUT: u32 = 2;
+const LAYOUT_VERSION: u32 = 4;
 
 const LAYOUT_KEY: &str = "layout";
+
+/// The number of buckets, which depends on whether the store was created in a cluster.
+const BUCKETS_KEY: &str = "buckets";
 
 /// A hash whose fields are the namespaces in use, other than the default one.
 const NAMESPACES_KEY: &str = "namespaces";
@@ -37,65 +36,60 @@ pub struct MigrationReport {
     pub to: u32,
 }
 
-/// Writes or upgrades the layout version. Safe to repeat and to run concurrently.
+/// Writes the layout version of a new store. Safe to repeat and to run concurrently.
 ///
-/// Returns `Misconfigured` if the store has a layout that cannot be upgraded.
+/// Returns `Misconfigured` if the store has another layout.
 pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreError> {
-    let namespace = options.keys.namespace().clone();
-    let client = RedisClient::new(options.with_namespace(Namespace::default()))?;
-    let from = read_version(&client).await?;
+    let client = RedisClient::new(options)?;
+    let from = check(&client).await?;
     if from != LAYOUT_VERSION {
-        reject_mixed_namespaces(&client).await?;
-        let mut command = redis::cmd("SET");
-        command.arg(client.keys().shared(LAYOUT_KEY)).arg(LAYOUT_VERSION);
-        client.run(Call::plain(SHARED_BUCKET, command)).await?;
+        let buckets = u32::from(client.keys().buckets().end);
+        for (name, value) in [(BUCKETS_KEY, buckets), (LAYOUT_KEY, LAYOUT_VERSION)] {
+            client
+                .run(Call::plain(SHARED_BUCKET, redis::cmd("SET")).arg(client.keys().shared(name)).arg(value))
+                .await?;
+        }
     }
-    register(&client, &namespace).await;
+    register(&client, client.keys().namespace()).await;
     Ok(MigrationReport { from, to: LAYOUT_VERSION })
 }
 
-/// Fails if the default namespace's keys hold a record of another namespace, which would appear to
-/// be absent after an upgrade.
-async fn reject_mixed_namespaces(client: &RedisClient) -> Result<(), Error> {
-    let mut cursor = None;
-    loop {
-        let page = listing::list(client, &Filter::default(), cursor, 1000).await?;
-        let mut namespaces = page.records.iter().map(|listed| listed.record.identity.namespace());
-        if let Some(other) = namespaces.find(|namespace| !client.keys().namespace().contains(namespace)) {
-            return Err(Error::MixedNamespaces(other.as_str().to_owned()));
-        }
-        cursor = page.next;
-        if cursor.is_none() {
-            return Ok(());
-        }
-    }
-}
-
-/// Checks that the store has the current layout. A missing marker, as after a flush, is accepted.
-pub(crate) async fn check(client: &RedisClient) -> Result<(), Error> {
-    match read_version(client).await? {
-        MIXED_LAYOUT => {
-            // Suggest a migration only if it would succeed.
-            reject_mixed_namespaces(&RedisClient::new(client.options().clone().with_namespace(Namespace::default()))?)
-                .await?;
-            Err(Error::OlderLayout)
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Returns the layout version, or 0 if there is no marker. Fails on an unsupported version.
-async fn read_version(client: &RedisClient) -> Result<u32, Error> {
-    let mut command = redis::cmd("GET");
-    command.arg(client.keys().shared(LAYOUT_KEY));
-    let found = match client.run(Call::plain(SHARED_BUCKET, command)).await? {
-        Value::Nil => return Ok(0),
-        found => found.number()?,
+/// Fails unless this build can read the store's records. Returns the layout version, or 0 if there is
+/// no marker, as in a new store or after a flush.
+pub(crate) async fn check(client: &RedisClient) -> Result<u32, Error> {
+    let older = || Error::OlderLayout { prefix: client.keys().prefix().to_owned() };
+    let version = match read_number(client, LAYOUT_KEY).await? {
+        None => 0,
+        Some(found) if found == i64::from(LAYOUT_VERSION) => LAYOUT_VERSION,
+        Some(found) if found < i64::from(LAYOUT_VERSION) => return Err(older()),
+        Some(found) => return Err(Error::NewerLayout { found, supported: LAYOUT_VERSION }),
     };
-    match u32::try_from(found) {
-        Ok(version @ (MIXED_LAYOUT | LAYOUT_VERSION)) => Ok(version),
-        _ => Err(Error::LayoutMismatch { found, supported: LAYOUT_VERSION }),
+    let buckets = read_number(client, BUCKETS_KEY).await?;
+    if buckets.is_some_and(|buckets| buckets != i64::from(client.keys().buckets().end)) {
+        return Err(Error::TopologyMismatch { created_as_cluster: !client.options().is_cluster() });
     }
+    if has_older_records(client).await? { Err(older()) } else { Ok(version) }
+}
+
+async fn read_number(client: &RedisClient, name: &str) -> Result<Option<i64>, Error> {
+    match client.run(Call::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(name))).await? {
+        Value::Nil => Ok(None),
+        found => found.number().map(Some),
+    }
+}
+
+/// Looks for records of an earlier layout, which may have been written without a marker. Those layouts
+/// always had 64 buckets, each with an index of all records named `claims`.
+async fn has_older_records(client: &RedisClient) -> Result<bool, Error> {
+    let keys = client.keys();
+    let exists =
+        |bucket| Call::plain(bucket % keys.buckets().end, redis::cmd("EXISTS")).arg(keys.index(bucket, "claims"));
+    for reply in client.run_all((0..BUCKETS).map(exists)).await {
+        if reply?.count()? > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Adds a namespace to [`namespaces`]. An error is only logged, because a server at its memory

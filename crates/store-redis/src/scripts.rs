@@ -1,4 +1,4 @@
-//! The Lua scripts. Each is prefixed with `scripts/common.lua`.
+//! The Lua scripts. Each is prefixed with `scripts/common.lua` and the other helper files that it lists.
 
 use std::sync::LazyLock;
 
@@ -25,31 +25,26 @@ macro_rules! script {
     };
 }
 
-script!(CLAIM, "queue.lua" "claim.lua", writes: true);
-script!(OUTCOME, "queue.lua" "outcome.lua", writes: true);
-script!(WITHDRAW, "withdraw.lua", writes: true);
-script!(GET, "get.lua", writes: false);
-script!(EXPIRE_CLAIM, "expire_claim.lua", writes: true);
-script!(DELETE_EXPIRED, "queue.lua" "delete_expired.lua", writes: true);
-script!(APPLY, "queue.lua" "apply.lua", writes: true);
-script!(LOG_SWEEP, "log_sweep.lua", writes: true);
-script!(HEARTBEAT, "heartbeat.lua", writes: true);
-script!(DELETE_LEASE, "delete_lease.lua", writes: true);
-script!(REPLAYS, "replays.lua", writes: true);
-script!(READY, "queue.lua" "ready.lua", writes: false);
-script!(QUEUED_BYTES, "queue.lua" "queued_bytes.lua", writes: false);
-script!(RESERVE_DUE, "queue.lua" "reserve_due.lua", writes: true);
-script!(RESCHEDULE, "queue.lua" "reschedule.lua", writes: true);
-script!(DISCARD, "queue.lua" "discard.lua", writes: true);
-script!(GAUGES, "queue.lua" "gauges.lua", writes: false);
-script!(REENCRYPT, "reencrypt.lua", writes: true);
-script!(REPLACE_REQUEST, "replace_request.lua", writes: true);
-script!(EXPORT, "queue.lua" "export.lua", writes: false);
-script!(IMPORT, "queue.lua" "import.lua", writes: true);
-script!(HAS_LEASES, "has_leases.lua", writes: false);
+script!(CLAIM, "bucket.lua" "claim.lua", writes: true);
+script!(SETTLE, "bucket.lua" "settle.lua", writes: true);
+script!(UPDATE, "bucket.lua" "update.lua", writes: true);
+script!(READ, "bucket.lua" "read.lua", writes: false);
+script!(HEARTBEAT, "bucket.lua" "heartbeat.lua", writes: true);
+script!(HAS_LEASES, "bucket.lua" "has_leases.lua", writes: false);
+script!(REPLAYS, "bucket.lua" "replays.lua", writes: true);
+script!(SWEEP, "bucket.lua" "sweep.lua", writes: true);
+script!(UNINDEX, "bucket.lua" "unindex.lua", writes: true);
+script!(COUNT_SCOPE, "bucket.lua" "count_scope.lua", writes: false);
+script!(COUNT_RECORDS, "bucket.lua" "count_records.lua", writes: true);
+script!(INDEX_PAGE, "bucket.lua" "index_page.lua", writes: false);
+script!(LOG_SWEEP, "bucket.lua" "log_sweep.lua", writes: true);
+script!(PREFLIGHT, "bucket.lua" "preflight.lua", writes: true);
+script!(READY, "bucket.lua" "queue.lua" "ready.lua", writes: false);
+script!(QUEUED_BYTES, "bucket.lua" "queue.lua" "queued_bytes.lua", writes: false);
+script!(RESERVE_DUE, "bucket.lua" "queue.lua" "reserve_due.lua", writes: true);
+script!(GAUGES, "bucket.lua" "queue.lua" "gauges.lua", writes: false);
 script!(SET_COPY_MARKER, "set_copy_marker.lua", writes: true);
 script!(SHADOW, "shadow.lua", writes: true);
-script!(PREFLIGHT, "preflight.lua", writes: true);
 script!(CACHE_GET, "cache_get.lua", writes: false);
 script!(CACHE_PUT, "cache_put.lua", writes: true);
 script!(CACHE_END, "cache_end.lua", writes: true);

@@ -16,18 +16,24 @@ use oncekey_store::{
 };
 
 use crate::admin::{self, audit_log, gauges, listing};
-use crate::connection::RedisClient;
+use crate::connection::{Call, RedisClient};
 use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
+use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
+use crate::records::quota::ScopeCounts;
 use crate::records::{self, claims, outcomes, sweep};
 use crate::schema::keys;
+use crate::scripts::{CLAIM, SETTLE};
 use crate::{guarantee, schema, shadow};
 
 /// A store backed by Redis or Valkey. Dropping it closes its connections, but does not cancel
 /// commands that were already sent.
 pub struct RedisStore {
     pub(crate) client: Arc<RedisClient>,
+    claims: Batcher,
+    outcomes: Batcher,
+    scope_counts: ScopeCounts,
     listener: CompletionListener,
     scheduler: Scheduler,
     /// Serves `reserve_except`, whose queue lengths leave out one scope.
@@ -40,10 +46,20 @@ impl RedisStore {
     /// Returns `NotApplied` if no master is available, and `Misconfigured` if the credentials,
     /// certificate file or layout version are invalid.
     pub async fn open(options: RedisOptions) -> Result<Self, StoreError> {
-        let client = RedisClient::new(options)?;
+        let client = Arc::new(RedisClient::new(options)?);
         schema::check(&client).await?;
         Ok(Self {
-            client: Arc::new(client),
+            // A claim is not sent again after a lost reply. The first command may still reach Redis after
+            // the key has been released and claim it again. The engine cleans that up only if it has
+            // seen the error.
+            claims: Batcher::start(&client, |client, bucket| Call {
+                wait_for_replicas: true,
+                at_most_once: true,
+                ..client.script(&CLAIM, bucket)
+            }),
+            outcomes: Batcher::start(&client, |client, bucket| client.script(&SETTLE, bucket)),
+            client,
+            scope_counts: ScopeCounts::default(),
             listener: CompletionListener::default(),
             scheduler: Scheduler::default(),
             except_scheduler: Scheduler::default(),
@@ -53,7 +69,7 @@ impl RedisStore {
     /// Atomically deletes a claim and its index entries, for callers that record the outcome in
     /// another store. Does nothing if the claim has been taken over.
     pub async fn withdraw(&self, id: RecordId, token: Token) -> Result<(), StoreError> {
-        Ok(claims::withdraw(&self.client, id, token).await?)
+        Ok(outcomes::withdraw(&self.client, &self.outcomes, id, token).await?)
     }
 }
 
@@ -67,11 +83,11 @@ impl std::fmt::Debug for RedisStore {
 impl Store for RedisStore {
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         claim.check_namespace(self.namespace())?;
-        claims::claim(&self.client, &claim, None).await
+        claims::claim(&self.client, &self.claims, &claim).await
     }
 
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        Ok(outcomes::record_outcome(&self.client, id, token, &outcome).await?)
+        Ok(outcomes::record_outcome(&self.client, &self.outcomes, id, token, &outcome).await?)
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
@@ -109,7 +125,7 @@ impl Store for RedisStore {
     }
 
     async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        Ok(records::count_scope(&self.client, self.namespace(), scope, limit).await?)
+        Ok(self.scope_counts.count(&self.client, scope).await?.min(limit))
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
@@ -165,7 +181,7 @@ impl StoreAdmin for RedisStore {
     }
 
     async fn stats(&self) -> Result<Stats, StoreError> {
-        Ok(gauges::gauges(&self.client).await?.stats)
+        Ok(gauges::stats(&self.client).await?)
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
@@ -177,7 +193,7 @@ impl StoreAdmin for RedisStore {
 impl OperationQueue for RedisStore {
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         claim.check_namespace(self.namespace())?;
-        claims::claim(&self.client, &claim, Some(&request)).await
+        claims::read_and_claim(&self.client, &claim, Some(&request)).await
     }
 
     async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {

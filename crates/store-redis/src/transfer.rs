@@ -1,26 +1,23 @@
 //! Exports and imports records for `oncekey copy`.
-//!
-//! The export pages through the store's 64 partitions (*buckets*) one at a time, oldest claim first.
-//! The import writes each record as a Redis hash, unless it already exists. `schema/record.rs`
-//! describes the fields of the hash.
-
-use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, RecordId, Token};
+use futures_util::future::{join_all, try_join_all};
+use oncekey_core::{Namespace, RecordId};
 use oncekey_store::transfer::{
     CopyMarker, ExportPage, ExportedRecord, PAGE_BYTES, PAGE_RECORDS, QueueEntry, StoreTransfer,
 };
-use oncekey_store::{AuditEntry, Cursor, QueuedRequest, RecordSnapshot, StoreError};
+use oncekey_store::{AuditEntry, Cursor, StoreError};
 
 use crate::admin::audit_log;
-use crate::connection::value::{Fields, Value};
+use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::queue::decode_id;
-use crate::schema::keys::{self, BUCKETS, SHARED_BUCKET};
-use crate::schema::record::{self, RECORD_VERSION, RawRecord, encode_time};
-use crate::scripts::{EXPORT, HAS_LEASES, IMPORT, SET_COPY_MARKER};
+use crate::records::scan::Scan;
+use crate::records::update::{Plan, Purpose, Write, update};
+use crate::records::{self, Reading};
+use crate::schema::keys::SHARED_BUCKET;
+use crate::schema::record::{Payload, QueueTicket};
+use crate::scripts::{HAS_LEASES, SET_COPY_MARKER};
 use crate::{RedisStore, schema};
 
 /// The key that marks this store as the source or destination of a copy.
@@ -36,8 +33,9 @@ impl StoreTransfer for RedisStore {
         for namespace in self.namespaces().await? {
             // A successful heartbeat writes to every bucket, so one bucket is enough.
             let keys = self.client.keys().with_namespace(namespace);
-            let arguments = [self.client.time_override()];
-            let call = Call::script(&HAS_LEASES, SHARED_BUCKET, keys.for_bucket(SHARED_BUCKET), arguments);
+            let now = self.client.options().clock.as_ref().map(|clock| clock.now().as_micros().to_be_bytes());
+            let arguments = [now.as_slice().as_flattened()];
+            let call = Call::script(&HAS_LEASES, SHARED_BUCKET, keys.for_script(SHARED_BUCKET).each_ref(), arguments);
             if self.client.run(call).await?.count()? > 0 {
                 return Ok(true);
             }
@@ -61,16 +59,14 @@ impl StoreTransfer for RedisStore {
     }
 
     async fn export(&self, cursor: Option<Cursor>) -> Result<ExportPage, StoreError> {
-        let position = cursor.as_ref().map_or(Some(Position::start_of(0)), Position::from_cursor);
-        Ok(export(&self.client, position.ok_or(Error::InvalidArgument("invalid cursor for this store"))?).await?)
+        Ok(export(&self.client, cursor.as_ref()).await?)
     }
 
     async fn import(&self, records: Vec<ExportedRecord>) -> Result<Vec<RecordId>, StoreError> {
-        let calls: Vec<_> = records.iter().map(|record| import_call(&self.client, record)).collect();
-        let replies = self.client.run_all(calls).await;
+        let results = join_all(records.iter().map(|exported| import(&self.client, exported))).await;
         let mut conflicts = Vec::new();
-        for (exported, reply) in records.iter().zip(replies) {
-            if !reply?.is(b"done") {
+        for (exported, is_stored) in records.iter().zip(results) {
+            if !is_stored? {
                 conflicts.push(exported.record.identity.id());
             }
         }
@@ -83,121 +79,63 @@ impl StoreTransfer for RedisStore {
     }
 }
 
-/// The position of the next record to export.
-struct Position {
-    bucket: u8,
-    /// The record's index in the bucket's sorted set of claims.
-    rank: u64,
-    /// The last exported record. A concurrent purge shifts the ranks, which would make the export
-    /// skip a record, so the script checks that this one still precedes `rank`.
-    previous: RecordId,
-}
-
-impl Position {
-    fn start_of(bucket: u8) -> Self {
-        Self { bucket, rank: 0, previous: RecordId::from_bytes([0; 16]) }
+/// Reads the records of the next step of a scan. Those that do not fit on the page stay in the cursor.
+async fn export(client: &RedisClient, cursor: Option<&Cursor>) -> Result<ExportPage, Error> {
+    let (mut scan, mut ids) = Scan::resume(client, cursor).await?;
+    while ids.is_empty() && !scan.is_finished() {
+        // A step can return a few more keys than requested.
+        ids = scan.step(client, usize::from(PAGE_RECORDS) * 9 / 10).await?;
     }
-
-    fn from_cursor(cursor: &Cursor) -> Option<Self> {
-        let mut parts = cursor.0.split(' ');
-        let bucket = parts.next()?.parse().ok().filter(|bucket| *bucket < BUCKETS)?;
-        Some(Self { bucket, rank: parts.next()?.parse().ok()?, previous: parts.next()?.parse().ok()? })
-    }
-
-    fn cursor(&self) -> Option<Cursor> {
-        (self.bucket < BUCKETS).then(|| Cursor(format!("{} {} {}", self.bucket, self.rank, self.previous)))
-    }
-}
-
-async fn export(client: &RedisClient, mut position: Position) -> Result<ExportPage, Error> {
-    let arguments = [
-        client.time_override(),
-        position.rank.to_string().into_bytes(),
-        position.previous.as_bytes().to_vec(),
-        PAGE_RECORDS.to_string().into_bytes(),
-        PAGE_BYTES.to_string().into_bytes(),
-    ];
-    let bucket = position.bucket;
-    let reply = client.run(Call::script(&EXPORT, bucket, client.keys().for_bucket(bucket), arguments)).await?;
-    if reply.is(b"changed") {
-        return Err(Error::Contended);
-    }
-    let [now, entries] = reply.into_array()?;
-    let entries = entries.into_vec()?;
-    if entries.is_empty() {
-        position = Position::start_of(bucket + 1);
-    }
-    let mut records = Vec::with_capacity(entries.len());
-    for entry in entries {
-        let [id, fields, due] = entry.into_array()?;
-        let id = RecordId::from_bytes(decode_id(id)?);
-        position = Position { bucket, rank: position.rank + 1, previous: id };
-        if fields == Value::Array(Vec::new()) {
-            // Redis has dropped the record, but its index entry remains.
-            continue;
+    let keys = client.keys();
+    let length = |id: &RecordId| Call::plain(keys.bucket(*id), redis::cmd("STRLEN")).arg(keys.record(*id));
+    let lengths: Vec<_> = ids.iter().take(PAGE_RECORDS.into()).map(length).collect();
+    let (mut count, mut bytes) = (0, 0);
+    for length in client.run_all(lengths).await {
+        if bytes < u64::from(PAGE_BYTES) {
+            (count, bytes) = (count + 1, bytes + length?.count()?);
         }
-        let mut fields = Fields::from_hgetall(fields)?;
-        let queued =
-            take_queue_entry(&mut fields, &due).map_err(|_| Error::Corrupt { id, reason: "invalid queue entry" })?;
-        let RecordSnapshot { record, response, .. } = RawRecord::new(&now, &Value::Nil, fields)?.decode(id)?;
-        records.push(ExportedRecord { record, response, queued, recovery_points: None });
     }
-    Ok(ExportPage { records, next: position.cursor() })
+    let (page, pending) = ids.split_at(count);
+    let records = try_join_all(page.iter().map(|id| export_record(client, *id))).await?;
+    Ok(ExportPage { records: records.into_iter().flatten().collect(), next: scan.suspend(client, pending).await? })
 }
 
-fn take_queue_entry(fields: &mut Fields, due: &Value) -> Result<Option<QueueEntry>, Error> {
-    let Some(request) = fields.take("request") else { return Ok(None) };
-    let mut take = |name| fields.take(name).map_or(Value::Nil, Value::Bytes);
-    Ok(Some(QueueEntry {
-        request: QueuedRequest(request.into()),
-        // `accepted` is the token of the claim that queued the request.
-        token: Token::from_bytes(decode_id(take("accepted"))?),
-        since: take("queued").time()?,
-        due: (*due != Value::Nil).then(|| due.score()).transpose()?,
-    }))
+/// Returns `None` if the record has expired since the scan found it.
+async fn export_record(client: &RedisClient, id: RecordId) -> Result<Option<ExportedRecord>, Error> {
+    let Some(value) = records::read_value(client, id).await? else { return Ok(None) };
+    let (record, _) = value.decode()?;
+    let mut queued = None;
+    if let Some((ticket, request)) = value.request()? {
+        let bucket = client.keys().bucket(id);
+        let call = Call::plain(bucket, redis::cmd("ZSCORE")).arg(client.keys().index(bucket, "later"));
+        let due = match client.run(call.arg(ticket.member(&record.identity))).await? {
+            Value::Nil => None,
+            score => Some(score.score()?),
+        };
+        queued = Some(QueueEntry { request, token: ticket.token, since: ticket.since, due });
+    }
+    Ok(Some(ExportedRecord { record, response: value.response()?, queued, recovery_points: None }))
 }
 
-/// Builds the call to `scripts/import.lua`.
-fn import_call(client: &RedisClient, exported: &ExportedRecord) -> Call {
-    fn text(value: &impl ToString) -> Vec<u8> {
-        value.to_string().into_bytes()
-    }
-    let time = |at| encode_time(at).into_bytes();
-    let (record, response, queued) = (&exported.record, exported.response.as_ref(), exported.queued.as_ref());
-    let arguments = [
-        client.time_override(),
-        keys::member(&record.identity).to_vec(),
-        record.token.as_bytes().to_vec(),
-        text(&record.state),
-        // How long the Redis key outlives the record. The script adds the record's remaining TTL.
-        text(&record::key_ttl_millis(Duration::ZERO)),
-        queued.and_then(|entry| entry.due).map(time).unwrap_or_default(),
-    ];
-    let fields = [
-        ("v", Some(text(&RECORD_VERSION))),
-        ("owner", Some(record.owner.as_bytes().to_vec())),
-        // The identity, route, method and path, as JSON.
-        ("about", Some(record::encode_descriptor(&record.identity, &record.origin))),
-        ("lives", Some(record::encode_lifetimes(&record.lifetimes).into_bytes())),
-        ("fingerprint", Some(record::fingerprint(&record.fingerprint))),
-        ("created", Some(time(record.times.created))),
-        ("started", Some(time(record.times.started))),
-        ("ended", record.times.ended.map(time)),
-        ("deadline", Some(time(record.times.deadline))),
-        ("expires", record.times.expires.map(time)),
-        ("attempts", Some(text(&record.attempts))),
-        ("replays", Some(text(&record.replays))),
-        ("cause", record.cause.as_ref().map(text)),
-        ("response_status", record.response_status.as_ref().map(text)),
-        ("head", response.map(|response| response.encode_head())),
-        ("body", response.and_then(|response| Some(response.body.stored_bytes()?.to_vec()))),
-        ("accepted", queued.map(|entry| entry.token.as_bytes().to_vec())),
-        ("queued", queued.map(|entry| time(entry.since))),
-        ("request", queued.map(|entry| entry.request.0.to_vec())),
-    ];
-    let fields = fields.into_iter().filter_map(|(name, value)| Some([name.into(), value?])).flatten();
-    let id = record.identity.id();
-    let call =
-        Call::script(&IMPORT, keys::bucket(id), client.keys().for_record(id), arguments.into_iter().chain(fields));
-    Call { wait_for_replicas: true, ..call }
+/// Inserts a record unless it exists. Returns `false` if the existing one has another token or state.
+async fn import(client: &RedisClient, exported: &ExportedRecord) -> Result<bool, Error> {
+    let ExportedRecord { record, response, queued, .. } = exported;
+    let (payload, due) = match (response, queued) {
+        (Some(response), _) => (Payload::Response(response), None),
+        (None, Some(entry)) => {
+            (Payload::Request(QueueTicket { token: entry.token, since: entry.since }, &entry.request), entry.due)
+        }
+        (None, None) => (Payload::None, None),
+    };
+    // Most records are new, so skip the read. The script returns the record if it does exist.
+    let missing = Reading { id: record.identity.id(), now: record.times.started, found: None };
+    update(client, missing, |reading| {
+        Ok(match &reading.found {
+            None => Plan::Write(Write { due, ..Write::put(Purpose::Import, record.clone(), payload) }, true),
+            Some(found) => Plan::Return(
+                found.value.header().is_ok_and(|header| (header.token, header.state) == (record.token, record.state)),
+            ),
+        })
+    })
+    .await
 }

@@ -28,6 +28,9 @@ pub struct Fixture {
     pub clock: Arc<ManualClock>,
     /// How long the store may still report an expired claim as running. Zero unless it has a cache.
     pub max_staleness: Duration,
+    /// Whether the database deletes completed and failed records by its own clock, so that sweeps
+    /// delete only unknown ones.
+    pub has_native_expiry: bool,
     _resource: Option<Box<dyn Any + Send>>,
 }
 
@@ -36,7 +39,14 @@ impl Fixture {
     pub fn new<S: Into<StoreHandle>>(open: impl FnOnce(Arc<dyn Clock>) -> S) -> Self {
         let clock = Arc::new(ManualClock::at(START));
         let store: StoreHandle = open(clock.clone()).into();
-        Self { other: store.clone(), store, clock, max_staleness: Duration::ZERO, _resource: None }
+        Self {
+            other: store.clone(),
+            store,
+            clock,
+            max_staleness: Duration::ZERO,
+            has_native_expiry: false,
+            _resource: None,
+        }
     }
 
     /// Creates a fixture for a multi-process store by calling `open` twice. `resource`, such as a
@@ -45,7 +55,14 @@ impl Fixture {
         let clock = Arc::new(ManualClock::at(START));
         let store = open(&resource, clock.clone()).into();
         let other = open(&resource, clock.clone()).into();
-        Self { store, other, clock, max_staleness: Duration::ZERO, _resource: Some(Box::new(resource)) }
+        Self {
+            store,
+            other,
+            clock,
+            max_staleness: Duration::ZERO,
+            has_native_expiry: false,
+            _resource: Some(Box::new(resource)),
+        }
     }
 
     /// Like [`shared`](Self::shared), but `other` is bound to another namespace. Its name is a
@@ -99,6 +116,15 @@ impl Fixture {
     /// Returns the clock's time.
     pub fn now(&self) -> Timestamp {
         self.clock.now()
+    }
+
+    /// Returns an outcome whose record is deleted by a sweep, and how long that record is retained.
+    pub fn swept_outcome(&self) -> (Outcome, Duration) {
+        if self.has_native_expiry {
+            (samples::unknown(), samples::LIFETIMES.unknown_ttl)
+        } else {
+            (samples::completed("x"), samples::LIFETIMES.ttl)
+        }
     }
 
     /// Creates an owner whose lease is valid for [`LEASE`].

@@ -31,6 +31,9 @@ pub trait StoreAdmin: Store {
     ///
     /// Records are returned as stored, but the state filter uses the effective state
     /// ([`oncekey_core::effective_state`]).
+    ///
+    /// In a store with [native expiry](Store::sweep), completed and failed records follow all others
+    /// in no particular order. None is missed, but one may be listed twice.
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
 
     /// Applies a command to distinct records and writes its audit entries in one transaction.
@@ -72,6 +75,9 @@ pub trait StoreAdmin: Store {
 
     /// Returns record counts and the storage size, possibly by a full scan. Expired claims count as
     /// `unknown`, and expired records count until they are swept.
+    ///
+    /// In a store with [native expiry](Store::sweep), the counts of completed and failed records are
+    /// estimates.
     async fn stats(&self) -> Result<Stats, StoreError>;
 
     /// Returns values for monitoring. Every node may call this every few seconds, so the cost must
@@ -138,7 +144,7 @@ pub struct Cursor(pub String);
 /// A page of records.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// The records, most recently claimed first.
+    /// The records, in the order that [`StoreAdmin::list`] describes.
     pub records: Vec<ListedRecord>,
     /// The cursor for the next page, or `None` on the last page.
     pub next: Option<Cursor>,

@@ -51,7 +51,7 @@ pub trait Store: Send + Sync + 'static {
     /// `Fenced`, unlike other outcomes.
     async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
-    /// Returns a record with its response, even if it has expired.
+    /// Returns a record with its response, even if it has expired but has not been deleted yet.
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError>;
 
     /// Returns several records without their responses, omitting IDs that do not exist. Used to
@@ -80,6 +80,9 @@ pub trait Store: Send + Sync + 'static {
     ///
     /// `now` must be a reading of the store's clock that the caller trusts. If the store read its
     /// clock itself, a forward jump would delete records early.
+    ///
+    /// A store with *native expiry*, such as Redis, leaves completed and failed records to its
+    /// database, which deletes them by its own clock. Sweeps neither delete nor report those.
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError>;
 
     /// Counts the records in a scope, stopping at `limit`. Expired records count until they are swept.

@@ -9,7 +9,7 @@ use crate::exit::CliError;
 /// Records are read and printed page by page to limit memory use.
 const PAGE_SIZE: u32 = 1000;
 
-/// Prints the matching unexpired records, newest claim first, as a table or as a single JSON document.
+/// Prints the matching unexpired records in the store's order, as a table or as a single JSON document.
 pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut pages = Pages::new(store, filter);
     let mut printed = 0;

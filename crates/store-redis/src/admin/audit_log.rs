@@ -16,7 +16,6 @@ use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::sweep;
-use crate::schema::keys;
 use crate::scripts::LOG_SWEEP;
 
 /// Length of the prefix that orders entries with equal scores: 16 digits of server time, then the
@@ -30,13 +29,13 @@ const RECORD_ENTRY_PARTS: usize = 14;
 const SWEEP_ENTRY_PARTS: usize = 8;
 
 /// Returns the byte that identifies a bucket, so that prefixes are unique across buckets.
-pub(crate) fn bucket_marker(bucket: u8) -> Vec<u8> {
-    vec![b'0' + bucket]
+fn bucket_marker(bucket: u8) -> u8 {
+    b'0' + bucket
 }
 
-/// Encodes an entry as length-prefixed parts. Omits `entry.at`, which is stored as the score.
-/// A length of `u32::MAX` means `None`.
-pub(crate) fn encode(entry: &AuditEntry) -> Vec<u8> {
+/// Encodes an entry as the [`bucket_marker`] and length-prefixed parts. Omits `entry.at`, which is stored
+/// as the score. A length of `u32::MAX` means `None`.
+pub(crate) fn encode(bucket: u8, entry: &AuditEntry) -> Vec<u8> {
     let operator = &entry.operator;
     let optional = |text: &Option<String>| text.as_ref().map(String::as_bytes).map(<[u8]>::to_vec);
     let text = |text: &str| Some(text.as_bytes().to_vec());
@@ -63,7 +62,7 @@ pub(crate) fn encode(entry: &AuditEntry) -> Vec<u8> {
             response_status.map(|status| status.to_string().into_bytes()),
         ]),
     }
-    let mut bytes = Vec::new();
+    let mut bytes = vec![bucket_marker(bucket)];
     for part in parts {
         match part {
             None => bytes.extend([0xff; 4]),
@@ -124,8 +123,7 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
 pub(crate) async fn log_sweep(client: &RedisClient, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
     let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
     let entry = AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change };
-    let arguments = [client.time_override(), bucket_marker(SWEEP_BUCKET), encode(&entry)];
-    let call = Call::script(&LOG_SWEEP, SWEEP_BUCKET, client.keys().for_bucket(SWEEP_BUCKET), arguments);
+    let call = client.script(&LOG_SWEEP, SWEEP_BUCKET).arg(encode(SWEEP_BUCKET, &entry));
     client.run(Call { at_most_once: true, ..call }).await.map(drop)
 }
 
@@ -133,12 +131,12 @@ pub(crate) async fn log_sweep(client: &RedisClient, stats: SweepStats, operator:
 /// time. This one starts with a hash of the entry, so that importing it twice adds only one member.
 pub(crate) fn import_call(client: &RedisClient, entry: &AuditEntry) -> Call {
     let bucket = match &entry.change {
-        AuditChange::Record { subject, .. } => keys::bucket(subject.id),
+        AuditChange::Record { subject, .. } => client.keys().bucket(subject.id),
         AuditChange::Sweep { .. } => SWEEP_BUCKET,
     };
-    let encoded = encode(entry);
+    let encoded = encode(bucket, entry);
     let hash = Sha256::new_with_prefix(entry.at.as_micros().to_be_bytes()).chain_update(&encoded).finalize();
-    let member = [&hash[..TIEBREAK_LEN - 1], &bucket_marker(bucket), &encoded].concat();
+    let member = [&hash[..TIEBREAK_LEN - 1], &encoded].concat();
     let mut command = redis::cmd("ZADD");
     command.arg(client.keys().index(bucket, "trail")).arg(entry.at.as_micros()).arg(member);
     Call::plain(bucket, command)
@@ -152,7 +150,7 @@ pub(crate) async fn list(
     limit: u32,
 ) -> Result<AuditPage, Error> {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let mut entries = IndexScan::new(client, "trail", TIEBREAK_LEN, cursor.as_ref())?;
+    let mut entries = IndexScan::new(client, &["trail"], TIEBREAK_LEN, cursor.as_ref())?;
     let mut page = AuditPage { entries: Vec::new(), next: None };
     let mut last = None;
     while let Some((position, member)) = entries.next().await? {
@@ -179,7 +177,7 @@ pub(crate) async fn trim(client: &RedisClient, now: Timestamp, limit: usize) -> 
     // While the log is over its size limit, the oldest entries are deleted regardless of age.
     let age = i64::try_from(AUDIT_RETENTION.as_micros()).unwrap_or(i64::MAX);
     let cutoff = Timestamp::from_micros(now.as_micros().saturating_sub(age));
-    let (mut oldest, _) = sweep::find_due(client, &["trail"], if surplus > 0 { now } else { cutoff }, limit).await?;
+    let (mut oldest, _) = sweep::find_due(client, "trail", if surplus > 0 { now } else { cutoff }, limit).await?;
     let expired = oldest.iter().take_while(|(at, ..)| *at <= cutoff).count();
     oldest.truncate(expired.max(surplus));
     let calls = oldest.iter().map(|(_, bucket, member)| {

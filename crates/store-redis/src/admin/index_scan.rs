@@ -1,4 +1,4 @@
-//! Merges an index across all buckets in descending order, for listings and the audit log.
+//! Merges indexes across all buckets in descending order, for listings and the audit log.
 //!
 //! An index has one sorted set per bucket (see `schema/keys.rs`), scored by time.
 
@@ -8,12 +8,12 @@ use std::fmt::Write as _;
 use oncekey_core::Timestamp;
 use oncekey_store::Cursor;
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::RedisClient;
 use crate::error::Error;
-use crate::schema::keys::BUCKETS;
+use crate::scripts::INDEX_PAGE;
 
 /// The number of members fetched from a bucket per call.
-const CHUNK_SIZE: usize = 16;
+const CHUNK_SIZE: usize = 32;
 
 /// A position in the scan, ordered by time and then by the member's leading bytes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,7 +54,7 @@ impl Position {
 /// Yields index members from newest to oldest.
 pub(crate) struct IndexScan<'a> {
     client: &'a RedisClient,
-    index: &'static str,
+    indexes: &'a [&'a str],
     tiebreak_len: usize,
     scans: Vec<BucketScan>,
 }
@@ -70,14 +70,14 @@ impl<'a> IndexScan<'a> {
     /// Starts a scan after `cursor`. The first `tiebreak_len` bytes order members with equal times.
     pub(crate) fn new(
         client: &'a RedisClient,
-        index: &'static str,
+        indexes: &'a [&'a str],
         tiebreak_len: usize,
         cursor: Option<&Cursor>,
     ) -> Result<Self, Error> {
         let after =
             cursor.map_or_else(|| Ok(Position::start()), |cursor| Position::from_cursor(cursor, tiebreak_len))?;
         let scan = |_| BucketScan { fetched: VecDeque::new(), after: after.clone(), is_exhausted: false };
-        Ok(Self { client, index, tiebreak_len, scans: (0..BUCKETS).map(scan).collect() })
+        Ok(Self { client, indexes, tiebreak_len, scans: client.keys().buckets().map(scan).collect() })
     }
 
     /// Returns the next member and its position.
@@ -90,41 +90,30 @@ impl<'a> IndexScan<'a> {
 
     /// Refills every empty buffer whose bucket has more members.
     async fn fetch(&mut self) -> Result<(), Error> {
+        let Self { client, indexes, tiebreak_len, scans } = self;
         let needs_fetch = |scan: &BucketScan| scan.fetched.is_empty() && !scan.is_exhausted;
-        let mut skip = 0;
-        while self.scans.iter().any(needs_fetch) {
-            let pending: Vec<u8> =
-                (0..BUCKETS).filter(|bucket| needs_fetch(&self.scans[usize::from(*bucket)])).collect();
-            let calls = pending.iter().map(|bucket| self.call(*bucket, skip));
-            for (bucket, reply) in pending.iter().zip(self.client.run_all(calls).await) {
-                let scan = &mut self.scans[usize::from(*bucket)];
-                let tiebreak_len = self.tiebreak_len;
-                let members = reply?.pairs()?;
-                scan.is_exhausted = members.len() < CHUNK_SIZE;
-                for (member, score) in members {
-                    let tiebreak = member.get(..tiebreak_len).ok_or(Error::UnexpectedReply)?.to_vec();
-                    let position = Position { at: score.score()?, tiebreak };
-                    if position < scan.after {
-                        scan.fetched.push_back((position, member));
-                    }
-                }
-                if let Some((last, _)) = scan.fetched.back() {
-                    scan.after = last.clone();
-                }
+        let pending: Vec<_> = client.keys().buckets().zip(scans).filter(|(_, scan)| needs_fetch(scan)).collect();
+        let mut calls = Vec::new();
+        for (bucket, scan) in &pending {
+            calls
+                .push(client.script(&INDEX_PAGE, *bucket).arg(scan.after.at.as_micros()).arg(CHUNK_SIZE).arg(*indexes));
+        }
+        for ((_, scan), reply) in pending.into_iter().zip(client.run_all(calls).await) {
+            let mut members = Vec::new();
+            for (member, score) in reply?.pairs()? {
+                let tiebreak = member.get(..*tiebreak_len).ok_or(Error::UnexpectedReply)?.to_vec();
+                members.push((Position { at: score.score()?, tiebreak }, member));
             }
-            // A fetch starts at the timestamp of `after`, inclusive. If many members share that
-            // timestamp, a whole chunk may have been returned already. Skip it, or the loop would fetch
-            // it forever.
-            skip += CHUNK_SIZE;
+            members.retain(|(position, _)| *position < scan.after);
+            members.sort_by(|a, b| b.cmp(a));
+            // Beyond this length, one of the indexes may have a member that was not fetched.
+            members.truncate(CHUNK_SIZE);
+            scan.is_exhausted = members.len() < CHUNK_SIZE;
+            if let Some((last, _)) = members.last() {
+                scan.after = last.clone();
+            }
+            scan.fetched = members.into();
         }
         Ok(())
-    }
-
-    fn call(&self, bucket: u8, skip: usize) -> Call {
-        let scan = &self.scans[usize::from(bucket)];
-        let mut command = redis::cmd("ZREVRANGEBYSCORE");
-        command.arg(self.client.keys().index(bucket, self.index)).arg(scan.after.at.as_micros()).arg("-inf");
-        command.arg("WITHSCORES").arg("LIMIT").arg(skip).arg(CHUNK_SIZE);
-        Call::plain(bucket, command)
     }
 }

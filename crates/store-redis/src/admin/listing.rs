@@ -1,19 +1,27 @@
-//! Lists records by the server time of their latest claim, newest first.
+//! Lists records in two stages, applying the filter after reading each record.
 //!
-//! It walks `claims`, the index of all records, and applies the filter after reading each record.
+//! Running, queued and unknown records come from their indexes, by the server time of their latest claim.
+//! Settled records follow in the order of a scan. A record that settles in between can appear in both
+//! stages, but it is not missed.
 
+use oncekey_core::{RecordId, State};
 use oncekey_store::{Cursor, Filter, ListedRecord, Page};
 
 use crate::admin::index_scan::IndexScan;
 use crate::connection::RedisClient;
 use crate::error::Error;
-use crate::records;
-use crate::schema::keys;
+use crate::records::scan::{MAX_STEP, Scan};
+use crate::records::{self, Reading};
+use crate::schema::record::is_settled;
 
 /// The record ID orders claims made in the same microsecond.
 const TIEBREAK_LEN: usize = 16;
 
 const BATCH_SIZE: usize = 64;
+
+/// The last step of a scan can find more records than fit on the page. The cursor then carries their IDs,
+/// up to about this many.
+const MAX_PENDING: usize = 8;
 
 /// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) async fn list(
@@ -23,33 +31,103 @@ pub(crate) async fn list(
     limit: u32,
 ) -> Result<Page, Error> {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let mut claims = IndexScan::new(client, "claims", TIEBREAK_LEN, cursor.as_ref())?;
     let mut page = Page { records: Vec::new(), next: None };
+    let scan_cursor = cursor.as_ref().filter(|cursor| Scan::is_cursor(cursor));
+    if scan_cursor.is_none() && add_indexed(client, filter, cursor.as_ref(), limit, &mut page).await? {
+        return Ok(page);
+    }
+    if filter.state.is_none_or(is_settled) {
+        add_settled(client, filter, scan_cursor, limit, &mut page).await?;
+    }
+    Ok(page)
+}
+
+/// Adds indexed records to the page. Returns whether there are more than it can hold.
+async fn add_indexed(
+    client: &RedisClient,
+    filter: &Filter,
+    cursor: Option<&Cursor>,
+    limit: usize,
+    page: &mut Page,
+) -> Result<bool, Error> {
+    let indexes: &[&str] = match filter.state {
+        None => &["running", "queued", "unknown"],
+        Some(State::Processing) => &["running", "queued"],
+        // A running record is effectively unknown once its claim has expired.
+        Some(State::Unknown) => &["running", "unknown"],
+        Some(State::Completed | State::Failed) => &[],
+    };
+    let mut members = IndexScan::new(client, indexes, TIEBREAK_LEN, cursor)?;
     let mut last = None;
     loop {
-        let mut positions = Vec::new();
-        while positions.len() < BATCH_SIZE.min(limit.saturating_add(1))
-            && let Some((position, member)) = claims.next().await?
+        let (mut positions, mut ids) = (Vec::new(), Vec::new());
+        while ids.len() < BATCH_SIZE.min(limit.saturating_add(1))
+            && let Some((position, member)) = members.next().await?
         {
-            positions.push((position, keys::member_id(&member).ok_or(Error::UnexpectedReply)?));
-        }
-        if positions.is_empty() {
-            return Ok(page);
-        }
-        let ids: Vec<_> = positions.iter().map(|(_, id)| *id).collect();
-        for ((position, id), raw) in positions.into_iter().zip(records::get_raw(client, &ids).await?) {
-            // The record was deleted concurrently, or the server dropped it before a sweep.
-            let Some(raw) = raw else { continue };
-            let found = raw.decode(id)?;
-            if !filter.matches(&found.record, found.owner_alive, found.now) {
-                continue;
+            let id = RecordId::from_bytes(member.try_into().map_err(|_| Error::UnexpectedReply)?);
+            // An evicted record that was claimed again can be in two indexes.
+            if !ids.contains(&id) {
+                positions.push(position);
+                ids.push(id);
             }
+        }
+        if ids.is_empty() {
+            return Ok(false);
+        }
+        for (position, reading) in positions.iter().zip(records::read_metadata(client, &ids, None).await?) {
+            let Some(listed) = select(&reading, filter, |state| !is_settled(state))? else { continue };
             if page.records.len() == limit {
                 page.next = last;
-                return Ok(page);
+                return Ok(true);
             }
-            page.records.push(ListedRecord { record: found.record, owner_alive: found.owner_alive, now: found.now });
+            page.records.push(listed);
             last = Some(position.cursor());
         }
     }
+}
+
+/// Adds settled records to the page. It scans until it finds one more than fits, so that the last page
+/// has no cursor.
+async fn add_settled(
+    client: &RedisClient,
+    filter: &Filter,
+    cursor: Option<&Cursor>,
+    limit: usize,
+    page: &mut Page,
+) -> Result<(), Error> {
+    let (mut scan, pending) = Scan::resume(client, cursor).await?;
+    page.records.extend(read_settled(client, filter, &pending).await?);
+    let mut count = limit.saturating_sub(page.records.len()).clamp(MAX_PENDING, MAX_STEP);
+    while page.records.len() <= limit && !scan.is_finished() {
+        let mut next = scan.clone();
+        let found = read_settled(client, filter, &next.step(client, count).await?).await?;
+        if page.records.len() + found.len() > limit.saturating_add(MAX_PENDING) && count > 1 {
+            // The surplus would make the cursor too long, so repeat the step with fewer keys.
+            count = count.div_ceil(4);
+            continue;
+        }
+        // Larger steps are faster while few keys match.
+        if page.records.len() + 3 * found.len() <= limit {
+            count = MAX_STEP.min(2 * count);
+        }
+        page.records.extend(found);
+        scan = next;
+    }
+    let surplus = page.records.split_off(limit.min(page.records.len()));
+    let pending: Vec<_> = surplus.iter().map(|listed| listed.record.identity.id()).collect();
+    page.next = scan.suspend(client, &pending).await?;
+    Ok(())
+}
+
+async fn read_settled(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<ListedRecord>, Error> {
+    let readings = records::read_metadata(client, ids, None).await?;
+    readings.iter().filter_map(|reading| select(reading, filter, is_settled).transpose()).collect()
+}
+
+/// Returns the record if it exists, belongs to the current stage and matches the filter.
+fn select(reading: &Reading, filter: &Filter, is_in_stage: fn(State) -> bool) -> Result<Option<ListedRecord>, Error> {
+    let Some(found) = &reading.found else { return Ok(None) };
+    let ((record, _), owner_alive, now) = (found.value.decode()?, found.owner_alive, found.now);
+    let is_selected = is_in_stage(record.state) && filter.matches(&record, owner_alive, now);
+    Ok(is_selected.then_some(ListedRecord { record, owner_alive, now }))
 }

@@ -1,6 +1,8 @@
 //! Parses Redis replies.
 
-use oncekey_core::Timestamp;
+use std::vec::IntoIter;
+
+use oncekey_core::{RecordId, Timestamp};
 use redis::Value as Raw;
 
 use crate::error::Error;
@@ -58,14 +60,6 @@ impl Value {
         }
     }
 
-    /// Parses two space-separated integers. Returns `None` if the value is not a string.
-    pub(crate) fn number_pair(&self) -> Result<Option<(i64, i64)>, Error> {
-        let Self::Bytes(_) = self else { return Ok(None) };
-        let (first, second) = self.text()?.split_once(' ').ok_or(Error::UnexpectedReply)?;
-        let number = |text: &str| text.parse().map_err(|_| Error::UnexpectedReply);
-        Ok(Some((number(first)?, number(second)?)))
-    }
-
     /// Returns an integer, clamping negative values to zero.
     pub(crate) fn count(&self) -> Result<u64, Error> {
         Ok(u64::try_from(self.number()?).unwrap_or(0))
@@ -74,6 +68,26 @@ impl Value {
     /// Parses a timestamp in microseconds.
     pub(crate) fn time(&self) -> Result<Timestamp, Error> {
         self.number().map(Timestamp::from_micros)
+    }
+
+    /// Parses a timestamp in its stored form, which scripts call `stamp`.
+    pub(crate) fn stamp(self) -> Result<Timestamp, Error> {
+        self.byte_array().map(i64::from_be_bytes).map(Timestamp::from_micros)
+    }
+
+    /// Parses a binary record ID.
+    pub(crate) fn id(self) -> Result<RecordId, Error> {
+        self.byte_array().map(RecordId::from_bytes)
+    }
+
+    fn byte_array<const N: usize>(self) -> Result<[u8; N], Error> {
+        self.bytes()?.try_into().map_err(|_| Error::UnexpectedReply)
+    }
+
+    /// Splits a script's `{stamp, results...}` reply.
+    pub(crate) fn stamped(self) -> Result<(Timestamp, IntoIter<Self>), Error> {
+        let mut values = self.into_vec()?.into_iter();
+        Ok((values.next().ok_or(Error::UnexpectedReply)?.stamp()?, values))
     }
 
     /// Parses a timestamp from a sorted set score. Scores are exact until the year 2255.
@@ -104,45 +118,5 @@ impl Value {
             pairs.push((first.bytes()?, values.next().ok_or(Error::UnexpectedReply)?));
         }
         Ok(pairs)
-    }
-}
-
-/// The fields of a hash. There are so few that a linear search is fastest.
-#[derive(Debug, Default)]
-pub(crate) struct Fields {
-    values: Vec<(Vec<u8>, Vec<u8>)>,
-    is_complete: bool,
-}
-
-impl Fields {
-    /// Parses an HGETALL reply.
-    pub(crate) fn from_hgetall(value: Value) -> Result<Self, Error> {
-        let pairs = value.pairs()?.into_iter().map(|(name, value)| Ok((name, value.bytes()?)));
-        Ok(Self { values: pairs.collect::<Result<_, Error>>()?, is_complete: true })
-    }
-
-    /// Parses an HMGET reply for the fields `names`.
-    pub(crate) fn from_hmget(names: &[&str], value: Value) -> Result<Self, Error> {
-        let pairs = names.iter().zip(value.into_vec()?).filter_map(|(name, value)| match value {
-            Value::Bytes(bytes) => Some((name.as_bytes().to_vec(), bytes)),
-            _ => None,
-        });
-        Ok(Self { values: pairs.collect(), is_complete: false })
-    }
-
-    /// Returns the value of a field.
-    pub(crate) fn get(&self, name: &str) -> Option<&[u8]> {
-        self.values.iter().find(|(actual, _)| actual == name.as_bytes()).map(|(_, value)| value.as_slice())
-    }
-
-    /// Removes a field and returns its value.
-    pub(crate) fn take(&mut self, name: &str) -> Option<Vec<u8>> {
-        let index = self.values.iter().position(|(actual, _)| actual == name.as_bytes())?;
-        Some(self.values.swap_remove(index).1)
-    }
-
-    /// Returns `true` if the whole hash was read, including any response.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.is_complete
     }
 }

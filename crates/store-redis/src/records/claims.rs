@@ -1,80 +1,110 @@
-//! Creates and withdraws claims. A queued operation is a claim without an owner.
+//! Creates claims. A queued operation is a claim without an owner.
+//!
+//! `scripts/claim.lua` inserts a new record or returns the existing one, which decides almost every
+//! claim in one call. Replacing a record takes a second call.
 
-use oncekey_core::{RecordId, State, Timestamp, Token};
-use oncekey_store::queue::FOREVER;
+use oncekey_core::{OwnerId, Timestamp};
+use oncekey_store::change::{self, ClaimChange};
 use oncekey_store::{Claim, ClaimResult, QueuedRequest, StoreError};
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::RedisClient;
+use crate::connection::value::Value;
 use crate::error::Error;
-use crate::records::{self, notifications};
-use crate::schema::{keys, record};
-use crate::scripts::{CLAIM, WITHDRAW};
+use crate::records::batch::Batcher;
+use crate::records::update::{MAX_ATTEMPTS, Plan, Purpose, Write, keep_request, update};
+use crate::records::{self, Reading, StoredRecord};
+use crate::schema::record::{self, Payload, QueueTicket};
 
-/// Implements [`oncekey_store::Store::claim`], or [`oncekey_store::OperationQueue::enqueue`] if `request` is given.
-pub(crate) async fn claim(
+/// See [`oncekey_store::Store::claim`].
+pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim) -> Result<ClaimResult, StoreError> {
+    let id = claim.identity.id();
+    // The script replaces this placeholder with its own time.
+    let record = match change::on_claim(None, claim, Timestamp::from_micros(0)) {
+        ClaimChange::Put(record) if is_inserted_by_script(claim) => record,
+        // Boxing the less common steps keeps this future small.
+        _ => return Box::pin(read_and_claim(client, claim, None)).await,
+    };
+    // Another round is needed only if the existing record is deleted before it can be replaced.
+    for _ in 0..MAX_ATTEMPTS {
+        let reading = match batcher.run(id, [id.as_bytes().to_vec(), record::encode_new(&record)]).await {
+            Ok((now, Value::Number(_))) => return Ok(ClaimResult::Granted { attempt: record.attempts, now }),
+            Ok((now, snapshot)) => Reading::parse(id, now, snapshot)?,
+            // A full server rejects the whole batch, but it can still serve existing records.
+            Err(error) if error.code() == Some("OOM") => {
+                Some(Box::pin(records::read(client, id)).await?).filter(|read| read.found.is_some()).ok_or(error)?
+            }
+            Err(error) => return Err(error.into()),
+        };
+        if let Some(result) = Box::pin(apply(client, reading, claim, None)).await? {
+            return Ok(result);
+        }
+    }
+    Err(Error::Contended.into())
+}
+
+/// A claim that arrives late must create its record with the time of arrival, by which its owner
+/// recognizes it (protocol rule D2). Only `scripts/claim.lua` does that. Enqueuing is never undone, so
+/// it can use the time of an earlier read.
+fn is_inserted_by_script(claim: &Claim) -> bool {
+    claim.owner != OwnerId::UNASSIGNED
+}
+
+/// Implements [`oncekey_store::OperationQueue::enqueue`], and claims whose record must exist.
+pub(crate) async fn read_and_claim(
     client: &RedisClient,
     claim: &Claim,
     request: Option<&QueuedRequest>,
 ) -> Result<ClaimResult, StoreError> {
-    let reply = client.run(claim_call(client, claim, request)).await?;
-    if reply.is(b"missing") {
-        return Err(StoreError::record_missing());
-    }
-    if let Some((now, attempts)) = reply.number_pair()? {
-        let attempt = u32::try_from(attempts).unwrap_or(u32::MAX);
-        return Ok(ClaimResult::Granted { attempt, now: Timestamp::from_micros(now) });
-    }
-    let found = records::parse_reply(reply, &[])?.ok_or(Error::UnexpectedReply)?.decode(claim.identity.id())?;
-    Ok(ClaimResult::Exists(Box::new(found)))
+    let reading = records::read(client, claim.identity.id()).await?;
+    apply(client, reading, claim, request).await?.ok_or_else(StoreError::record_missing)
 }
 
-/// See [`RedisStore::withdraw`](crate::RedisStore::withdraw).
-pub(crate) async fn withdraw(client: &RedisClient, id: RecordId, token: Token) -> Result<(), Error> {
-    let mut arguments = vec![Vec::new(), token.as_bytes().to_vec()];
-    arguments.extend(notifications::script_arguments(client.keys(), id));
-    client.run(Call::script(&WITHDRAW, keys::bucket(id), client.keys().for_record(id), arguments)).await.map(drop)
+/// Applies a claim to a record that has been read with its response. Returns `None` if the record is
+/// missing and may not be inserted here.
+async fn apply(
+    client: &RedisClient,
+    reading: Reading,
+    claim: &Claim,
+    request: Option<&QueuedRequest>,
+) -> Result<Option<ClaimResult>, Error> {
+    let header = reading.found.as_ref().and_then(|found| found.value.header().ok());
+    let is_written = header.is_some_and(|header| header.token == claim.token);
+    let result = update(client, reading, |reading| plan(client, reading, claim, request)).await;
+    // An error must not suggest that nothing was written if the record already has this claim.
+    result.map_err(|error| if is_written { error.into_ambiguous() } else { error })
 }
 
-/// Builds the call to `scripts/claim.lua`.
-fn claim_call(client: &RedisClient, claim: &Claim, request: Option<&QueuedRequest>) -> Call {
-    let id = claim.identity.id();
-    let lifetimes = &claim.lifetimes;
-    // How the script may replace a record: "afresh" starts a new operation, "again" starts another
-    // attempt, and "existing" is like "again" but fails if the record is gone.
-    let replace_mode = match claim.replaces {
-        _ if claim.must_exist => "existing",
-        None => "",
-        Some(expected) if expected.expired => "afresh",
-        Some(_) => "again",
-    };
-    let expected = claim.replaces.as_ref().map(|expected| (&expected.token.as_bytes()[..], expected.state.name()));
-    let (expected_token, expected_state) = expected.unwrap_or_default();
-    let key_ttl = record::key_ttl_millis(lifetimes.run.saturating_add(lifetimes.unknown_ttl)).to_string();
-    let encoded_lifetimes = record::encode_lifetimes(lifetimes);
-    let cause = record::encode_cause(claim.cause);
-    let arguments: [&[u8]; 12] = [
-        &client.time_override(),
-        &keys::member(&claim.identity),
-        claim.token.as_bytes(),
-        claim.owner.as_bytes(),
-        replace_mode.as_bytes(),
-        expected_token,
-        expected_state.as_bytes(),
-        key_ttl.as_bytes(),
-        &record::encode_descriptor(&claim.identity, &claim.origin),
-        encoded_lifetimes.as_bytes(),
-        &record::fingerprint(&claim.fingerprint),
-        cause.as_bytes(),
-    ];
-    let queued_deadline = request.map(|_| record::micros(FOREVER).to_string());
-    let queue_arguments = queued_deadline.iter().map(String::as_bytes).chain(request.map(|request| &request.0[..]));
-    let keys = client.keys().for_record(id);
-    let call = Call::script(&CLAIM, keys::bucket(id), keys, arguments.into_iter().chain(queue_arguments));
-    // Do not retry silently after a lost reply. The first command may still reach Redis after the key
-    // has been released and claim it again. The engine cleans that up only if it has seen the error.
-    Call { wait_for_replicas: true, at_most_once: true, ..call }
+fn plan<'a>(
+    client: &RedisClient,
+    reading: &Reading,
+    claim: &Claim,
+    request: Option<&'a QueuedRequest>,
+) -> Result<Plan<'a, Option<ClaimResult>>, Error> {
+    let now = reading.now;
+    let granted = |attempt| Some(ClaimResult::Granted { attempt, now });
+    let found = reading.found.as_ref();
+    let existing = found.map(StoredRecord::snapshot).transpose()?;
+    let change = change::on_claim(existing.as_ref().map(|found| (&found.record, found.owner_alive)), claim, now);
+    Ok(match (change, existing) {
+        (ClaimChange::Put(_), None) if request.is_none() && is_inserted_by_script(claim) => Plan::Return(None),
+        (ClaimChange::Put(record), _) => {
+            let is_retry = claim.replaces.is_some_and(|expected| !expected.expired);
+            let payload = match (request, found) {
+                (Some(request), _) => Payload::Request(QueueTicket { token: claim.token, since: now }, request),
+                // Another attempt still needs the queued request, but a new operation does not.
+                (None, Some(found)) if is_retry => keep_request(found),
+                (None, _) => Payload::None,
+            };
+            let result = granted(record.attempts);
+            Plan::Write(Write::put(Purpose::Claim, record, payload), result)
+        }
+        // The earlier write may not have reached the replicas. WAIT covers only the writes of its own
+        // connection, so write the record again.
+        (ClaimChange::AlreadyGranted { attempt }, Some(existing)) if client.options().wait_replicas > 0 => {
+            Plan::Write(Write::put(Purpose::Rewrite, existing.record, Payload::Unchanged), granted(attempt))
+        }
+        (ClaimChange::AlreadyGranted { attempt }, _) => Plan::Return(granted(attempt)),
+        (ClaimChange::Exists, Some(existing)) => Plan::Return(Some(ClaimResult::Exists(Box::new(existing)))),
+        (ClaimChange::Exists, None) => Plan::Return(None),
+    })
 }
-
-const _: () =
-    assert!(matches!(State::Processing.name().as_bytes(), b"processing"), "the Lua scripts hard-code this name");
-const _: () = assert!(matches!(State::Unknown.name().as_bytes(), b"unknown"), "the Lua scripts hard-code this name");

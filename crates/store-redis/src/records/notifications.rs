@@ -1,5 +1,5 @@
 //! Completion notifications over pub/sub, for waiters on other nodes. Waiters also poll, since
-//! notifications can be lost.
+//! notifications can be lost. A message is a sequence of binary record IDs.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,7 +15,6 @@ use tokio::time::sleep;
 
 use crate::connection::RedisClient;
 use crate::error::Error;
-use crate::schema::keys::Keys;
 
 /// A waiter that lags by more notifications than this is woken to poll.
 const CHANNEL_CAPACITY: usize = 1024;
@@ -25,11 +24,6 @@ const RECONNECT_DELAY: Duration = Duration::from_millis(500);
 /// How long to stay subscribed without waiters. Staying subscribed is not free, because every
 /// finished operation sends a notification that this node must process.
 const MAX_IDLE_SECS: u32 = 5;
-
-/// Returns the channel and message that a script publishes when a record's claim ends.
-pub(crate) fn script_arguments(keys: &Keys, id: RecordId) -> [Vec<u8>; 2] {
-    [keys.channel().into(), id.to_string().into_bytes()]
-}
 
 /// Receives completion notifications. It holds a connection only while there are waiters.
 pub(crate) struct CompletionListener {
@@ -105,9 +99,8 @@ async fn listen_once(client: &RedisClient, completions: &broadcast::Sender<Recor
     subscribed.map_err(|error| Error::from_connection(&error, &master.address.to_string()))?;
     let mut messages = pubsub.on_message();
     while let Some(message) = messages.next().await {
-        let id = std::str::from_utf8(message.get_payload_bytes()).ok().and_then(|text| text.parse().ok());
-        if let Some(id) = id {
-            let _ = completions.send(id); // There may be no waiters.
+        for id in message.get_payload_bytes().as_chunks().0 {
+            let _ = completions.send(RecordId::from_bytes(*id)); // There may be no waiters.
         }
     }
     Ok(())

@@ -1,69 +1,91 @@
-//! Records outcomes.
+//! Records outcomes and withdraws claims.
 //!
-//! `scripts/outcome.lua` writes an outcome only if the record still has the claim's token and is in a
-//! state that allows it. It then replies with the current time and the expiry. Otherwise it returns
-//! the record, which shows whether the write was fenced or had already been applied.
+//! `scripts/settle.lua` completes, fails or deletes a record that is running its first attempt. In any
+//! other case it returns the record, and the outcome goes through `oncekey_store::change`.
 
-use oncekey_core::{Event, RecordId, State, Timestamp, Token, transition};
+use std::time::Duration;
+
+use oncekey_core::{Event, RecordId, State, Token};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::RedisClient;
+use crate::connection::value::Value;
 use crate::error::Error;
-use crate::records::{self, notifications};
-use crate::schema::keys;
-use crate::schema::record::{encode_cause, response_arguments};
-use crate::scripts::OUTCOME;
+use crate::records::batch::Batcher;
+use crate::records::update::{Plan, Purpose, Write, keep_request, update};
+use crate::records::{self, Reading};
+use crate::schema::record::{self, Payload};
 
 /// See [`oncekey_store::Store::record_outcome`].
 pub(crate) async fn record_outcome(
     client: &RedisClient,
+    batcher: &Batcher,
     id: RecordId,
     token: Token,
     outcome: &Outcome,
 ) -> Result<WriteResult, Error> {
-    let event = outcome.event;
-    let response = outcome.response.as_deref();
-    let state = transition(Some(State::Processing), event, true)
-        .ok()
-        .filter(|_| event.is_outcome())
-        .ok_or(Error::InvalidArgument("the event is not a valid outcome"))?;
-    // Pass the states that allow this event, so that the script needs no copy of the state machine.
-    // `true` assumes a matching token, which the script checks.
-    let source_states = State::ALL.into_iter().filter(|before| transition(Some(*before), event, true).is_ok());
-    let [status, head, has_body, body] = response_arguments(response);
-    let [channel, message] = notifications::script_arguments(client.keys(), id);
-    let cause = encode_cause(event.cause());
-    let variant = match event {
-        Event::Release => "release",
-        Event::Revert(_) => "revert",
-        _ => "",
+    let settle_as = |state| {
+        let response = outcome.response.as_deref();
+        let state = record::encode_state(state, response.map(|response| response.status.as_u16()));
+        [
+            [&id.as_bytes()[..], token.as_bytes(), &state].concat(),
+            response.map(record::encode_response).unwrap_or_default(),
+        ]
     };
-    let arguments: [&[u8]; 11] = [
-        &client.time_override(),
-        token.as_bytes(),
-        state.name().as_bytes(),
-        &status,
-        &head,
-        &has_body,
-        &body,
-        &channel,
-        &message,
-        cause.as_bytes(),
-        variant.as_bytes(),
-    ];
-    let arguments = arguments.into_iter().chain(source_states.map(|before| before.name().as_bytes()));
-    let call = Call::script(&OUTCOME, keys::bucket(id), client.keys().for_record(id), arguments);
-    let reply = client.run(call).await?;
-    if let Some((now, expires)) = reply.number_pair()? {
-        return Ok(WriteResult::Written { expires: Timestamp::from_micros(expires), now: Timestamp::from_micros(now) });
-    }
-    let Some(existing) = records::parse_reply(reply, &[])? else { return Ok(WriteResult::Fenced(None)) };
-    let found = existing.decode(id)?;
-    let status = response.map(|response| response.status.as_u16());
-    match change::on_outcome(&found.record, token, event, status, found.now) {
-        OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now: found.now }),
-        OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(found)))),
-        OutcomeChange::Put(_) | OutcomeChange::Delete => Err(Error::Contended),
-    }
+    let arguments = match outcome.event {
+        Event::Complete => Some(settle_as(State::Completed)),
+        Event::Fail => Some(settle_as(State::Failed)),
+        Event::Release => Some(delete_arguments(id, token)),
+        event if event.is_outcome() => None,
+        _ => return Err(Error::InvalidArgument("the event is not a valid outcome")),
+    };
+    let reading = match arguments {
+        Some(arguments) => match batcher.run(id, arguments).await? {
+            (now, retention @ Value::Number(_)) => {
+                return Ok(WriteResult::Written { expires: now.after(Duration::from_micros(retention.count()?)), now });
+            }
+            (now, snapshot) => Reading::parse(id, now, snapshot)?,
+        },
+        None => Box::pin(records::read(client, id)).await?,
+    };
+    // Boxing the less common steps keeps this future small.
+    Box::pin(update(client, reading, |reading| plan(reading, token, outcome))).await
+}
+
+fn plan<'a>(reading: &Reading, token: Token, outcome: &'a Outcome) -> Result<Plan<'a, WriteResult>, Error> {
+    let Some(found) = &reading.found else { return Ok(Plan::Return(WriteResult::Fenced(None))) };
+    let (now, snapshot) = (reading.now, found.snapshot()?);
+    let written = |expires| WriteResult::Written { expires, now };
+    // An unknown operation keeps its request because it may be retried.
+    let payload = match keep_request(found) {
+        Payload::Unchanged if outcome.event.cause().is_some() => Payload::Unchanged,
+        _ => outcome.response.as_deref().map_or(Payload::None, Payload::Response),
+    };
+    let status = if let Payload::Response(response) = payload { Some(response.status.as_u16()) } else { None };
+    Ok(match change::on_outcome(&snapshot.record, token, outcome.event, status, now) {
+        OutcomeChange::Put(record) => {
+            let result = written(record.times.expires.unwrap_or(now));
+            Plan::Write(Write::put(Purpose::Progress, record, payload), result)
+        }
+        OutcomeChange::Delete => Plan::Write(Write::delete(Purpose::Progress), written(now)),
+        OutcomeChange::AlreadyWritten(expires) => Plan::Return(written(expires)),
+        OutcomeChange::Fenced => Plan::Return(WriteResult::Fenced(Some(Box::new(snapshot)))),
+    })
+}
+
+/// See [`RedisStore::withdraw`](crate::RedisStore::withdraw).
+pub(crate) async fn withdraw(client: &RedisClient, batcher: &Batcher, id: RecordId, token: Token) -> Result<(), Error> {
+    let (now, snapshot @ Value::Array(_)) = batcher.run(id, delete_arguments(id, token)).await? else { return Ok(()) };
+    let plan = |reading: &Reading| {
+        Ok(match &reading.found {
+            Some(found) if found.value.header()?.token == token => Plan::Write(Write::delete(Purpose::Progress), ()),
+            _ => Plan::Return(()),
+        })
+    };
+    Box::pin(update(client, Reading::parse(id, now, snapshot)?, plan)).await
+}
+
+fn delete_arguments(id: RecordId, token: Token) -> [Vec<u8>; 2] {
+    [[&id.as_bytes()[..], token.as_bytes()].concat(), Vec::new()]
 }

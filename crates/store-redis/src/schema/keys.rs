@@ -1,42 +1,41 @@
-//! Names of Redis keys and index members.
+//! Names of Redis keys.
 //!
-//! Each record is one hash, assigned by its ID to one of [`BUCKETS`] buckets. The keys of a bucket
-//! share a hash tag, so one script can update a record and its indexes even in a cluster.
-//!
+//! Records are assigned by ID to *buckets*. A cluster has [`BUCKETS`] of them, and other deployments
+//! have one. The keys of a bucket share a hash tag, so one script can update its records and indexes.
 //! Each namespace has its own keys, so a script cannot reach the data of another namespace.
+//!
+//! These names are part of the stored format:
+//!
+//! | Key | Type | Content |
+//! |---|---|---|
+//! | `r:ID` | String | A record |
+//! | `running`, `queued`, `unknown` | Sorted set | The IDs of the records in that state, by claim time |
+//! | `expiring` | Sorted set | The IDs of unknown records, by expiry |
+//! | `totals` | Hash | The number and size of completed and failed records, by expiry period |
+//! | `owners` | Hash | The expiry of each node's lease |
+//! | `waiting`, `later` | Sorted set | Queued operations that are ready, and those that are delayed |
+//! | `served` | String | The scope whose queued operation was reserved last |
+//! | `trail` | Sorted set | The audit log |
+//! | `quota`, `counted`, `scopes` | String, sorted set, hash | Record counts per scope, if there is a quota |
 
-use std::borrow::Cow;
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
-use oncekey_core::{Identity, Namespace, OwnerId, RecordId, Scope};
+use oncekey_core::{Namespace, RecordId, Scope};
 use sha2::{Digest, Sha256};
 
-/// The number of buckets. Changing it would make existing records unreachable.
+/// The number of buckets in a cluster. Changing it would make existing records unreachable.
 pub const BUCKETS: u8 = 64;
 
 /// The bucket for keys that all namespaces share. Commands are routed by bucket, so these keys need
 /// one too.
 pub(crate) const SHARED_BUCKET: u8 = 0;
 
-/// Length of a record's name in the indexes: its 16-byte ID and an 8-byte scope digest. The `running`
-/// index appends the owner (the claiming node) and the start time.
-pub(crate) const MEMBER_LEN: usize = 24;
-
-/// Returns a record's bucket. IDs are hashes, so the first byte is evenly distributed.
+/// Returns a record's bucket in a cluster. IDs are hashes, so the first byte is evenly distributed.
 pub const fn bucket(id: RecordId) -> u8 {
     id.as_bytes()[0] % BUCKETS
 }
-
-/// The per-bucket indexes passed to scripts, in the order that `scripts/common.lua` expects.
-///
-/// These names are part of the stored format. The less obvious ones are:
-///
-/// - `trail`: the audit log.
-/// - `waiting`: queued operations that are ready to run.
-/// - `later`: queued operations that are delayed.
-const INDEXES: [&str; 10] =
-    ["claims", "running", "completed", "failed", "unknown", "owners", "scopes", "trail", "waiting", "later"];
 
 /// The key names of one store.
 #[derive(Clone)]
@@ -46,17 +45,10 @@ pub struct Keys {
     /// The text between the hash tag and a key's name. It is empty in the default namespace.
     infix: String,
     channel: String,
-    /// Precomputed, since every request uses them twice.
-    buckets: Arc<[Bucket]>,
+    bucket_count: u8,
+    /// The [script keys](Self::for_script) of each bucket.
+    prefixes: Arc<[[Vec<u8>; 2]]>,
 }
-
-struct Bucket {
-    record_prefix: Vec<u8>,
-    indexes: [Vec<u8>; INDEXES.len()],
-}
-
-/// A script's KEYS: the record key followed by [`INDEXES`].
-pub(crate) type ScriptKeys<'a> = [Cow<'a, [u8]>; 1 + INDEXES.len()];
 
 impl fmt::Debug for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -65,27 +57,28 @@ impl fmt::Debug for Keys {
 }
 
 impl Keys {
-    /// Creates key names with `prefix` in the default namespace.
+    /// Creates the key names for `prefix` in the default namespace, on a server that is not a cluster.
     /// Stores with different prefixes can share a server.
     pub fn new(prefix: &str) -> Self {
-        Self::in_namespace(prefix, Namespace::default())
+        Self::with_buckets(prefix, Namespace::default(), 1)
     }
 
-    pub(crate) fn in_namespace(prefix: &str, namespace: Namespace) -> Self {
+    pub(crate) fn with_buckets(prefix: &str, namespace: Namespace, bucket_count: u8) -> Self {
         let infix =
             if namespace == Namespace::default() { String::new() } else { format!("n:{}:", namespace.as_str()) };
-        let buckets = (0..BUCKETS).map(|bucket| {
-            let tag = tag(prefix, bucket);
-            let name = |name: &str| format!("{tag}{infix}{name}").into_bytes();
-            Bucket { record_prefix: name("r:"), indexes: INDEXES.map(name) }
-        });
-        Self {
-            prefix: prefix.to_owned(),
-            channel: format!("{prefix}:ended"),
-            buckets: buckets.collect(),
-            namespace,
-            infix,
-        }
+        let prefixes = (0..bucket_count)
+            .map(|bucket| ["", "r:"].map(|name| format!("{}{infix}{name}", tag(prefix, bucket)).into_bytes()))
+            .collect();
+        let channel = format!("{prefix}:ended");
+        Self { prefix: prefix.to_owned(), namespace, infix, channel, bucket_count, prefixes }
+    }
+
+    pub(crate) fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
+    pub(crate) fn with_prefix(&self, prefix: &str) -> Self {
+        Self::with_buckets(prefix, self.namespace.clone(), self.bucket_count)
     }
 
     pub(crate) fn namespace(&self) -> &Namespace {
@@ -93,7 +86,15 @@ impl Keys {
     }
 
     pub(crate) fn with_namespace(&self, namespace: Namespace) -> Self {
-        Self::in_namespace(&self.prefix, namespace)
+        Self::with_buckets(&self.prefix, namespace, self.bucket_count)
+    }
+
+    pub(crate) fn buckets(&self) -> Range<u8> {
+        0..self.bucket_count
+    }
+
+    pub(crate) fn bucket(&self, id: RecordId) -> u8 {
+        bucket(id) % self.bucket_count
     }
 
     /// Returns a key that all namespaces share. It is in [`SHARED_BUCKET`].
@@ -101,43 +102,40 @@ impl Keys {
         format!("{}{name}", tag(&self.prefix, SHARED_BUCKET)).into_bytes()
     }
 
-    /// Returns the part of a record key that precedes the binary record ID.
-    pub fn record_prefix(&self, bucket: u8) -> &[u8] {
-        &self.buckets[usize::from(bucket)].record_prefix
+    /// Returns the key of a record.
+    pub fn record(&self, id: RecordId) -> Vec<u8> {
+        let [_, record_prefix] = self.for_script(self.bucket(id));
+        [record_prefix, &id.as_bytes()[..]].concat()
     }
 
-    /// The key of a record.
-    pub fn record(&self, id: RecordId) -> Vec<u8> {
-        [self.record_prefix(bucket(id)), &id.as_bytes()[..]].concat()
+    /// Returns a SCAN pattern for all record keys. It can also match the keys of another prefix, so
+    /// check the results with [`record_id`](Self::record_id).
+    pub(crate) fn record_pattern(&self) -> String {
+        let escaped: String = self.prefix.chars().flat_map(|character| ['\\', character]).collect();
+        format!("{{{escaped}:*}}:{}r:*", self.infix)
+    }
+
+    /// Returns the ID in `key` if it is the key of a record in this store.
+    pub(crate) fn record_id(&self, key: &[u8]) -> Option<RecordId> {
+        let id = RecordId::from_bytes(*key.last_chunk()?);
+        (self.record(id) == key).then_some(id)
     }
 
     pub(crate) fn cache_entry(&self, id: RecordId) -> Vec<u8> {
-        [&self.index(bucket(id), "c:")[..], &id.as_bytes()[..]].concat()
+        [&self.index(self.bucket(id), "c:")[..], &id.as_bytes()[..]].concat()
     }
 
-    pub(crate) fn with_subprefix(&self, subprefix: &str) -> Self {
-        Self::in_namespace(&format!("{}:{subprefix}", self.prefix), self.namespace.clone())
-    }
-
-    /// Returns the key of a bucket's index. See `scripts/common.lua` for the names.
+    /// Returns the key of a bucket's index.
     pub fn index(&self, bucket: u8, name: &str) -> Vec<u8> {
         format!("{}{}{name}", tag(&self.prefix, bucket), self.infix).into_bytes()
     }
 
-    /// Returns the KEYS for a script that operates on one record.
-    pub(crate) fn for_record(&self, id: RecordId) -> ScriptKeys<'_> {
-        self.script_keys(bucket(id), self.record(id).into())
-    }
-
-    /// Returns the KEYS for a bucket-wide script, with the record prefix as the first key.
-    pub(crate) fn for_bucket(&self, bucket: u8) -> ScriptKeys<'_> {
-        self.script_keys(bucket, self.record_prefix(bucket).into())
-    }
-
-    fn script_keys<'a>(&'a self, bucket: u8, record: Cow<'a, [u8]>) -> ScriptKeys<'a> {
-        let indexes = self.buckets[usize::from(bucket)].indexes.iter().map(|index| Cow::from(&index[..]));
-        let mut keys = std::iter::once(record).chain(indexes);
-        std::array::from_fn(|_| keys.next().expect("one record key and all index keys"))
+    /// Returns the KEYS of a bucket's scripts: the prefix of all its keys, and that of its records.
+    ///
+    /// Neither key ever exists. A cluster rejects a script with several missing keys while their slot is
+    /// migrating, so no script can see a bucket that is split between two servers.
+    pub(crate) fn for_script(&self, bucket: u8) -> &[Vec<u8>; 2] {
+        &self.prefixes[usize::from(bucket)]
     }
 
     /// Returns the pub/sub channel for completion notifications, shared by all buckets.
@@ -151,7 +149,7 @@ fn tag(prefix: &str, bucket: u8) -> String {
     format!("{{{prefix}:{bucket}}}:")
 }
 
-/// Identifies a namespace and scope in the indexes. Eight bytes suffice, since a collision is
+/// Identifies a namespace and scope in the queue and the quota counts. Eight bytes suffice, since a collision is
 /// unlikely and only merges two counts.
 pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
     let mut digest = Sha256::new();
@@ -162,24 +160,6 @@ pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
     let mut short = [0; 8];
     short.copy_from_slice(&digest.finalize()[..8]);
     short
-}
-
-/// Returns the member that represents a record in the indexes.
-pub(crate) fn member(identity: &Identity) -> [u8; MEMBER_LEN] {
-    let mut member = [0; MEMBER_LEN];
-    let (id, scope) = member.split_at_mut(16);
-    id.copy_from_slice(identity.id().as_bytes());
-    scope.copy_from_slice(&scope_digest(identity.namespace(), identity.scope()));
-    member
-}
-
-pub(crate) fn member_id(member: &[u8]) -> Option<RecordId> {
-    member.first_chunk().copied().map(RecordId::from_bytes)
-}
-
-/// Extracts the owner from a member of the `running` index.
-pub(crate) fn member_owner(running: &[u8]) -> Option<OwnerId> {
-    running.get(MEMBER_LEN..)?.first_chunk().copied().map(OwnerId::from_bytes)
 }
 
 /// Returns a bucket's cluster slot: CRC16 (XMODEM) of the hash tag, modulo 16384.
@@ -210,10 +190,20 @@ mod tests {
 
     #[test]
     fn bucket_keys_share_hash_tag() {
+        let keys = Keys::with_buckets("oncekey", Namespace::default(), BUCKETS);
+        let id = RecordId::from_bytes([65; 16]);
+        for key in keys.for_script(keys.bucket(id)).iter().chain(&[keys.record(id)]) {
+            assert!(key.starts_with(b"{oncekey:1}:"), "{}", String::from_utf8_lossy(key));
+        }
+    }
+
+    #[test]
+    fn record_keys_of_other_stores_are_not_recognized() {
         let keys = Keys::new("oncekey");
         let id = RecordId::from_bytes([65; 16]);
-        for key in keys.for_record(id) {
-            assert!(key.starts_with(b"{oncekey:1}:"), "{}", String::from_utf8_lossy(&key));
+        assert_eq!(keys.record_id(&keys.record(id)), Some(id));
+        for other in [keys.with_prefix("oncekey:1"), keys.with_namespace("billing".parse().unwrap())] {
+            assert_eq!(keys.record_id(&other.record(id)), None);
         }
     }
 }

@@ -1,14 +1,12 @@
 //! The checks that `oncekey check` runs before opening the store.
 //!
-//! A bucket is one of the store's 64 partitions, whose keys share a cluster slot. Buckets can be on
-//! different servers, so the permissions are checked in each.
+//! The buckets of a cluster can be on different servers, so the permissions are checked in each.
 
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::Timestamp;
 use oncekey_store::{Guarantee, StoreError};
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::RedisClient;
 use crate::error::Error;
-use crate::schema::keys::BUCKETS;
 use crate::scripts::PREFLIGHT;
 use crate::{RedisOptions, guarantee};
 
@@ -29,10 +27,8 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
     let client = RedisClient::new(options)?;
     let guarantee = guarantee::guarantee(&client).await?;
     let mut report = PreflightReport { now: Timestamp::from_micros(0), missing: Vec::new(), guarantee };
-    for bucket in 0..BUCKETS {
-        let id = RecordId::from_bytes([bucket; 16]);
-        let call = Call::script(&PREFLIGHT, bucket, client.keys().for_record(id), [Vec::new()]);
-        let reply = match client.run(call).await {
+    for bucket in client.keys().buckets() {
+        let reply = match client.run(client.script(&PREFLIGHT, bucket)).await {
             Ok(reply) => reply,
             Err(Error::Rejected { code, .. }) if code == "NOPERM" => {
                 report.missing = vec!["EVALSHA and EVAL on its keys"];
@@ -56,30 +52,30 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
 
 /// The commands that `scripts/preflight.lua` runs.
 const CHECKED_COMMANDS: [&str; 26] = [
-    "GET",
-    "GETRANGE",
-    "SET",
     "EXISTS",
-    "HMGET",
+    "HSET",
+    "HINCRBY",
     "HGET",
     "HGETALL",
     "HKEYS",
-    "HSTRLEN",
     "HSCAN",
-    "HSET",
-    "HINCRBY",
-    "HDEL",
-    "DEL",
-    "PERSIST",
     "PEXPIRE",
+    "HDEL",
     "ZADD",
-    "ZINCRBY",
-    "ZREM",
     "ZRANGE",
     "ZRANGEBYSCORE",
-    "ZREVRANGEBYSCORE",
     "ZSCORE",
     "ZCARD",
     "ZCOUNT",
     "ZRANDMEMBER",
+    "ZREM",
+    "MSETNX",
+    "SET",
+    "SETRANGE",
+    "GET",
+    "MGET",
+    "GETRANGE",
+    "STRLEN",
+    "SCAN",
+    "DEL",
 ];

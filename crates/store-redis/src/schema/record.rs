@@ -1,106 +1,101 @@
-//! Converts between a [`Record`] and the fields of a Redis hash.
+//! The value of a record's key: a header, the details and the payload.
 //!
-//! These fields have names that do not explain them:
+//! The header has fixed positions, so that scripts can use it (see `scripts/bucket.lua`). Its numbers
+//! are big-endian, and times are in microseconds.
 //!
-//! - `v`: the version of the fields.
-//! - `owner`: the node that holds the claim.
-//! - `about`: the identity, route, method and path, as JSON.
-//! - `lives`: the record's lifetimes (see `encode_lifetimes`).
-//! - `cause`: why the outcome, or that of an earlier attempt, is unknown.
-//! - `head`: the response's encoded status and headers.
-//! - `member`: the record's name in the indexes (see `scripts/common.lua`).
-//! - `accepted` and `queued`: the claim token and the time with which `request` was queued.
+//! | Bytes | Field |
+//! |---:|---|
+//! | 8 | Start time of the claim |
+//! | 1 | State: `r` running, `q` queued, `u` unknown, `c` completed or `f` failed |
+//! | 1 | Kind: `1` for a first attempt that `scripts/settle.lua` can end, `q` if there is a queued request, otherwise `-` |
+//! | 2 | Response status, or 0 |
+//! | 8 | End time, or 0 |
+//! | 16 | Token |
+//! | 16 | Owner |
+//! | 8 | Scope digest |
+//! | 8 | Retention: the time from the end to the expiry. It is `ttl` until the record ends. |
+//! | 8 | Number of replays |
+//! | 8 | Time from the start to the deadline |
+//! | 4 | Length of the *metadata*, which is the header and the details |
+//!
+//! Most times are relative, so a script sets them all by writing the start or end time. Only Rust reads
+//! the [`Details`]. The payload is the response or the queued request, since no record has both.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{Buf as _, BufMut as _, Bytes};
 use oncekey_core::record::{Lifetimes, Origin, Times};
 use oncekey_core::{
-    Cause, Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, Timestamp, Token,
+    Cause, Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp,
+    Token,
 };
-use oncekey_store::{RecordSnapshot, stored};
+use oncekey_store::{AuditSubject, QueuedRequest, stored};
 use serde::{Deserialize, Serialize};
 
-use crate::connection::value::{Fields, Value};
 use crate::error::Error;
+use crate::schema::keys;
 
-/// The version of a record's fields, which `scripts/claim.lua` stores in `v`.
-pub(crate) const RECORD_VERSION: u32 = 2;
+const HEADER_LEN: usize = 88;
+const START_TIME_LEN: usize = 8;
+const KIND_OFFSET: usize = 9;
+const METADATA_LEN_OFFSET: usize = 84;
 
-/// All record fields except the response head and body.
-pub(crate) const METADATA_FIELDS: [&str; 16] = [
-    "v",
-    "state",
-    "token",
-    "owner",
-    "about",
-    "lives",
-    "fingerprint",
-    "created",
-    "started",
-    "ended",
-    "deadline",
-    "expires",
-    "response_status",
-    "attempts",
-    "replays",
-    "cause",
-];
+const FIRST_ATTEMPT: u8 = b'1';
+const HAS_REQUEST: u8 = b'q';
+const ORDINARY: u8 = b'-';
 
-/// A record's identity and origin, stored as JSON in the `about` field. One combined field is much
-/// cheaper for the server than seven.
-#[derive(Default, Deserialize, Serialize)]
-pub(crate) struct Descriptor<'a> {
-    pub(crate) namespace: Cow<'a, str>,
-    pub(crate) scope_source: Cow<'a, str>,
-    pub(crate) scope: Cow<'a, str>,
-    pub(crate) key: Cow<'a, str>,
-    pub(crate) route: Cow<'a, str>,
-    pub(crate) method: Cow<'a, str>,
-    pub(crate) path: Cow<'a, str>,
-}
-
-pub(crate) fn encode_descriptor(identity: &Identity, origin: &Origin) -> Vec<u8> {
-    let descriptor = Descriptor {
-        namespace: identity.namespace().as_str().into(),
-        scope_source: identity.scope().source().into(),
-        scope: identity.scope().value().into(),
-        key: identity.key().as_str().into(),
-        route: (&*origin.route).into(),
-        method: (&*origin.method).into(),
-        path: (&*origin.path).into(),
-    };
-    serde_json::to_vec(&descriptor).expect("strings serialize to JSON")
-}
-
-/// Encodes the `lives` field as five numbers. The first three are in microseconds: `run` (from the
-/// claim to its deadline), `ttl` and `unknown_ttl`. The last two are the Redis key TTLs for `ttl` and
-/// `unknown_ttl`, in milliseconds.
-pub(crate) fn encode_lifetimes(lifetimes: &Lifetimes) -> String {
-    let Lifetimes { run, ttl, unknown_ttl } = *lifetimes;
-    format!(
-        "{} {} {} {} {}",
-        micros(run),
-        micros(ttl),
-        micros(unknown_ttl),
-        key_ttl_millis(ttl),
-        key_ttl_millis(unknown_ttl)
-    )
-}
-
-/// Encodes the `fingerprint` field: the digest, then the recipe (the settings used to compute it).
-pub(crate) fn fingerprint(fingerprint: &Fingerprint) -> Vec<u8> {
-    [&fingerprint.digest()[..], fingerprint.recipe().to_string().as_bytes()].concat()
-}
-
-/// How long a key outlives its record. Sweeps delete expired records, so the key TTL is only a
-/// fallback. The margin tolerates a server clock that jumps ahead.
-const KEY_TTL_MARGIN: Duration = Duration::from_hours(1);
-
-/// Longer durations are clamped to this value.
+/// Longer durations are clamped to this value, which Lua's numbers hold exactly.
 const MAX_DURATION: Duration = Duration::from_hours(250 * 365 * 24);
+
+/// The variable-length fields, in the `postcard` format.
+#[derive(Default, Deserialize, Serialize)]
+struct Details<'a> {
+    namespace: &'a str,
+    scope_source: &'a str,
+    scope: &'a str,
+    key: &'a str,
+    route: &'a str,
+    method: &'a str,
+    path: &'a str,
+    digest: [u8; 32],
+    recipe: &'a str,
+    /// `run`, `ttl` and `unknown_ttl`.
+    lifetimes: [u64; 3],
+    /// The time from the first claim to the start of the current one.
+    age: i64,
+    attempts: u32,
+    cause: Option<&'a str>,
+    /// The token and time of the [`QueueTicket`].
+    ticket: Option<([u8; 16], i64)>,
+}
+
+/// Identifies a queued request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct QueueTicket {
+    /// The token of the claim that queued the request.
+    pub(crate) token: Token,
+    /// When the request was queued.
+    pub(crate) since: Timestamp,
+}
+
+impl QueueTicket {
+    /// Returns the operation's member in the queue (see `scripts/queue.lua`).
+    pub(crate) fn member(self, identity: &Identity) -> Vec<u8> {
+        let scope = keys::scope_digest(identity.namespace(), identity.scope());
+        [&scope[..], &self.since.as_micros().to_be_bytes(), identity.id().as_bytes()].concat()
+    }
+}
+
+/// The data to store after a record's metadata.
+#[derive(Clone, Copy)]
+pub(crate) enum Payload<'a> {
+    None,
+    Response(&'a RecordedResponse),
+    Request(QueueTicket, &'a QueuedRequest),
+    /// The response or request that is already stored.
+    Unchanged,
+}
 
 /// Converts a duration to microseconds, clamped to [`MAX_DURATION`].
 pub(crate) fn micros(duration: Duration) -> u64 {
@@ -108,87 +103,208 @@ pub(crate) fn micros(duration: Duration) -> u64 {
     duration.as_secs() * 1_000_000 + u64::from(duration.subsec_micros())
 }
 
-/// Returns the Redis key TTL for a record with the given `ttl`.
-pub(crate) fn key_ttl_millis(ttl: Duration) -> u64 {
-    let ttl = ttl.min(MAX_DURATION) + KEY_TTL_MARGIN;
-    ttl.as_secs() * 1000 + u64::from(ttl.subsec_millis())
+/// Returns whether Redis expires a record in this state by itself. Such records are in no index.
+pub(crate) fn is_settled(state: State) -> bool {
+    matches!(state, State::Completed | State::Failed)
 }
 
-/// Encodes the `cause` field as a script argument, which is empty if there is no cause.
-pub(crate) fn encode_cause(cause: Option<Cause>) -> String {
-    cause.map(|cause| cause.to_string()).unwrap_or_default()
+fn offset(from: Timestamp, to: Timestamp) -> i64 {
+    to.as_micros().saturating_sub(from.as_micros())
 }
 
-pub(crate) fn encode_time(at: Timestamp) -> String {
-    at.as_micros().to_string()
+fn shift(time: Timestamp, micros: i64) -> Timestamp {
+    Timestamp::from_micros(time.as_micros().saturating_add(micros))
 }
 
-/// An undecoded record returned by a script.
-pub(crate) struct RawRecord {
-    /// The hash fields.
-    pub(crate) fields: Fields,
-    /// Whether the owner's lease was valid.
-    pub(crate) owner_alive: bool,
-    /// The server time of the read.
-    pub(crate) now: Timestamp,
+/// Encodes the state, kind and status fields.
+pub(crate) fn encode_state(state: State, status: Option<u16>) -> [u8; 4] {
+    let letter = match state {
+        State::Processing => b'r',
+        State::Unknown => b'u',
+        State::Completed => b'c',
+        State::Failed => b'f',
+    };
+    let [high, low] = status.unwrap_or(0).to_be_bytes();
+    [letter, ORDINARY, high, low]
 }
 
-impl RawRecord {
-    /// Creates a raw record from a script's `{time, alive, fields}` reply.
-    pub(crate) fn new(now: &Value, alive: &Value, fields: Fields) -> Result<Self, Error> {
-        Ok(Self { fields, owner_alive: alive.is(b"1"), now: now.time()? })
+/// Encodes a record's metadata. The caller appends the payload.
+pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
+    let Record { identity, origin, times, lifetimes, .. } = record;
+    let mut state = encode_state(record.state, record.response_status);
+    if record.is_queued() {
+        state[0] = b'q';
     }
-
-    /// Decodes the record, including its response if the whole hash was read.
-    pub(crate) fn decode(self, id: RecordId) -> Result<RecordSnapshot, Error> {
-        let mut decoder = Decoder { id, fields: self.fields };
-        let record = decoder.record()?;
-        let response = decoder.response(record.response_status)?;
-        Ok(RecordSnapshot { record, response, owner_alive: self.owner_alive, now: self.now })
+    if ticket.is_some() {
+        state[1] = HAS_REQUEST;
     }
+    let ended = times.ended.unwrap_or(times.started);
+    let retention = times.expires.map_or(micros(lifetimes.ttl).cast_signed(), |expires| offset(ended, expires));
+
+    let mut value = Vec::with_capacity(320);
+    value.put_i64(times.started.as_micros());
+    value.put_slice(&state);
+    value.put_i64(if record.state == State::Processing { 0 } else { ended.as_micros() });
+    value.put_slice(record.token.as_bytes());
+    value.put_slice(record.owner.as_bytes());
+    value.put_slice(&keys::scope_digest(identity.namespace(), identity.scope()));
+    value.put_i64(retention.min(micros(MAX_DURATION).cast_signed()));
+    value.put_u64(record.replays);
+    value.put_i64(offset(times.started, times.deadline));
+    value.put_u32(0);
+
+    let (recipe, cause) = (record.fingerprint.recipe().to_string(), record.cause.map(|cause| cause.to_string()));
+    let details = Details {
+        namespace: identity.namespace().as_str(),
+        scope_source: identity.scope().source(),
+        scope: identity.scope().value(),
+        key: identity.key().as_str(),
+        route: &origin.route,
+        method: &origin.method,
+        path: &origin.path,
+        digest: *record.fingerprint.digest(),
+        recipe: &recipe,
+        lifetimes: [lifetimes.run, lifetimes.ttl, lifetimes.unknown_ttl].map(micros),
+        age: offset(times.created, times.started),
+        attempts: record.attempts,
+        cause: cause.as_deref(),
+        ticket: ticket.map(|ticket| (*ticket.token.as_bytes(), ticket.since.as_micros())),
+    };
+    let mut value = postcard::to_extend(&details, value).expect("strings and numbers can be serialized");
+    let length = encode_length(value.len());
+    value[METADATA_LEN_OFFSET..HEADER_LEN].copy_from_slice(&length);
+    value
 }
 
-struct Decoder {
+/// Encodes a new record for `scripts/claim.lua`, which prepends the start time.
+pub(crate) fn encode_new(record: &Record) -> Vec<u8> {
+    let mut value = encode(record, None);
+    // An outcome clears the cause, which a script cannot do because it is part of the details.
+    if record.cause.is_none() {
+        value[KIND_OFFSET] = FIRST_ATTEMPT;
+    }
+    value.drain(..START_TIME_LEN);
+    value
+}
+
+/// Encodes a response as a payload: the length of the head, the head, whether there is a body, and
+/// the body.
+pub(crate) fn encode_response(response: &RecordedResponse) -> Vec<u8> {
+    let (head, body) = (response.encode_head(), response.body.stored_bytes());
+    [&encode_length(head.len())[..], &head, &[u8::from(body.is_some())], body.map_or(&[], |body| body)].concat()
+}
+
+/// Redis rejects strings long before their length overflows this field.
+fn encode_length(length: usize) -> [u8; 4] {
+    u32::try_from(length).unwrap_or(u32::MAX).to_be_bytes()
+}
+
+/// The fields of a header that Rust needs.
+pub(crate) struct Header {
+    pub(crate) state: State,
+    pub(crate) token: Token,
+    pub(crate) owner: OwnerId,
+    pub(crate) started: Timestamp,
+    pub(crate) deadline: Timestamp,
+    pub(crate) expires: Option<Timestamp>,
+    pub(crate) has_request: bool,
+    ended: Option<Timestamp>,
+    status: Option<u16>,
+    replays: u64,
+}
+
+/// The undecoded value of a record's key. Depending on how it was read, it may lack its payload.
+pub(crate) struct RecordValue {
     id: RecordId,
-    fields: Fields,
+    bytes: Bytes,
 }
 
-impl Decoder {
+impl RecordValue {
+    pub(crate) fn new(id: RecordId, bytes: Vec<u8>) -> Self {
+        Self { id, bytes: bytes.into() }
+    }
+
     fn corrupt(&self, reason: &'static str) -> Error {
         Error::Corrupt { id: self.id, reason }
     }
 
-    fn bytes(&self, name: &str) -> Result<&[u8], Error> {
-        self.fields.get(name).ok_or_else(|| self.corrupt("a field is missing"))
+    /// Returns the value without its payload. For a corrupt value, this agrees with `read_metadata` in
+    /// `scripts/bucket.lua`, so that the record can be purged.
+    pub(crate) fn metadata(&self) -> &[u8] {
+        let length = self.bytes.get(METADATA_LEN_OFFSET..HEADER_LEN).map_or(0, |mut field| field.get_u32());
+        &self.bytes[..(length as usize).max(HEADER_LEN).min(self.bytes.len())]
     }
 
-    fn text(&self, name: &str) -> Result<&str, Error> {
-        std::str::from_utf8(self.bytes(name)?).map_err(|_| self.corrupt("a field is not valid UTF-8"))
+    fn payload(&self) -> Bytes {
+        self.bytes.slice(self.metadata().len()..)
     }
 
-    fn array<const N: usize>(&self, name: &str) -> Result<[u8; N], Error> {
-        self.bytes(name)?.try_into().map_err(|_| self.corrupt("a field has the wrong length"))
+    pub(crate) fn header(&self) -> Result<Header, Error> {
+        let mut header = self.bytes.get(..HEADER_LEN).ok_or_else(|| self.corrupt("the header is truncated"))?;
+        let started = Timestamp::from_micros(header.get_i64());
+        let state = match header.get_u8() {
+            b'r' | b'q' => State::Processing,
+            b'u' => State::Unknown,
+            b'c' => State::Completed,
+            b'f' => State::Failed,
+            _ => return Err(self.corrupt("invalid state")),
+        };
+        let has_request = header.get_u8() == HAS_REQUEST;
+        let status = Some(header.get_u16()).filter(|status| *status != 0);
+        let ended = Some(Timestamp::from_micros(header.get_i64())).filter(|_| state != State::Processing);
+        let token = Token::from_bytes(header.get_u128().to_be_bytes());
+        let owner = OwnerId::from_bytes(header.get_u128().to_be_bytes());
+        let _scope_digest = header.get_u64();
+        let retention = header.get_i64();
+        let replays = header.get_u64();
+        let deadline = shift(started, header.get_i64());
+        let expires = ended.map(|ended| shift(ended, retention));
+        Ok(Header { state, token, owner, started, deadline, expires, has_request, ended, status, replays })
     }
 
-    fn number<T: std::str::FromStr>(&self, name: &str) -> Result<T, Error> {
-        self.text(name)?.parse().map_err(|_| self.corrupt("a field is not a valid number"))
+    fn details(&self) -> Result<Details<'_>, Error> {
+        let details = self.metadata().get(HEADER_LEN..).unwrap_or_default();
+        postcard::from_bytes(details).map_err(|_| self.corrupt("invalid details"))
     }
 
-    fn time(&self, name: &str) -> Result<Timestamp, Error> {
-        self.number(name).map(Timestamp::from_micros)
-    }
-
-    fn optional<T>(&self, name: &str, read: impl FnOnce(&Self, &str) -> Result<T, Error>) -> Result<Option<T>, Error> {
-        self.fields.get(name).map(|_| read(self, name)).transpose()
+    /// Decodes the record, and the ticket of its queued request if it has one.
+    pub(crate) fn decode(&self) -> Result<(Record, Option<QueueTicket>), Error> {
+        let (header, details) = (self.header()?, self.details()?);
+        let recipe = details.recipe.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
+        let [run, ttl, unknown_ttl] = details.lifetimes.map(Duration::from_micros);
+        let record = Record {
+            identity: self.identity(&details)?,
+            state: header.state,
+            token: header.token,
+            owner: header.owner,
+            fingerprint: Fingerprint::from_parts(details.digest, recipe),
+            origin: Origin { route: details.route.into(), method: details.method.into(), path: details.path.into() },
+            lifetimes: Lifetimes { run, ttl, unknown_ttl },
+            times: Times {
+                created: shift(header.started, details.age.saturating_neg()),
+                started: header.started,
+                ended: header.ended,
+                deadline: header.deadline,
+                expires: header.expires,
+            },
+            response_status: header.status,
+            attempts: details.attempts,
+            replays: header.replays,
+            cause: details.cause.map(Cause::from_stored),
+            transactional: false,
+        };
+        let ticket =
+            |(token, since)| QueueTicket { token: Token::from_bytes(token), since: Timestamp::from_micros(since) };
+        Ok((record, details.ticket.map(ticket)))
     }
 
     /// Decodes the identity and checks that it hashes to the record's ID.
-    fn identity(&self, descriptor: &Descriptor<'_>) -> Result<Identity, Error> {
+    fn identity(&self, details: &Details<'_>) -> Result<Identity, Error> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(&descriptor.namespace).map_err(|_| self.corrupt(unreadable))?,
-            Scope::new(&descriptor.scope_source, &descriptor.scope).map_err(|_| self.corrupt(unreadable))?,
-            Key::from_decoded(&descriptor.key).map_err(|_| self.corrupt(unreadable))?,
+            Namespace::from_stored(details.namespace).map_err(|_| self.corrupt(unreadable))?,
+            Scope::new(details.scope_source, details.scope).map_err(|_| self.corrupt(unreadable))?,
+            Key::from_decoded(details.key).map_err(|_| self.corrupt(unreadable))?,
         );
         if identity.id() == self.id {
             Ok(identity)
@@ -197,73 +313,28 @@ impl Decoder {
         }
     }
 
-    fn fingerprint(&self) -> Result<Fingerprint, Error> {
-        let (digest, recipe) = self
-            .bytes("fingerprint")?
-            .split_first_chunk()
-            .ok_or_else(|| self.corrupt("a field has the wrong length"))?;
-        let recipe = std::str::from_utf8(recipe).ok().and_then(|recipe| recipe.parse().ok());
-        Ok(Fingerprint::from_parts(*digest, recipe.ok_or_else(|| self.corrupt("unknown fingerprint recipe"))?))
+    /// Decodes the response. The value must have been read with it.
+    pub(crate) fn response(&self) -> Result<Option<Arc<RecordedResponse>>, Error> {
+        let Some(status) = self.header()?.status else { return Ok(None) };
+        let mut payload = self.payload();
+        let head_length = payload.try_get_u32().ok().map(|length| length as usize);
+        let head_length = head_length.filter(|length| *length < payload.len());
+        let head = payload.split_to(head_length.ok_or_else(|| self.corrupt("the response is truncated"))?);
+        let body = (payload.get_u8() != 0).then_some(payload);
+        let response = stored::decode_response(Some(status), Some(&head), body);
+        Ok(response.map_err(|reason| self.corrupt(reason))?.map(Arc::new))
     }
 
-    fn lifetimes(&self) -> Result<Lifetimes, Error> {
-        let mut durations = self.text("lives")?.split(' ').map(|ttl| ttl.parse().map(Duration::from_micros));
-        let mut next = || durations.next().and_then(Result::ok).ok_or_else(|| self.corrupt("invalid lifetimes"));
-        Ok(Lifetimes { run: next()?, ttl: next()?, unknown_ttl: next()? })
+    /// Decodes the queued request. The value must have been read in full.
+    pub(crate) fn request(&self) -> Result<Option<(QueueTicket, QueuedRequest)>, Error> {
+        Ok(self.decode()?.1.map(|ticket| (ticket, QueuedRequest(self.payload()))))
     }
 
-    fn record(&self) -> Result<Record, Error> {
-        if self.number::<u32>("v")? != RECORD_VERSION {
-            return Err(self.corrupt("unsupported layout version"));
-        }
-        let descriptor: Descriptor<'_> =
-            serde_json::from_slice(self.bytes("about")?).map_err(|_| self.corrupt("invalid `about` field"))?;
-        Ok(Record {
-            identity: self.identity(&descriptor)?,
-            state: self.text("state")?.parse().map_err(|()| self.corrupt("invalid state"))?,
-            token: Token::from_bytes(self.array("token")?),
-            owner: OwnerId::from_bytes(self.array("owner")?),
-            fingerprint: self.fingerprint()?,
-            origin: Origin {
-                route: descriptor.route.into(),
-                method: descriptor.method.into(),
-                path: descriptor.path.into(),
-            },
-            lifetimes: self.lifetimes()?,
-            times: Times {
-                created: self.time("created")?,
-                started: self.time("started")?,
-                ended: self.optional("ended", Self::time)?,
-                deadline: self.time("deadline")?,
-                expires: self.optional("expires", Self::time)?,
-            },
-            response_status: self.optional("response_status", Self::number)?,
-            attempts: self.number("attempts")?,
-            replays: self.number("replays")?,
-            cause: self.optional("cause", |decoder, name| decoder.text(name).map(Cause::from_stored))?,
-            transactional: false,
-        })
+    /// Describes a record that may be corrupt, without validating its fields.
+    pub(crate) fn audit_subject(&self) -> AuditSubject {
+        let Details { namespace, scope_source, scope, key, route, .. } = self.details().unwrap_or_default();
+        let [namespace, scope_source, scope, key, route] =
+            [namespace, scope_source, scope, key, route].map(str::to_owned);
+        AuditSubject { id: self.id, namespace, scope_source, scope, key, route }
     }
-
-    fn response(&mut self, status: Option<u16>) -> Result<Option<Arc<RecordedResponse>>, Error> {
-        if !self.fields.is_complete() {
-            return Ok(None);
-        }
-        let body = self.fields.take("body").map(Bytes::from);
-        let response =
-            stored::decode_response(status, self.fields.get("head"), body).map_err(|reason| self.corrupt(reason))?;
-        Ok(response.map(Arc::new))
-    }
-}
-
-/// Encodes a response as script arguments: status, head, has-body flag and body. An empty status
-/// means that there is no response.
-pub(crate) fn response_arguments(response: Option<&RecordedResponse>) -> [Cow<'_, [u8]>; 4] {
-    let (no_body, empty) = (Cow::from(&b"0"[..]), Cow::from(&[][..]));
-    let Some(response) = response else { return [empty.clone(), empty.clone(), no_body, empty] };
-    let (has_body, body) = match response.body.stored_bytes() {
-        Some(body) => (b"1".into(), Cow::from(&body[..])),
-        None => (no_body, empty),
-    };
-    [response.status.as_str().as_bytes().into(), response.encode_head().into(), has_body, body]
 }

@@ -18,8 +18,7 @@ local kind, token = string.sub(existing, 1, 1), string.sub(existing, 2)
 if kind == 'B' then return 'barred' end
 -- Never cache a claim as running once it is known to have completed or ended.
 if string.sub(ARGV[4], 1, 1) == 'R' and kind ~= 'R' and token == string.sub(ARGV[4], 2) then return 'ended' end
--- Microseconds since 1970 are exact in Lua's numbers up to the year 2255.
-local age = tonumber(now) - tonumber(ARGV[2])
+local age = now - tonumber(ARGV[2])
 if age < 0 or age > tonumber(ARGV[3]) then return 'late' end
 redis.call('SET', KEYS[1], ARGV[4] .. ARGV[5], 'PX', ARGV[6])
 return 'put'

@@ -1,43 +1,40 @@
 -- Reads a bucket's statistics without scanning its records.
 --
--- ARGV: 1 clock override or '', 2 last rank of running claims to return, 3 records to sample,
--- 4 record key prefix.
--- Returns {time, running, completed, failed, unknown, overdue, leases, running claims by deadline,
--- earliest expiry per state, sampled sizes, backlog, earliest enqueue time found or ''}.
+-- Returns {time, running, queued, unknown, completed, failed, bytes, earliest expiry of an unknown
+-- record or nil, backlog, earliest enqueue time found or nil}.
 --
--- A bucket is one of the store's 64 partitions, whose keys share a cluster slot. "Overdue" counts
--- claims past their deadline, and "backlog" counts queue entries. The earliest enqueue time is
+-- The size of indexed records is extrapolated from a sample. The earliest enqueue time is also
 -- approximate: only 16 scopes and 64 delayed operations are checked.
---
--- `common.lua` and `queue.lua` are prepended. They define `record` (KEYS[1]), `now`, the indexes and
--- the helper functions. A member is a record's name in the indexes: its 16-byte ID, then an 8-byte
--- scope digest. Members of `waiting` differ: they hold the scope digest, the enqueue time and then
--- the ID.
 
-local first = {}
-for _, state in ipairs({ 'completed', 'failed', 'unknown' }) do
-  first[#first + 1] = redis.call('ZRANGE', ended[state], '0', '0', 'WITHSCORES')[2] or ''
+local totals = { c = 0, f = 0, b = 0 }
+local fields = redis.call('HGETALL', prefix .. 'totals')
+for n = 1, #fields, 2 do
+  local name, period_end = string.sub(fields[n], 1, 1), tonumber(string.sub(fields[n], 2))
+  if now < period_end then totals[name] = totals[name] + fields[n + 1] end
 end
-local sizes = {}
-for _, member in ipairs(redis.call('ZRANDMEMBER', claims, ARGV[3])) do
-  -- The size is omitted if MEMORY USAGE is not permitted.
-  local size = redis.pcall('MEMORY', 'USAGE', ARGV[4] .. string.sub(member, 1, 16), 'SAMPLES', '0')
-  if type(size) == 'number' then sizes[#sizes + 1] = size end
+
+local counts = {}
+for state, index in pairs(INDEXES) do
+  counts[state] = redis.call('ZCARD', prefix .. index)
+  local sample = redis.call('ZRANDMEMBER', prefix .. index, '16')
+  for _, id in ipairs(sample) do
+    totals.b = totals.b + redis.call('STRLEN', records .. id) * counts[state] / #sample
+  end
 end
-local oldest
-local function consider(queued)
-  if queued and (not oldest or before(queued, oldest)) then oldest = queued end
+
+local oldest = false
+local function consider(member)
+  local since = struct.unpack('>i8', member, 9)
+  if not oldest or since < oldest then oldest = since end
 end
 -- Each scope's first member is its oldest.
-local name = peek_next()
+local member = peek_next()
 for _ = 1, math.min(16, redis.call('ZCARD', waiting)) do
-  consider(string.sub(name, 9, -17))
-  name = peek_after(string.sub(name, 1, 8))
+  consider(member)
+  member = peek_after(member_scope(member))
 end
-for _, member in ipairs(redis.call('ZRANGE', delayed, '0', '63')) do
-  consider(redis.call('HGET', ARGV[4] .. string.sub(member, 1, 16), 'queued'))
-end
-return { now, redis.call('ZCARD', running), redis.call('ZCARD', ended.completed), redis.call('ZCARD', ended.failed),
-  redis.call('ZCARD', ended.unknown), redis.call('ZCOUNT', running, '-inf', now), redis.call('HGETALL', owners),
-  redis.call('ZRANGE', running, '0', ARGV[2], 'WITHSCORES'), first, sizes,
-  redis.call('ZCARD', waiting) + redis.call('ZCARD', delayed), oldest or '' }
+for _, delayed in ipairs(redis.call('ZRANGE', later, '0', '63')) do consider(delayed) end
+
+local first_expiry = redis.call('ZRANGE', prefix .. 'expiring', '0', '0', 'WITHSCORES')[2] or false
+local backlog = redis.call('ZCARD', waiting) + redis.call('ZCARD', later)
+return { now, counts.r, counts.q, counts.u, totals.c, totals.f, totals.b, first_expiry, backlog, oldest }

@@ -1,41 +1,37 @@
 -- Runs each required command on temporary keys to check permissions.
 --
--- ARGV: 1 clock override (always '').
 -- Returns {time, {rejected commands}}.
---
--- `common.lua` is prepended and sets `now` to the server's time. The temporary keys extend KEYS[1],
--- so that they are in its cluster slot.
 
 local rejected = {}
 local function try(...)
   local reply = redis.pcall(...)
   if type(reply) == 'table' and reply.err then rejected[#rejected + 1] = (...) end
 end
-local key, index, text = KEYS[1] .. ':trial', KEYS[1] .. ':trial-index', KEYS[1] .. ':trial-text'
-try('EXISTS', key)
-try('HSET', key, 'n', '0')
-try('HINCRBY', key, 'n', '1')
-try('HGET', key, 'n')
-try('HMGET', key, 'n')
-try('HGETALL', key)
-try('HKEYS', key)
-try('HSTRLEN', key, 'n')
-try('HSCAN', key, '0')
-try('PERSIST', key)
-try('PEXPIRE', key, '1000')
-try('HDEL', key, 'n')
+local hash, index, text = prefix .. 'trial', prefix .. 'trial-index', prefix .. 'trial-text'
+try('EXISTS', hash)
+try('HSET', hash, 'n', '0')
+try('HINCRBY', hash, 'n', '1')
+try('HGET', hash, 'n')
+try('HGETALL', hash)
+try('HKEYS', hash)
+try('HSCAN', hash, '0')
+try('PEXPIRE', hash, '1000')
+try('HDEL', hash, 'n')
 try('ZADD', index, '0', 'n')
-try('ZINCRBY', index, '1', 'n')
 try('ZRANGE', index, '0', '0')
 try('ZRANGEBYSCORE', index, '0', '0')
-try('ZREVRANGEBYSCORE', index, '0', '0')
 try('ZSCORE', index, 'n')
 try('ZCARD', index)
 try('ZCOUNT', index, '0', '0')
 try('ZRANDMEMBER', index, '1')
 try('ZREM', index, 'n')
+try('MSETNX', text, 'n')
 try('SET', text, 'n', 'PX', '1000')
+try('SETRANGE', text, '0', 'n')
 try('GET', text)
+try('MGET', text)
 try('GETRANGE', text, '0', '0')
-try('DEL', key, index, text)
+try('STRLEN', text)
+try('SCAN', '0', 'COUNT', '1')
+try('DEL', hash, index, text)
 return { now, rejected }

@@ -1,13 +1,11 @@
--- Increments replay counters in a bucket, skipping missing records.
+-- Adds to the replay counts of records, skipping missing ones.
 --
--- KEYS: 1 record key prefix, which `common.lua` binds to `record`.
--- ARGV: 1 clock override (always ''), 2... pairs of record ID and count.
---
--- A bucket is one of the store's 64 partitions, whose keys share a cluster slot. A record's key is
--- the prefix followed by its ID.
+-- ARGV: 3... pairs of record ID and count.
 
-for n = 2, #ARGV, 2 do
-  local key = record .. ARGV[n]
-  if redis.call('EXISTS', key) == 1 then redis.call('HINCRBY', key, 'replays', ARGV[n + 1]) end
+local first, last = integer(REPLAYS - 1), integer(REPLAYS + 6)
+for n = 3, #ARGV, 2 do
+  local key = records .. ARGV[n]
+  local count = redis.call('GETRANGE', key, first, last)
+  if #count == 8 then redis.call('SETRANGE', key, first, struct.pack('>i8', struct.unpack('>i8', count) + ARGV[n + 1])) end
 end
 return 'done'

@@ -9,9 +9,9 @@
 
 for n = 6, #ARGV, 2 do
   -- Counts are running totals. Keep the larger one, so that a delayed write cannot lower a count.
-  -- `before` (from `common.lua`) is `<` for decimal strings.
-  local existing = redis.call('HGET', KEYS[2], ARGV[n])
-  if not existing or before(existing, ARGV[n + 1]) then redis.call('HSET', KEYS[2], ARGV[n], ARGV[n + 1]) end
+  -- They can exceed the precision of Lua's numbers, so they are compared as decimal strings.
+  local existing, count = redis.call('HGET', KEYS[2], ARGV[n]) or '', ARGV[n + 1]
+  if #existing < #count or (#existing == #count and existing < count) then redis.call('HSET', KEYS[2], ARGV[n], count) end
 end
 redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
 redis.call('PEXPIRE', KEYS[2], ARGV[5])

@@ -67,11 +67,13 @@ async fn control_unencrypted_store_contains_plaintext() {
     assert!(count_canaries(&*store, &pattern).await >= 3 * 4);
 }
 
-/// Runs a Lua script with `one` and `other` bound to the keys of those records.
+/// Runs a Lua script with `one` and `other` bound to the keys of those records. A record's value contains
+/// its idempotency key after the key's length.
 fn run_script(pattern: &str, script: &str) -> String {
     let script = format!(
         "local one, other for _, key in ipairs(redis.call('KEYS', ARGV[1] .. 'r:*')) do \
-           if string.find(redis.call('HGET', key, 'about'), '\"key\":\"one\"', 1, true) then one = key else other = key end \
+           if string.find(redis.call('GET', key), '\\3one', 1, true) then one = key end \
+           if string.find(redis.call('GET', key), '\\5other', 1, true) then other = key end \
          end {script}"
     );
     REDIS_7.command(&["EVAL", &script, "0", pattern]).expect("run script")
@@ -91,21 +93,31 @@ async fn unreadable_after(damage: &str) -> [bool; 2] {
 
 #[tokio::test]
 async fn tampered_records_are_unreadable() {
-    for damage in [
-        "redis.call('HSET', one, 'body', redis.call('HGET', other, 'body'))",
-        "redis.call('HSET', one, 'fingerprint', redis.call('HGET', other, 'fingerprint'))",
-        "redis.call('HSET', one, 'body', string.sub(redis.call('HGET', one, 'body'), 1, -2))",
-        "redis.call('HSET', one, 'state', 'failed')",
-        "redis.call('HSET', one, 'token', string.rep('x', 16))",
-        "redis.call('HSET', one, 'response_status', '200')",
-        "redis.call('HSET', one, 'head', '1 201 stored\\n\\n', 'body', 'x')",
+    // `a` and `b` are the two values. Bytes 85 to 88 hold the position at which the response starts, and
+    // the encrypted fingerprint is `sealed HEX`.
+    let replace_with = |value: &str| {
+        format!(
+            "local a, b = redis.call('GET', one), redis.call('GET', other) \
+             local function length(value) return (struct.unpack('>I4', value, 85)) end \
+             local function metadata(value) return value:sub(1, length(value)) end \
+             local function response(value) return value:sub(length(value) + 1) end \
+             local function overwrite(at, bytes) return a:sub(1, at - 1) .. bytes .. a:sub(at + #bytes) end \
+             redis.call('SET', one, ({value}))"
+        )
+    };
+    for damaged in [
+        "metadata(a) .. response(b)",
+        "overwrite((a:find('sealed %x+')), b:match('sealed %x+'))",
+        "a:sub(1, -2)",
+        // The state, the token and the status.
+        "overwrite(9, 'f')",
+        "overwrite(21, string.rep('x', 16))",
+        "overwrite(11, struct.pack('>I2', 200))",
+        "metadata(a) .. struct.pack('>I4', 14) .. '1 201 stored\\n\\n\\1x'",
     ] {
-        assert_eq!(unreadable_after(damage).await, [true, false], "{damage}");
+        assert_eq!(unreadable_after(&replace_with(damaged)).await, [true, false], "{damaged}");
     }
-    assert_eq!(
-        unreadable_after("redis.call('HSET', one, 'body', redis.call('HGET', one, 'body'))").await,
-        [false, false]
-    );
+    assert_eq!(unreadable_after(&replace_with("metadata(a) .. response(a)")).await, [false, false]);
 }
 
 #[tokio::test]

@@ -51,8 +51,8 @@ async fn claim_recovers_from_lost_reply() {
     let sent = proxy.bytes(Direction::Up);
     server.pause(true).expect("pause server");
     let disconnect = async {
-        // A claim is one write of more than 500 bytes, so this waits until the proxy has forwarded it.
-        proxy.wait_for_bytes(Direction::Up, sent + 500).await;
+        // A claim is one write of more than 300 bytes, so this waits until the proxy has forwarded it.
+        proxy.wait_for_bytes(Direction::Up, sent + 300).await;
         // The command is in the server's socket buffer, so only the reply is lost.
         proxy.cut(CloseMode::Fin);
         server.pause(false).expect("resume server");
@@ -158,6 +158,11 @@ async fn check_full_server(release: RedisRelease) {
         "{rejected:?}"
     );
     assert!(store.get(identity.id()).await.expect("read").is_none());
+    // A duplicate finds its record even if it shares a batch with a claim that is rejected.
+    let (rejected, duplicate) =
+        tokio::join!(store.claim(samples::claim_for("more")), store.claim(samples::claim_for("there")));
+    assert!(rejected.is_err());
+    assert_eq!(existing_record(duplicate).record.token, running.token);
     store.heartbeat(running.owner, Duration::from_mins(1)).await.expect("heartbeat");
     assert!(store.get(running.identity.id()).await.expect("read").expect("record exists").owner_alive);
     written(&store.record_outcome(running.identity.id(), running.token, samples::completed("x")).await);
@@ -197,14 +202,15 @@ async fn sweep_removes_index_entries_of_evicted_records() {
         claims.push(claim);
     }
     written(&store.record_outcome(claims[1].identity.id(), claims[1].token, samples::completed("x")).await);
+    let identity = &claims[0].identity;
+    let count = async || store.count_scope(identity.scope(), 10).await.expect("count");
+    assert_eq!(count().await, 2);
     for claim in &claims {
         drop_record(&server, &prefix, claim.identity.id());
     }
-    let identity = &claims[0].identity;
-    let count = async || store.count_scope(identity.scope(), 10).await.expect("count");
     assert_eq!(count().await, 2, "the count is stale until a sweep");
     assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
-    clock.advance(samples::LIFETIMES.ttl);
+    clock.advance(samples::LIFETIMES.ttl * 2);
     store.sweep(clock.now(), 100).await.expect("sweep");
     assert_eq!(count().await, 0);
     assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
@@ -219,9 +225,9 @@ async fn sweep_removes_stale_index_entry_of_reclaimed_key() {
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
     drop_record(&server, &prefix, claim.identity.id());
-    clock.advance(samples::LIFETIMES.ttl);
+    clock.advance(samples::LIFETIMES.unknown_ttl);
     let second = samples::claim(&claim.identity, samples::owner());
     store.heartbeat(second.owner, Duration::from_mins(1)).await.expect("heartbeat");
     granted(&store.claim(second.clone()).await);

@@ -32,12 +32,16 @@ pub(crate) async fn start_server(release: RedisRelease, settings: &'static str) 
         .expect("start server")
 }
 
-/// Runs a command on a record's key. It goes through Lua because the key is binary.
-pub(crate) fn key_command(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
+/// Runs a Lua script in which `key` is a record's key. The test client cannot send binary arguments.
+pub(crate) fn key_script(server: &Redis, prefix: &str, id: RecordId, script: &str) -> String {
     let key = oncekey_store_redis::keys::Keys::new(prefix).record(id);
     let text: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
-    let script = format!("return redis.call('{command}', '{}')", text.concat());
-    server.command(&["EVAL", &script, "0"]).expect("run script")
+    server.command(&["EVAL", &format!("local key = '{}' {script}", text.concat()), "0"]).expect("run script")
+}
+
+/// Runs a command on a record's key.
+pub(crate) fn key_command(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
+    key_script(server, prefix, id, &format!("return redis.call('{command}', key)"))
 }
 
 /// Simulates the eviction of a record.
@@ -48,7 +52,9 @@ pub(crate) fn drop_record(server: &Redis, prefix: &str, id: RecordId) {
 /// Opens two handles to an empty store with a manual clock.
 pub(crate) fn from_url(url: &str) -> Fixture {
     let options = options(url);
-    Fixture::shared((), |(), clock| block_on(open(options.clone().with_clock(clock))))
+    let mut fixture = Fixture::shared((), |(), clock| block_on(open(options.clone().with_clock(clock))));
+    fixture.has_native_expiry = true;
+    fixture
 }
 
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";

@@ -5,8 +5,10 @@ mod encryption;
 mod failovers;
 mod faults;
 mod fixture;
+mod listing;
 mod queue;
 mod records;
+mod settled;
 mod shadow;
 mod tls;
 

@@ -48,7 +48,7 @@ async fn start(store: &RedisStore, due: &ReservedOperation) -> Claim {
 }
 
 #[tokio::test]
-async fn key_has_no_ttl_while_queued() {
+async fn key_has_no_ttl_until_settled() {
     let server = server("").await;
     let prefix = key_prefix();
     let store = open(options(&server.url()).with_prefix(&prefix)).await;
@@ -59,15 +59,14 @@ async fn key_has_no_ttl_while_queued() {
     let due = reserve(&store).await.pop().expect("queued operation");
     assert!(!expires());
     let claim = start(&store, &due).await;
-    assert!(expires(), "running");
+    assert!(!expires(), "running");
     let schedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
     assert!(store.reschedule(id, claim.token, schedule).await.expect("reschedule"));
     assert!(!expires(), "rescheduled");
     let claim = start(&store, &reserve(&store).await[0]).await;
     written(&store.record_outcome(id, claim.token, samples::completed("x")).await);
     assert!(expires(), "completed");
-    // `key_command` quotes the command for Lua, so the inner quotes split it into two arguments.
-    let size: usize = key_command(&server, &prefix, id, "MEMORY', 'USAGE").parse().expect("numeric size");
+    let size: usize = key_command(&server, &prefix, id, "STRLEN").parse().expect("numeric size");
     assert!(size < request().0.len(), "the request should be deleted: {size} bytes");
 
     // A failed record already has a TTL, which enqueuing a retry must remove.

@@ -1,6 +1,6 @@
 //! Redis-specific behavior: time arithmetic, claim withdrawal, notifications and layout checks.
 //!
-//! The layout version identifies how keys are named and records are stored. The current one is 3.
+//! The layout version identifies how keys are named and records are stored. The current one is 4.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,17 +8,17 @@ use std::time::Duration;
 use oncekey_core::State;
 use oncekey_core::record::Lifetimes;
 use oncekey_store::{
-    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, Store as _, StoreAdmin,
-    StoreError, SystemClock,
+    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, PurgeResult, Store as _,
+    StoreAdmin, StoreError, SystemClock, WriteResult,
 };
 use oncekey_store_redis::{MigrationReport, RedisStore, migrate};
-use oncekey_store_test::{LEASE, START, granted, samples, written};
+use oncekey_store_test::{LEASE, START, existing_record, granted, samples, written};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::{RedisServer, TEST_TIMEOUT, wait_until};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::fixture::{open, options};
+use crate::fixture::{key_script, open, options};
 
 #[tokio::test]
 async fn withdraw_fully_removes_only_own_claim() {
@@ -128,10 +128,10 @@ async fn other_layout_version_is_rejected() {
     let prefix = key_prefix();
     let options = options(&REDIS_7.url()).with_prefix(&prefix);
     let report = migrate(options.clone()).await.expect("migrate");
-    assert_eq!(report, MigrationReport { from: 0, to: 3 });
-    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 3, to: 3 });
+    assert_eq!(report, MigrationReport { from: 0, to: 4 });
+    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 4, to: 4 });
     open(options.clone()).await;
-    for other in ["1", "99"] {
+    for other in ["1", "3", "99"] {
         REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("command should succeed");
         for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
             assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
@@ -139,24 +139,71 @@ async fn other_layout_version_is_rejected() {
     }
 }
 
-/// Layout 2 kept the records of all namespaces under the keys of the default namespace.
+/// Earlier versions could write records without a layout marker. Those records must not appear to be
+/// absent, whichever bucket they are in.
 #[tokio::test]
-async fn earlier_layout_is_upgraded_unless_records_would_be_lost() {
-    // Simulates layout 2 by removing the namespace from the key names. After an upgrade, `billing`
-    // would no longer find these records, so its migration must fail.
-    const MIX: &str = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do \
-        redis.call('RENAME', key, (string.gsub(key, 'n:billing:', '', 1))) end return 1";
-    for (namespace, is_upgraded) in [("default", true), ("billing", false)] {
+async fn records_of_earlier_layout_are_rejected_without_marker() {
+    for (namespace, index) in [("default", "63}:claims"), ("billing", "7}:n:billing:claims")] {
         let prefix = key_prefix();
         let options = options(&REDIS_7.url()).with_namespace(namespace.parse().expect("valid")).with_prefix(&prefix);
-        let store = open(options.clone()).await;
-        let identity = samples::identity("acc-1", "k").with_namespace(store.namespace().clone());
-        granted(&store.claim(samples::claim(&identity, samples::owner())).await);
-        REDIS_7.command(&["EVAL", MIX, "0", &format!("{{{prefix}:*n:billing:*")]).expect("rename keys");
-        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), "2"]).expect("set the layout");
+        let index = format!("{{{prefix}:{index}");
+        REDIS_7.command(&["ZADD", &index, "1", "record"]).expect("write an index of layout 3");
+        for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
+            let Some(StoreError::Misconfigured(error)) = rejected else { panic!("{rejected:?}") };
+            assert!(error.to_string().contains(&format!("delete the keys `{{{prefix}:*`")), "{error}");
+        }
+        REDIS_7.command(&["DEL", &index]).expect("follow the advice");
+        migrate(options).await.expect("migrate");
+    }
+}
 
-        assert!(RedisStore::open(options.clone()).await.is_err());
-        assert_eq!(migrate(options.clone()).await.is_ok(), is_upgraded, "{namespace}");
-        assert_eq!(RedisStore::open(options).await.is_ok(), is_upgraded, "{namespace}");
+/// A cluster has 64 buckets and a single server has one, so neither would find the other's records.
+#[tokio::test]
+async fn keys_of_a_cluster_are_rejected_on_a_single_server() {
+    let prefix = key_prefix();
+    let options = options(&REDIS_7.url()).with_prefix(&prefix);
+    migrate(options.clone()).await.expect("migrate");
+    let buckets = format!("{{{prefix}:0}}:buckets");
+    assert_eq!(REDIS_7.command(&["SET", &buckets, "64", "GET"]).expect("set the bucket count"), "1");
+    let rejected = RedisStore::open(options).await;
+    assert!(matches!(&rejected, Err(StoreError::Misconfigured(error)) if error.to_string().contains("oncekey copy")));
+}
+
+/// On one thread, concurrent calls share a batch.
+#[tokio::test]
+async fn one_batch_can_name_a_record_twice() {
+    let store = open(options(&REDIS_7.url())).await;
+    let (first, second) = (samples::claim_for("k"), samples::claim_for("k"));
+    let id = first.identity.id();
+    let (won, lost) = tokio::join!(store.claim(first.clone()), store.claim(second));
+    assert_eq!((granted(&won), existing_record(lost).record.token), (1, first.token));
+    let (completed, failed) = tokio::join!(
+        store.record_outcome(id, first.token, samples::completed("x")),
+        store.record_outcome(id, first.token, samples::failed()),
+    );
+    written(&completed);
+    assert!(matches!(failed, Ok(WriteResult::Fenced(Some(_)))), "{failed:?}");
+    assert_eq!(store.get(id).await.expect("read").expect("record exists").response, Some(samples::response("x")));
+    assert_eq!(store.stats().await.expect("stats").records.values().sum::<u64>(), 1);
+}
+
+/// A corrupt record is never treated as absent, does not affect others, and can be purged.
+#[tokio::test]
+async fn corrupt_record_blocks_only_its_own_key() {
+    for garbage in [String::new(), "x".to_owned(), "x".repeat(600)] {
+        let prefix = key_prefix();
+        let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
+        let claim = samples::claim_for("k");
+        let id = claim.identity.id();
+        granted(&store.claim(claim.clone()).await);
+        key_script(&REDIS_7, &prefix, id, &format!("return redis.call('SET', key, '{garbage}')"));
+        let (blocked, other) =
+            tokio::join!(store.claim(samples::claim_for("k")), store.claim(samples::claim_for("other")));
+        assert!(matches!(blocked, Err(StoreError::Corrupt(_))), "{blocked:?}");
+        granted(&other);
+        assert!(matches!(store.get(id).await, Err(StoreError::Corrupt(_))));
+        assert_eq!(store.sweep(SystemClock.now(), 10).await.expect("sweep").marked_unknown, 1);
+        assert_eq!(store.purge(id).await.expect("purge"), PurgeResult::Done);
+        granted(&store.claim(claim).await);
     }
 }

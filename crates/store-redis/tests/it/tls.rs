@@ -13,7 +13,7 @@ use crate::fixture::{from_url, open, options, server};
 
 /// The permissions listed in the user guide.
 const PERMISSIONS: &str = "resetchannels -@all +@connection +@scripting +@read +@write -@dangerous +role +info +config|get +wait +time \
-     +memory|usage +publish +subscribe +cluster|slots";
+     +publish +subscribe +cluster|slots";
 
 /// A server that requires TLS and a password, and grants only [`PERMISSIONS`].
 static SECURED: LazyLock<RedisServer> = LazyLock::new(|| {
@@ -30,7 +30,7 @@ static SECURED: LazyLock<RedisServer> = LazyLock::new(|| {
     let settings = format!(
         "tls-port PORT\ntls-cert-file DIR/cert.pem\ntls-key-file DIR/key.pem\ntls-ca-cert-file DIR/cert.pem\n\
          tls-auth-clients no\nuser default off\nuser oncekey on >p@ss ~{{test-* &test-* {PERMISSIONS}\n\
-         user reader on >p@ss ~* &* +@all -@write -get -getrange -hscan -zrangebyscore -zrevrangebyscore"
+         user reader on >p@ss ~* &* +@all -@write -get -getrange -hscan -zrangebyscore -scan"
     );
     let files = [
         ("cert.pem", certificate),
@@ -63,7 +63,7 @@ async fn documented_permissions_are_sufficient() {
 #[tokio::test]
 async fn preflight_reports_missing_permissions() {
     let report = preflight(options(&url("reader:p%40ss", "localhost", "ours.pem"))).await.expect("run preflight check");
-    for command in ["GET", "GETRANGE", "SET", "HSET", "HSCAN", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE"] {
+    for command in ["GET", "GETRANGE", "SET", "HSET", "HSCAN", "ZRANGEBYSCORE", "SCAN"] {
         assert!(report.missing.contains(&command), "{command}: {report:?}");
     }
     assert!(!report.missing.contains(&"HGET"), "{report:?}");

@@ -142,12 +142,13 @@ pub async fn gauges_report_oldest_claim(f: Fixture) {
 /// The lag is the time since the oldest unswept record expired.
 pub async fn gauges_report_sweep_lag(f: Fixture) {
     let lag = async || f.admin().gauges().await.expect("gauges").oldest_expired;
+    let (outcome, ttl) = f.swept_outcome();
     for key in ["a", "b"] {
-        f.finished("acc-1", key, samples::completed("x")).await;
+        f.finished("acc-1", key, outcome.clone()).await;
         f.clock.advance(SECOND);
     }
     assert_eq!(lag().await, None);
-    f.clock.advance(samples::LIFETIMES.ttl);
+    f.clock.advance(ttl);
     assert_eq!(lag().await, Some(2 * SECOND));
     f.store.sweep(f.now(), 1).await.expect("sweep");
     assert_eq!(lag().await, Some(SECOND));

@@ -26,8 +26,9 @@ async fn sweep(f: &Fixture, limit: u32) -> SweepStats {
 
 /// A record is deleted at its expiry time and not earlier.
 pub async fn only_expired_records_are_deleted(f: Fixture) {
-    let claim = f.finished("acc-1", "k", samples::completed("x")).await;
-    f.clock.advance(claim.lifetimes.ttl.saturating_sub(MICRO));
+    let (outcome, ttl) = f.swept_outcome();
+    let claim = f.finished("acc-1", "k", outcome).await;
+    f.clock.advance(ttl.saturating_sub(MICRO));
     assert_eq!(sweep(&f, 10).await, SweepStats::default());
     f.clock.advance(MICRO);
     assert_eq!(sweep(&f, 10).await, SweepStats { deleted: 1, marked_unknown: 0, has_more: false });
@@ -39,7 +40,7 @@ pub async fn only_expired_records_are_deleted(f: Fixture) {
 /// ahead, it would delete valid records and their operations could run again.
 pub async fn sweep_uses_given_time(f: Fixture) {
     let trusted = f.now();
-    let done = f.finished("acc-1", "done", samples::completed("x")).await;
+    let done = f.finished("acc-1", "done", f.swept_outcome().0).await;
     let running = f.claimed("acc-1", "running").await;
     f.clock.jump(Duration::from_hours(365 * 24));
     assert_eq!(f.store.sweep(trusted, 10).await.expect("sweep"), SweepStats::default());
@@ -93,12 +94,13 @@ pub async fn long_expired_claim_is_deleted(f: Fixture) {
 /// Each call stays within its limit and reports whether work remains.
 pub async fn sweep_respects_limit(f: Fixture) {
     let owner = f.owner().await;
+    let (outcome, ttl) = f.swept_outcome();
     for n in 0..25 {
         let claim = samples::claim(&samples::identity("acc-1", &format!("done-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
-        f.finish(&claim, samples::completed("x")).await;
+        f.finish(&claim, outcome.clone()).await;
     }
-    f.clock.advance(samples::LIFETIMES.ttl);
+    f.clock.advance(ttl);
     for n in 0..25 {
         // The owner's lease has run out by now, so these claims are expired from the start.
         granted(&f.store.claim(samples::claim(&samples::identity("acc-1", &format!("gone-{n}")), owner)).await);
@@ -121,14 +123,16 @@ pub async fn sweep_respects_limit(f: Fixture) {
 /// Claims replace expired records while two sweepers run. All are granted and none is swept.
 pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     let owner = f.owner().await;
+    let (outcome, ttl) = f.swept_outcome();
+    let state = if f.has_native_expiry { State::Unknown } else { State::Completed };
     let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
-        f.finish(&claim, samples::completed("old")).await;
+        f.finish(&claim, outcome.clone()).await;
         claim
     }))
     .await;
-    f.clock.advance(samples::LIFETIMES.ttl);
+    f.clock.advance(ttl);
     let owner = f.owner().await;
     let mut sweepers = JoinSet::new();
     for store in [f.store.clone(), f.other.clone()] {
@@ -148,7 +152,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     let mut claimants = JoinSet::new();
     for old in expired {
         let store = f.other.clone();
-        let expected = ExpectedRecord { token: old.token, state: State::Completed, expired: true };
+        let expected = ExpectedRecord { token: old.token, state, expired: true };
         let claim = samples::retry(&old.identity, owner, expected);
         claimants.spawn(async move {
             let result = store.claim(claim.clone()).await.expect("claim should succeed");

@@ -178,13 +178,11 @@ async fn stores_report_leases_and_conflicts_and_limit_pages() {
         staging.heartbeat(owner, HOUR).await.expect("heartbeat");
         assert!(store.has_leases().await.expect("read leases"), "{url}");
 
-        // Each of these two records fills a page. They must share a Redis bucket, which the first byte
-        // of the ID selects, because Redis also ends a page at the end of a bucket. A bucket is one of
-        // the partitions over which the Redis store spreads its records.
-        let identities = (0..u16::MAX).map(|number| identity(&*store, &number.to_string()));
+        // Each of these two records fills a page.
         let response = Some(samples::with_body(vec![7; PAGE_BYTES as usize].into()));
-        for identity in identities.filter(|identity| identity.id().as_bytes()[0] == 0).take(2) {
-            insert(&*store, identity, Outcome { response: response.clone(), ..samples::completed("") }).await;
+        for key in ["one", "two"] {
+            insert(&*store, identity(&*store, key), Outcome { response: response.clone(), ..samples::completed("") })
+                .await;
         }
         let mut page = store.export(None).await.expect("export").records;
         assert_eq!(page.len(), 1, "{url}");

@@ -1,0 +1,139 @@
+//! Finds all records with SCAN, since settled records are in no index.
+//!
+//! SCAN returns every key that exists throughout, but only if it stays on one server process and no key
+//! moves between servers. A scan therefore remembers the servers that it started on, and fails if they
+//! change. It may return a record more than once.
+
+use futures_util::future::try_join_all;
+use oncekey_core::RecordId;
+use oncekey_store::Cursor;
+use sha2::{Digest as _, Sha256};
+
+use crate::connection::{Call, RedisClient};
+use crate::error::Error;
+
+/// The maximum number of keys that one step should examine.
+pub(crate) const MAX_STEP: usize = 1000;
+
+/// Distinguishes the cursor of a scan from that of an index.
+const CURSOR_PREFIX: &str = "scan.";
+
+/// A position in a scan of all masters.
+#[derive(Clone)]
+pub(crate) struct Scan {
+    servers: Servers,
+    /// The index of the current master in `servers`.
+    master: usize,
+    /// The SCAN cursor on that master.
+    position: u64,
+}
+
+impl Scan {
+    pub(crate) async fn start(client: &RedisClient) -> Result<Self, Error> {
+        Ok(Self { servers: Servers::read(client).await?, master: 0, position: 0 })
+    }
+
+    /// Returns whether `cursor` has the form that [`suspend`](Self::suspend) returns.
+    pub(crate) fn is_cursor(cursor: &Cursor) -> bool {
+        cursor.0.starts_with(CURSOR_PREFIX)
+    }
+
+    /// Continues a suspended scan, or starts one. Also returns the IDs that were pending.
+    pub(crate) async fn resume(client: &RedisClient, cursor: Option<&Cursor>) -> Result<(Self, Vec<RecordId>), Error> {
+        let Some(cursor) = cursor else { return Ok((Self::start(client).await?, Vec::new())) };
+        let parse = || {
+            let mut parts = cursor.0.strip_prefix(CURSOR_PREFIX)?.split('.');
+            let (digest, master, position) = (parts.next()?, parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+            Some((digest, master, position, parts.map(|id| id.parse().ok()).collect::<Option<_>>()?))
+        };
+        let (digest, master, position, pending) =
+            parse().ok_or(Error::InvalidArgument("invalid cursor for this store"))?;
+        let servers = Servers::read(client).await?;
+        if servers.digest != digest {
+            return Err(Error::ScanInterrupted);
+        }
+        Ok((Self { servers, master, position }, pending))
+    }
+
+    /// Checks that the steps so far have missed nothing, and returns the cursor to resume from. `pending`
+    /// are IDs that the caller has not used yet. Returns `None` if nothing remains.
+    pub(crate) async fn suspend(self, client: &RedisClient, pending: &[RecordId]) -> Result<Option<Cursor>, Error> {
+        if Servers::read(client).await?.digest != self.servers.digest {
+            return Err(Error::ScanInterrupted);
+        }
+        if self.is_finished() && pending.is_empty() {
+            return Ok(None);
+        }
+        let mut parts = vec![self.servers.digest, self.master.to_string(), self.position.to_string()];
+        parts.extend(pending.iter().map(RecordId::to_string));
+        Ok(Some(Cursor(format!("{CURSOR_PREFIX}{}", parts.join(".")))))
+    }
+
+    pub(crate) fn is_finished(&self) -> bool {
+        self.master >= self.servers.masters.len()
+    }
+
+    /// Examines about `count` keys, and returns the IDs of this store's records among them.
+    pub(crate) async fn step(&mut self, client: &RedisClient, count: usize) -> Result<Vec<RecordId>, Error> {
+        let Some(bucket) = self.servers.masters.get(self.master) else { return Ok(Vec::new()) };
+        let mut command = redis::cmd("SCAN");
+        command.arg(self.position).arg("MATCH").arg(client.keys().record_pattern()).arg("COUNT").arg(count);
+        let [position, keys] = client.run(Call::plain(*bucket, command)).await?.into_array()?;
+        self.position = position.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
+        self.master += usize::from(self.position == 0);
+        Ok(keys.into_vec()?.into_iter().filter_map(|key| client.keys().record_id(&key.bytes().ok()?)).collect())
+    }
+}
+
+/// The masters at one point in time.
+#[derive(Clone)]
+struct Servers {
+    /// One bucket of each master, which routes commands to it.
+    masters: Vec<u8>,
+    /// Changes if a master restarts or a bucket moves to another server.
+    digest: String,
+}
+
+impl Servers {
+    async fn read(client: &RedisClient) -> Result<Self, Error> {
+        let addresses = try_join_all(client.keys().buckets().map(|bucket| stable_master(client, bucket))).await?;
+        let (mut masters, mut digest) = (Vec::new(), Sha256::new());
+        for (bucket, address) in client.keys().buckets().zip(&addresses) {
+            let first = client.keys().buckets().find(|other| addresses[usize::from(*other)] == *address);
+            if first == Some(bucket) {
+                masters.push(bucket);
+                digest.update(run_id(client, bucket).await?.as_ref().unwrap_or(address));
+            }
+            digest.update(first.as_slice());
+        }
+        let digest = digest.finalize().first_chunk().copied().map(u64::from_be_bytes).unwrap_or_default();
+        Ok(Self { masters, digest: format!("{digest:x}") })
+    }
+}
+
+/// Returns the address of a bucket's master. Fails if the bucket is moving to another server.
+async fn stable_master(client: &RedisClient, bucket: u8) -> Result<String, Error> {
+    // Neither key exists, so a cluster rejects this command while their slot is migrating. The client
+    // waits for the migration to end, and follows redirects to learn the current master.
+    let mut command = redis::cmd("EXISTS");
+    command.arg(&client.keys().for_script(bucket)[..]);
+    client.run(Call::plain(bucket, command.clone())).await?;
+    // SCAN is never redirected, so check that it would reach the right server.
+    let master = client.node(bucket).await?;
+    match master.send(&command, false).await {
+        Ok(_) => Ok(master.address.to_string()),
+        Err(_) => Err(Error::ScanInterrupted),
+    }
+}
+
+/// Returns the ID of a master's process, or `None` if the server does not reveal it.
+async fn run_id(client: &RedisClient, bucket: u8) -> Result<Option<String>, Error> {
+    match client.run(Call::plain(bucket, redis::cmd("INFO")).arg("server")).await {
+        Ok(info) => {
+            let info = info.bytes()?;
+            Ok(String::from_utf8_lossy(&info).lines().find(|line| line.starts_with("run_id:")).map(str::to_owned))
+        }
+        Err(error) if matches!(error.code(), Some("NOPERM" | "ERR")) => Ok(None),
+        Err(error) => Err(error),
+    }
+}

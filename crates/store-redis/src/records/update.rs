@@ -1,0 +1,173 @@
+//! Changes a record with a compare-and-set.
+//!
+//! The caller reads a record and plans a change, usually with `oncekey_store::change`.
+//! `scripts/update.lua` writes it only if the record's metadata is still the same. Otherwise the script
+//! returns the current record, and the caller plans again.
+
+use oncekey_core::{Record, RecordId, Timestamp};
+use oncekey_store::AuditEntry;
+
+use crate::admin::audit_log;
+use crate::connection::value::Value;
+use crate::connection::{Call, RedisClient};
+use crate::error::Error;
+use crate::records::{self, Reading, StoredRecord};
+use crate::schema::record::{self, Payload};
+use crate::scripts::UPDATE;
+
+/// How many times to try writing a record that is being modified concurrently.
+pub(crate) const MAX_ATTEMPTS: u32 = 16;
+
+/// The reason for a write, which determines its conditions.
+///
+/// | Purpose | Fails if the owner's lease was renewed | Waits for replicas | Works on a full server |
+/// |---|---|---|---|
+/// | `Claim` | Yes | Yes | Only to start a queued operation |
+/// | `Takeover` | Yes | No | Yes |
+/// | `Progress` | No | No | Yes |
+/// | `Rewrite`, `Import` | No | Yes | No |
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A new claim, or an enqueue.
+    Claim,
+    /// An operator or a sweep changes a record that has no valid claim.
+    Takeover,
+    /// The owner or a worker ends an attempt.
+    Progress,
+    /// The record is written again so that it is encrypted with a new key or reaches the replicas. A
+    /// failover must not undo this, because the operator may delete the old key next.
+    Rewrite,
+    /// The record comes from another store.
+    Import,
+}
+
+/// A change to a record.
+pub(crate) struct Write<'a> {
+    pub(crate) purpose: Purpose,
+    /// The new record, or `None` to delete it.
+    pub(crate) record: Option<Box<Record>>,
+    pub(crate) payload: Payload<'a>,
+    /// The time until which workers must not reserve the queued request.
+    pub(crate) due: Option<Timestamp>,
+    pub(crate) audit: Option<Box<AuditEntry>>,
+    /// A time to use instead of the store's clock.
+    pub(crate) now: Option<Timestamp>,
+}
+
+impl<'a> Write<'a> {
+    pub(crate) fn put(purpose: Purpose, record: impl Into<Box<Record>>, payload: Payload<'a>) -> Self {
+        Self { record: Some(record.into()), payload, ..Self::delete(purpose) }
+    }
+
+    pub(crate) fn delete(purpose: Purpose) -> Self {
+        Self { purpose, record: None, payload: Payload::None, due: None, audit: None, now: None }
+    }
+}
+
+/// The next step of an update, and its result.
+pub(crate) enum Plan<'a, T> {
+    Return(T),
+    Write(Write<'a>, T),
+}
+
+/// Runs `plan` on the record, starting with `reading`, until it returns without a write or its write is
+/// applied. Any reading after the first includes the response.
+pub(crate) async fn update<'a, T>(
+    client: &RedisClient,
+    mut reading: Reading,
+    plan: impl Fn(&Reading) -> Result<Plan<'a, T>, Error>,
+) -> Result<T, Error> {
+    for attempt in 0..MAX_ATTEMPTS {
+        let (write, result) = match plan(&reading)? {
+            Plan::Return(result) => return Ok(result),
+            Plan::Write(write, result) => (write, result),
+        };
+        // The client repeats a call whose reply was lost. An earlier attempt may therefore have been
+        // applied although the script reported a changed record.
+        let reply = client.run(update_call(client, &reading, write)).await;
+        match reply.map_err(|error| if attempt > 0 { error.into_ambiguous() } else { error })?.into_array()? {
+            [_, Value::Number(_)] => return Ok(result),
+            [now, snapshot] => reading = Reading::parse(reading.id, now.stamp()?, snapshot)?,
+        }
+    }
+    Err(Error::Contended.into_ambiguous())
+}
+
+/// Reads a record without its response and [updates](update) it. Returns `missing` if it does not exist.
+pub(crate) async fn update_existing<'a, T: Copy>(
+    client: &RedisClient,
+    id: RecordId,
+    missing: T,
+    plan: impl Fn(&StoredRecord) -> Result<Plan<'a, T>, Error>,
+) -> Result<T, Error> {
+    let reading = records::read_metadata(client, &[id], None).await?.pop().ok_or(Error::UnexpectedReply)?;
+    update(client, reading, |reading| reading.found.as_ref().map_or(Ok(Plan::Return(missing)), &plan)).await
+}
+
+/// Returns the payload that keeps a record's queued request but not its response.
+pub(crate) fn keep_request(found: &StoredRecord) -> Payload<'static> {
+    if found.value.header().is_ok_and(|header| header.has_request) { Payload::Unchanged } else { Payload::None }
+}
+
+/// Builds the call to `scripts/update.lua`.
+fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Call {
+    let Write { purpose, record, payload, due, audit, now } = write;
+    let found = reading.found.as_ref();
+    let keeps_payload = matches!(payload, Payload::Unchanged);
+
+    // If a corrupt record is purged, its queue member is unknown. The next reservation removes it.
+    let (old_record, old_ticket) = found.and_then(|found| found.value.decode().ok()).unzip();
+    let old_ticket = old_ticket.flatten();
+    let ticket = match payload {
+        Payload::Request(ticket, _) => Some(ticket),
+        Payload::Unchanged => old_ticket,
+        Payload::None | Payload::Response(_) => None,
+    };
+    let changes_queue = ticket != old_ticket || due.is_some() || (purpose == Purpose::Claim && !keeps_payload);
+    let [dequeued, enqueued] = [old_ticket.zip(old_record.as_ref()), ticket.zip(record.as_deref())].map(|queued| {
+        queued.filter(|_| changes_queue).map(|(ticket, record)| ticket.member(&record.identity)).unwrap_or_default()
+    });
+
+    let mut value = record.as_ref().map(|record| record::encode(record, ticket)).unwrap_or_default();
+    match payload {
+        Payload::Response(response) => value.extend(record::encode_response(response)),
+        Payload::Request(_, request) => value.extend_from_slice(&request.0),
+        Payload::None | Payload::Unchanged => {}
+    }
+
+    // Before its deadline, a claim can be replaced only because its owner's lease has expired. A
+    // heartbeat may renew that lease without changing the record, so the script checks it again.
+    let is_before_deadline = found.and_then(StoredRecord::running).is_some_and(|header| reading.now < header.deadline);
+    let owner_must_be_dead = is_before_deadline && matches!(purpose, Purpose::Claim | Purpose::Takeover);
+    let is_allowed_when_full = match purpose {
+        // Queued operations must start, because finishing them frees memory.
+        Purpose::Claim => keeps_payload,
+        Purpose::Takeover | Purpose::Progress => true,
+        Purpose::Rewrite | Purpose::Import => false,
+    };
+    let time = |time: Option<Timestamp>| time.map(|time| time.as_micros().to_string()).unwrap_or_default();
+    let claimed_at = match purpose {
+        Purpose::Claim => "now".to_owned(),
+        Purpose::Import => time(record.map(|record| record.times.started)),
+        Purpose::Takeover | Purpose::Progress | Purpose::Rewrite => String::new(),
+    };
+
+    let bucket = client.keys().bucket(reading.id);
+    let flag = |is_set: bool| if is_set { "1" } else { "" };
+    let call = client
+        .script_at(&UPDATE, bucket, now)
+        .arg(&reading.id.as_bytes()[..])
+        .arg(found.map(|found| found.value.metadata()).unwrap_or_default())
+        .arg(value)
+        .arg(flag(keeps_payload))
+        .arg(flag(owner_must_be_dead))
+        .arg(flag(is_allowed_when_full))
+        .arg(claimed_at)
+        .arg(dequeued)
+        .arg(enqueued)
+        .arg(time(due))
+        .arg(audit.as_ref().map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
+        .arg(time(audit.map(|entry| entry.at)));
+    let wait_for_replicas = matches!(purpose, Purpose::Claim | Purpose::Rewrite | Purpose::Import);
+    Call { wait_for_replicas, at_most_once: purpose == Purpose::Claim, ..call }
+}

@@ -1,0 +1,113 @@
+-- Helpers for the records and indexes of one bucket, prepended after `common.lua`.
+--
+-- KEYS: 1 prefix of the bucket's keys, 2 prefix of its record keys.
+-- ARGV: 1 clock override or '', 2 notification channel. Each script's own arguments follow.
+--
+-- `schema/keys.rs` describes the indexes, and `schema/record.rs` the value of a record.
+
+local prefix, records, channel = KEYS[1], KEYS[2], ARGV[2]
+
+-- Positions in a record's header.
+local STATE, KIND, STATUS, ENDED, TOKEN, OWNER, SCOPE = 9, 10, 11, 13, 21, 37, 53
+local RETENTION, REPLAYS, METADATA_LENGTH, HEADER_LENGTH = 61, 69, 85, 88
+
+-- The index of each state that has one. The other two states, 'c' and 'f', are the settled ones.
+local INDEXES = { r = 'running', q = 'queued', u = 'unknown' }
+
+-- Returns the letter of a record's state, or nil if the value is missing or has no header.
+local function state_of(value)
+  if value and #value >= HEADER_LENGTH then return string.sub(value, STATE, STATE) end
+end
+
+local function has_request(value)
+  return string.sub(value, KIND, KIND) == 'q'
+end
+
+-- Returns the length of a value without its response or request.
+local function metadata_length(value)
+  if #value < HEADER_LENGTH then return #value end
+  return math.max(HEADER_LENGTH, (struct.unpack('>I4', value, METADATA_LENGTH)))
+end
+
+-- Returns the expiry and the retention of a record that has ended.
+local function expiry(value)
+  local retention = struct.unpack('>i8', value, RETENTION)
+  return struct.unpack('>i8', value, ENDED) + retention, retention
+end
+
+-- Reads a record without its response or request. Returns false if it does not exist.
+local function read_metadata(id)
+  local key = records .. id
+  local value = redis.call('GETRANGE', key, '0', '511')
+  if value == '' then return redis.call('EXISTS', key) == 1 and '' end
+  local length = metadata_length(value)
+  if length > #value then return redis.call('GETRANGE', key, '0', integer(length - 1)) end
+  return string.sub(value, 1, length)
+end
+
+-- Reads a record with its response. Returns false if it does not exist.
+local function read_record(id)
+  local value = read_metadata(id)
+  if value and string.sub(value, STATUS, STATUS + 1) ~= '\0\0' then return redis.call('GET', records .. id) end
+  return value
+end
+
+local leases = {}
+
+-- Whether the node that made a record's claim has a valid lease.
+local function is_owner_alive(value)
+  local owner = string.sub(value, OWNER, OWNER + 15)
+  leases[owner] = leases[owner] or tonumber(redis.call('HGET', prefix .. 'owners', owner)) or 0
+  return now < leases[owner]
+end
+
+-- Builds the reply for a record: {owner alive, value}, or {} if it does not exist. A queued request
+-- is left out, because it can be large and only workers need it.
+local function snapshot(value)
+  if not value then return {} end
+  if has_request(value) then value = string.sub(value, 1, metadata_length(value)) end
+  return { is_owner_alive(value) and 1 or 0, value }
+end
+
+-- Returns the key TTL of a settled record in milliseconds. The margin keeps rounding from deleting a
+-- record early. A test clock may stand still, so it gets a much larger margin.
+local function key_ttl(expires)
+  return integer(math.max(expires - now, 0) / 1000 + (ARGV[1] == '' and 1000 or 3600000))
+end
+
+-- Adds to a total of settled records: 'c' for completed, 'f' for failed or 'b' for their bytes.
+--
+-- Redis does not report the keys that it expires, so the totals are grouped by expiry time. A period
+-- lasts about 1% of the retention, and its total no longer counts once the period has ended.
+local function add_total(name, amount, expires, retention)
+  if amount == 0 then return end
+  local _, exponent = math.frexp(retention)
+  local period = 2 ^ math.max(exponent - 7, 20)
+  local period_end = (math.floor(expires / period) + 1) * period
+  redis.call('HINCRBY', prefix .. 'totals', name .. integer(period_end), integer(amount))
+end
+
+-- Counts a record toward its scope's quota, unless it is counted already. Only call this if the
+-- bucket has the `quota` key. Sweeps stop counting a settled record at its expiry. They check on
+-- other records every hour, in case the server has evicted them.
+local function count_in_scope(id, value)
+  local scope = string.sub(value, SCOPE, SCOPE + 7)
+  local check_at = INDEXES[state_of(value)] and now + 3600 * 1000000 or expiry(value)
+  if redis.call('ZADD', prefix .. 'counted', integer(check_at), id .. scope) == 1 then
+    redis.call('HINCRBY', prefix .. 'scopes', scope, '1')
+  end
+end
+
+local function uncount_in_scope(id, scope)
+  if redis.call('ZREM', prefix .. 'counted', id .. scope) == 1 then
+    if redis.call('HINCRBY', prefix .. 'scopes', scope, '-1') <= 0 then redis.call('HDEL', prefix .. 'scopes', scope) end
+  end
+end
+
+-- Removes a record from all state indexes except those of `state`.
+local function unindex_except(id, state)
+  for letter, index in pairs(INDEXES) do
+    if letter ~= state then redis.call('ZREM', prefix .. index, id) end
+  end
+  if state ~= 'u' then redis.call('ZREM', prefix .. 'expiring', id) end
+end
