@@ -3,6 +3,8 @@
 //! To *resolve* a record is to settle its unknown outcome, as `completed` with a response to replay or
 //! as `failed` so that a retry executes. To *purge* a record is to delete it.
 
+use std::collections::HashSet;
+
 use oncekey_core::{RecordId, State};
 use oncekey_store::{ActionResult, AdminAction, AdminCommand, Cursor, Filter, Operator, StoreAdmin, StoreError};
 
