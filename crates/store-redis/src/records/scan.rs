@@ -4,16 +4,21 @@
 //! moves between servers. A scan therefore remembers the servers that it started on, and fails if they
 //! change. It may return a record more than once.
 
+use std::time::Duration;
+
 use futures_util::future::try_join_all;
 use oncekey_core::RecordId;
 use oncekey_store::Cursor;
 use sha2::{Digest as _, Sha256};
+use tokio::time::{Instant, sleep};
 
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 
 /// The maximum number of keys that one step should examine.
 pub(crate) const MAX_STEP: usize = 1000;
+
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Distinguishes the cursor of a scan from that of an index.
 const CURSOR_PREFIX: &str = "scan.";
@@ -111,19 +116,24 @@ impl Servers {
     }
 }
 
-/// Returns the address of a bucket's master. Fails if the bucket is moving to another server.
+/// Returns the address of a bucket's master. Fails if the bucket does not finish moving in time.
 async fn stable_master(client: &RedisClient, bucket: u8) -> Result<String, Error> {
     // Neither key exists, so a cluster rejects this command while their slot is migrating. The client
     // waits for the migration to end, and follows redirects to learn the current master.
     let mut command = redis::cmd("EXISTS");
     command.arg(&client.keys().for_script(bucket)[..]);
-    client.run(Call::plain(bucket, command.clone())).await?;
-    // SCAN is never redirected, so check that it would reach the right server.
-    let master = client.node(bucket).await?;
-    match master.send(&command, false).await {
-        Ok(_) => Ok(master.address.to_string()),
-        Err(_) => Err(Error::ScanInterrupted),
+    let deadline = Instant::now() + client.options().timeout;
+    while Instant::now() < deadline {
+        client.run(Call::plain(bucket, command.clone())).await?;
+        // SCAN is never redirected, so check that it would reach the right server. After a migration,
+        // the cluster can report the previous master for a moment.
+        let master = client.node(bucket).await?;
+        if master.send(&command, false).await.is_ok() {
+            return Ok(master.address.to_string());
+        }
+        sleep(RETRY_DELAY).await;
     }
+    Err(Error::ScanInterrupted)
 }
 
 /// Returns the ID of a master's process, or `None` if the server does not reveal it.
