@@ -69,5 +69,4 @@ pub(crate) fn needs_migration(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
     matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }))
         || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
-        || matches!(cause.downcast_ref(), Some(oncekey_store_redis::Error::OlderLayout))
 }

@@ -14,7 +14,7 @@ const PAGE_SIZE: u32 = 1000;
 const JSON_OPENING: &str = r#"{"records":["#;
 const JSON_CLOSING: &str = r#"],"next":null}"#;
 
-/// Prints the matching unexpired records, newest claim first, as a table or as a single JSON document.
+/// Prints the matching unexpired records in the store's order, as a table or as a single JSON document.
 pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
     let mut pages = Pages::new(store, filter);
     let mut is_first_page = true;
