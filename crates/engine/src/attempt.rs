@@ -101,8 +101,8 @@ impl ConfirmedClaim {
             return Ok(());
         }
         let requested_at = self.clock.elapsed();
-        // Boxed because this path is rare, and every execution's future would have to make room for it.
-        let read = Box::pin(tokio::time::timeout(self.lease, self.read_back(id))).await;
+        // Box this rarely needed future so that it does not enlarge the future of every execution.
+        let read = Box::pin(tokio::time::timeout(self.lease, self.renew_and_read(id))).await;
         // The process can also be paused during the read, so measure freshness from its start.
         let fresh = self.clock.elapsed().saturating_sub(requested_at) < self.lease;
         match read {
@@ -117,7 +117,7 @@ impl ConfirmedClaim {
     /// Renews the lease before reading, so that a claim found valid stays valid for a full lease.
     /// An expired claim is unsafe under any policy, because an operator or a node with a newer
     /// policy can take it over.
-    async fn read_back(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn renew_and_read(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         self.store.heartbeat(self.owner, self.lease).await?;
         self.store.get(id).await
     }
@@ -125,7 +125,8 @@ impl ConfirmedClaim {
     fn is_valid(&self, snapshot: &RecordSnapshot) -> bool {
         let record = &snapshot.record;
         // Record expiry is irrelevant here, so the clock need not be trusted.
-        record.token == self.token
-            && effective_state(record, snapshot.now, snapshot.owner_alive, false) == EffectiveState::Processing
+        let trust_clock = false;
+        let state = effective_state(record, snapshot.now, snapshot.owner_alive, trust_clock);
+        record.token == self.token && state == EffectiveState::Processing
     }
 }

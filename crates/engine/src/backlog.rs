@@ -45,6 +45,12 @@ struct Usage {
     scopes: HashMap<Scope, u64>,
 }
 
+impl Usage {
+    fn of_scope(&self, scope: &Scope) -> u64 {
+        self.scopes.get(scope).copied().unwrap_or(0)
+    }
+}
+
 impl State {
     fn total(&self) -> u64 {
         self.stored.total + self.pending.total
@@ -54,7 +60,8 @@ impl State {
     /// may add a request of any size, unless the queue is full.
     fn allows(&self, used: u64, bytes: u64) -> bool {
         let free = self.limit.saturating_sub(self.total());
-        free > 0 && (used == 0 || used + bytes <= free.saturating_sub(bytes).saturating_mul(SHARE_FACTOR))
+        let scope_limit = free.saturating_sub(bytes).saturating_mul(SHARE_FACTOR);
+        free > 0 && (used == 0 || used + bytes <= scope_limit)
     }
 
     /// Returns whether some scope might not be allowed to add `bytes`.
@@ -88,9 +95,9 @@ impl Backlog {
             }
             measured_at
         });
-        let _measured = measuring.await;
+        let _measurement_lock = measuring.await;
         let mut state = self.state.lock();
-        let used = [&state.stored, &state.pending].iter().filter_map(|usage| usage.scopes.get(scope)).sum();
+        let used = state.stored.of_scope(scope) + state.pending.of_scope(scope);
         if !state.allows(used, bytes) {
             return None;
         }
@@ -154,7 +161,9 @@ impl Drop for QueueSpace<'_> {
         pending.total -= self.bytes;
         match pending.scopes.get_mut(self.scope) {
             Some(used) if *used > self.bytes => *used -= self.bytes,
-            _ => _ = pending.scopes.remove(self.scope),
+            _ => {
+                pending.scopes.remove(self.scope);
+            }
         }
         if self.is_stored {
             stored.total += self.bytes;

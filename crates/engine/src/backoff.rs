@@ -7,37 +7,52 @@ use oncekey_core::RecordedResponse;
 
 use crate::random;
 
+const INITIAL_CONTENTION_DELAY: Duration = Duration::from_millis(10);
+const MAX_CONTENTION_DELAY: Duration = Duration::from_millis(200);
+const UNREACHABLE_DELAY: Duration = Duration::from_secs(2);
+const INITIAL_ATTEMPT_DELAY: Duration = Duration::from_secs(1);
+const MAX_ATTEMPT_DELAY: Duration = Duration::from_mins(5);
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
+
+/// Keeps the multiplier from overflowing. Every delay reaches its maximum with fewer doublings.
+const MAX_DOUBLINGS: u32 = 16;
 
 /// Returns the delay before a transaction is tried again after `tries` conflicts or busy claims.
 pub(crate) fn contention(tries: u32) -> Duration {
-    exponential(Duration::from_millis(10), tries, Duration::from_millis(200))
+    exponential(INITIAL_CONTENTION_DELAY, tries, MAX_CONTENTION_DELAY)
 }
 
 /// Returns the delay for a queued operation whose attempt never reached the upstream.
 pub(crate) fn unreachable() -> Duration {
-    jitter(Duration::from_secs(2))
+    jitter(UNREACHABLE_DELAY)
 }
 
 /// Returns the delay for a queued operation after a failed `attempt`, counted from 1.
 pub(crate) fn after_attempt(attempt: u32) -> Duration {
-    exponential(Duration::from_secs(1), attempt.saturating_sub(1), Duration::from_mins(5))
+    exponential(INITIAL_ATTEMPT_DELAY, attempt.saturating_sub(1), MAX_ATTEMPT_DELAY)
 }
 
 /// Like [`after_attempt`], but extended to `Retry-After` if the response gives it in seconds.
 pub(crate) fn after_response(attempt: u32, response: &RecordedResponse) -> Duration {
-    let retry_after = response.headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.trim().parse().ok());
-    after_attempt(attempt).max(Duration::from_secs(retry_after.unwrap_or_default())).min(MAX_RETRY_AFTER)
+    let requested = retry_after(response).unwrap_or_default();
+    after_attempt(attempt).max(requested).min(MAX_RETRY_AFTER)
+}
+
+fn retry_after(response: &RecordedResponse) -> Option<Duration> {
+    let value = response.headers.get(RETRY_AFTER)?.to_str().ok()?;
+    value.trim().parse().ok().map(Duration::from_secs)
 }
 
 fn exponential(initial: Duration, doublings: u32, max: Duration) -> Duration {
-    jitter(max.min(initial.saturating_mul(1 << doublings.min(16))))
+    let delay = initial.saturating_mul(2_u32.pow(doublings.min(MAX_DOUBLINGS)));
+    jitter(delay.min(max))
 }
 
 /// Returns 50–100% of `max`.
 pub(crate) fn jitter(max: Duration) -> Duration {
-    let [random, ..] = random::bits();
-    max / 2 + max / 2 * u32::from(random) / u32::from(u8::MAX)
+    let [random_byte, ..] = random::bits();
+    let half = max / 2;
+    half + half * u32::from(random_byte) / u32::from(u8::MAX)
 }
 
 #[cfg(test)]
@@ -50,10 +65,9 @@ mod tests {
 
     #[test]
     fn retry_delay_honors_retry_after() {
-        let hour = 3600..=3600;
-        for (retry_after, seconds) in
-            [("30", 30..=30), ("0", 0..=1), ("Wed, 21 Oct 2026 07:28:00 GMT", 0..=1), ("90000", hour)]
-        {
+        // Each case is a `Retry-After` value and the range of the resulting delay in seconds.
+        let cases = [("30", 30..=30), ("0", 0..=1), ("Wed, 21 Oct 2026 07:28:00 GMT", 0..=1), ("90000", 3600..=3600)];
+        for (retry_after, seconds) in cases {
             let headers = HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from_static(retry_after))]);
             let status = StatusCode::TOO_MANY_REQUESTS;
             let response =

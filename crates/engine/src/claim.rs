@@ -177,10 +177,9 @@ pub(crate) async fn acquire_claim(
 }
 
 fn is_running_or_completed(found: &RecordSnapshot) -> bool {
-    matches!(
-        effective_state(&found.record, found.now, found.owner_alive, true),
-        EffectiveState::Processing | EffectiveState::Completed
-    )
+    let trust_clock = true;
+    let state = effective_state(&found.record, found.now, found.owner_alive, trust_clock);
+    matches!(state, EffectiveState::Processing | EffectiveState::Completed)
 }
 
 /// Returns whether a test has injected a bug that treats this result as a granted claim.
@@ -219,13 +218,18 @@ impl<'a> ClaimGuard<'a> {
         self.on_drop = None;
     }
 
+    /// Drops the guard, which abandons the claim only if an earlier write may have been applied.
     fn disarm_unless(mut self, ambiguous: bool) {
-        self.on_drop = self.on_drop.filter(|_| ambiguous);
+        if !ambiguous {
+            self.on_drop = None;
+        }
     }
 
     /// Watches for the late arrival of a claim that will not be executed.
     fn watch(&self) {
-        if let (Some(action), None) = (self.on_drop, self.executing) {
+        if let Some(action) = self.on_drop
+            && self.executing.is_none()
+        {
             self.recorder.late_claims.watch(LateClaim::abandoned(self.id, self.token, action));
         }
     }

@@ -70,7 +70,6 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
     let expected = ExpectedRecord { token: record.token, state: record.state, expired: state == Absent };
     let is_worker = matches!(cx.mode, ExecutionMode::Dequeued);
     let accepted = Decision::Reply(SharedOutcome::Accepted { newly_queued: false });
-    let unknown = |recoverable| Decision::Reply(SharedOutcome::Unknown { recoverable });
     let replay = |response| {
         let response = Arc::clone(response);
         Decision::Reply(SharedOutcome::Replayed { response, waited: cx.waited, retryable: state == Failed })
@@ -79,7 +78,7 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
     match (state, &found.response) {
         // Replacing an expired record starts a new operation. A worker has only the expired operation's
         // request, which may already have run, so it must not do that.
-        (Absent, _) if is_worker => unknown(false),
+        (Absent, _) if is_worker => Decision::Reply(SharedOutcome::Unknown { recoverable: false }),
         (Absent, _) => Decision::Reclaim(expected),
         _ if found.is_encrypted() => Decision::Reply(SharedOutcome::Unreadable),
 
@@ -113,18 +112,22 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         (Unknown, _) if fault::broken("execute_unknown") => Decision::Reclaim(expected),
         // The application sent a 2xx without completing the record, so it may have written outside
         // the transaction. A retry is unsafe whatever `on_unknown` says (protocol rule X5).
-        (Unknown, _) if record.cause == Some(Cause::NotCommitted) => unknown(false),
+        (Unknown, _) if record.cause == Some(Cause::NotCommitted) => {
+            Decision::Reply(SharedOutcome::Unknown { recoverable: false })
+        }
         // A call that waited for the execution only reports the unknown outcome. Recovery under
         // `on_unknown` is left to the client's next retry (protocol rule E7).
-        (Unknown, _) if cx.waited => unknown(policy.can_recover(record.attempts)),
+        (Unknown, _) if cx.waited => {
+            Decision::Reply(SharedOutcome::Unknown { recoverable: policy.can_recover(record.attempts) })
+        }
         (Unknown, _) => match policy.recovery_action(record, found.now, cx.trust_clock) {
             RecoveryAction::Execute => Decision::Reclaim(expected),
             RecoveryAction::Probe { may_execute } => Decision::Probe { expected, may_execute },
-            RecoveryAction::Wait => unknown(true),
+            RecoveryAction::Wait => Decision::Reply(SharedOutcome::Unknown { recoverable: true }),
             RecoveryAction::Hold if policy.on_unknown == OnUnknown::Retry && fault::broken("endless_attempts") => {
                 Decision::Reclaim(expected)
             }
-            RecoveryAction::Hold => unknown(false),
+            RecoveryAction::Hold => Decision::Reply(SharedOutcome::Unknown { recoverable: false }),
         },
     }
 }
@@ -226,13 +229,13 @@ mod tests {
             Decision::Reply(SharedOutcome::Accepted { newly_queued: false }) => "accepted",
             Decision::Reply(SharedOutcome::InProgress) => "in progress",
             Decision::Reply(SharedOutcome::Unreadable) => "unreadable",
-            Decision::Reply(SharedOutcome::Unknown { recoverable: true }) => "unknown for now",
+            Decision::Reply(SharedOutcome::Unknown { recoverable: true }) => "recoverable unknown",
             Decision::Reply(SharedOutcome::Unknown { recoverable: false }) => "unknown",
             Decision::Reply(other) => panic!("unexpected reply {other:?}"),
             Decision::Mismatch { recipe_differs: true } => "mismatch under other recipe",
             Decision::Mismatch { recipe_differs: false } => "mismatch",
             Decision::Reclaim(_) if decision.may_have_run() => "take over",
-            Decision::Reclaim(ExpectedRecord { expired: true, .. }) => "start anew",
+            Decision::Reclaim(ExpectedRecord { expired: true, .. }) => "new operation",
             Decision::Reclaim(_) => "retry",
             Decision::Probe { may_execute: true, .. } => "probe, may execute",
             Decision::Probe { may_execute: false, .. } => "probe only",
@@ -260,8 +263,8 @@ mod tests {
             (Processing, &[Enqueue], "accepted"),
             (Processing, &[Queued], "accepted"),
             // Expiry comes first, but needs a trusted clock and a finished record.
-            (Completed, &[Expired, Encrypted, OtherRequest], "start anew"),
-            (Unknown, &[Expired], "start anew"),
+            (Completed, &[Expired, Encrypted, OtherRequest], "new operation"),
+            (Unknown, &[Expired], "new operation"),
             (Completed, &[Expired, ClockAhead], "replay"),
             (Processing, &[Expired], "wait"),
             // An unreadable record is neither compared nor executed.
@@ -279,14 +282,14 @@ mod tests {
             (Unknown, &[], "unknown"),
             (Unknown, &[Waited], "unknown"),
             (Unknown, &[RetryPolicy], "take over"),
-            (Unknown, &[RetryPolicy, Waited], "unknown for now"),
+            (Unknown, &[RetryPolicy, Waited], "recoverable unknown"),
             (Unknown, &[RetryPolicy, LastAttempt], "unknown"),
             (Unknown, &[ProbePolicy(0)], "probe, may execute"),
             (Unknown, &[ProbePolicy(60)], "probe only"),
             (Unknown, &[ProbePolicy(0), ClockAhead], "probe only"),
             (Processing, &[OwnerDead], "unknown"),
             (Processing, &[OwnerDead, RetryPolicy], "take over"),
-            (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "unknown for now"),
+            (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "recoverable unknown"),
             // A transactional attempt needs no policy, unless the record has another reason to be unknown.
             (Processing, &[Transactional], "wait"),
             (Processing, &[Transactional, OwnerDead, LastAttempt, ClockAhead, Waited], "take over"),

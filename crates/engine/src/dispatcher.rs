@@ -2,7 +2,6 @@
 //! joins the record's *flight*, the group of concurrent calls in which one leads and the others
 //! follow.
 
-use std::ops::ControlFlow::{self, Break, Continue};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,37 +41,43 @@ impl<A> Clone for Dispatcher<A> {
     }
 }
 
-/// How a follower's wait ended. `Break` holds its outcome. `Continue` returns the call so that it
-/// can try again, with a guard if it is now the leader.
-type FollowResult<A> = ControlFlow<CallOutcome<A>, (Box<Call<A>>, Option<LeaderGuard<A>>)>;
+/// How a follower's wait ended.
+enum FollowResult<A> {
+    /// The call has its outcome.
+    Finished(SharedOutcome),
+    /// The flight has no outcome for this call, which must start again.
+    Restart(Box<Call<A>>),
+    /// The call is now the leader of the flight.
+    Promoted(Box<Call<A>>, LeaderGuard<A>),
+}
 
 impl<A: Send + 'static> Dispatcher<A> {
     pub(crate) fn new(node: Arc<Node>) -> Self {
         Self { node, flights: SingleFlight::new() }
     }
 
-    /// Runs a call. It is boxed because every future that it passes through would otherwise hold a copy.
+    /// Runs a call. The call is boxed so that it does not enlarge each future that it passes through.
     pub(crate) async fn run(&self, mut call: Box<Call<A>>) -> CallOutcome<A> {
         let arrived = Instant::now();
         let deadline = arrived + call.policy.timing.duplicate_wait();
         let id = call.identity.id();
         loop {
-            if let Some(outcome) = self.cached(id, &call) {
+            if let Some(outcome) = self.outcome_from_cache(id, &call) {
                 return outcome;
             }
             match self.flights.join(id, &call.fingerprint) {
                 Role::Leader(guard) => return self.lead(guard, call, arrived).await,
                 // Boxed to keep the leader's future small.
                 Role::Follower(flight) => match Box::pin(self.follow_traced(&flight, call, deadline)).await {
-                    Break(outcome) => return outcome,
-                    Continue((returned, None)) => call = returned,
-                    Continue((returned, Some(guard))) => return self.lead(guard.accept(), returned, arrived).await,
+                    FollowResult::Finished(outcome) => return outcome.into(),
+                    FollowResult::Restart(returned) => call = returned,
+                    FollowResult::Promoted(call, guard) => return self.lead(guard.accept(), call, arrived).await,
                 },
             }
         }
     }
 
-    fn cached(&self, id: RecordId, call: &Call<A>) -> Option<CallOutcome<A>> {
+    fn outcome_from_cache(&self, id: RecordId, call: &Call<A>) -> Option<CallOutcome<A>> {
         let cached = self.node.cache.get(id, self.node.clock.elapsed())?;
         if !call.matcher().matches(&cached.fingerprint) {
             return Some(SharedOutcome::Mismatch.into());
@@ -83,7 +88,7 @@ impl<A: Send + 'static> Dispatcher<A> {
 
     /// Returns the response that an application has committed in SQL (protocol rule X3). The leader
     /// finds it only when the attempt ends, which takes until `upstream_timeout` if the application hangs.
-    async fn committed(&self, id: RecordId, fingerprint: &Fingerprint) -> Option<SharedOutcome> {
+    async fn find_committed_response(&self, id: RecordId, fingerprint: &Fingerprint) -> Option<SharedOutcome> {
         // Boxed to keep the future small for other routes.
         let read = Box::pin(timeout(COMMIT_CHECK_TIMEOUT, self.node.read(id)));
         let Ok(Ok(Some(found))) = read.await else { return None };
@@ -116,7 +121,8 @@ impl<A: Send + 'static> Dispatcher<A> {
             Err(_) if flight.is_failing_open() => receiver.await,
             Err(_) => {
                 let Some((id, fingerprint)) = commit_check else { return SharedOutcome::InProgress.into() };
-                return self.committed(id, &fingerprint).await.unwrap_or(SharedOutcome::InProgress).into();
+                let committed = self.find_committed_response(id, &fingerprint).await;
+                return committed.unwrap_or(SharedOutcome::InProgress).into();
             }
         };
         // A closed channel means that the leader panicked. Its guard marks the record unknown.
@@ -127,23 +133,22 @@ impl<A: Send + 'static> Dispatcher<A> {
         let span = spans::wait(&Span::current(), call.identity.id());
         let result = self.follow(flight, call, deadline).instrument(span.clone()).await;
         match &result {
-            Continue((_, None)) => spans::on_wait(&span, None),
-            Break(CallOutcome::Shared(outcome)) => spans::on_wait(&span, Some(outcome)),
-            Continue((_, Some(_))) => spans::set_outcome(&span, "inherited"),
-            Break(_) => spans::set_outcome(&span, "unanswered"),
+            FollowResult::Finished(outcome) => spans::on_wait(&span, Some(outcome)),
+            FollowResult::Restart(_) => spans::on_wait(&span, None),
+            FollowResult::Promoted(..) => spans::set_outcome(&span, "inherited"),
         }
         result
     }
 
     async fn follow(&self, flight: &Flight<A>, call: Box<Call<A>>, deadline: Instant) -> FollowResult<A> {
-        let compared_with = flight.fingerprint();
-        if !call.matcher().matches(&compared_with) || matches!(call.mode, ExecutionMode::Enqueue(_)) {
+        let initial_fingerprint = flight.fingerprint();
+        if !call.matcher().matches(&initial_fingerprint) || matches!(call.mode, ExecutionMode::Enqueue(_)) {
             return follow_until_claimed(flight, call, deadline).await;
         }
         let id = call.identity.id();
         let per_key = Some((id, call.policy.max_waiters));
         let Some(slot) = self.node.waiters.try_acquire(call.identity.scope().into(), per_key) else {
-            return Break(SharedOutcome::InProgress.into());
+            return FollowResult::Finished(SharedOutcome::InProgress);
         };
         let mut evicted = pin!(slot.evicted());
         let mut waiter = flight.add_waiter();
@@ -154,31 +159,34 @@ impl<A: Send + 'static> Dispatcher<A> {
         loop {
             let current = phase.borrow_and_update().clone();
             match current {
-                Phase::Finished(shared) if flight.fingerprint().recipe() == compared_with.recipe() => {
+                Phase::Finished(shared) if flight.fingerprint().recipe() == initial_fingerprint.recipe() => {
                     if matches!(shared, SharedOutcome::Replayed { .. }) {
                         self.node.replays.count(id);
                     }
-                    return Break(shared.into());
+                    return FollowResult::Finished(shared);
                 }
                 // Either there is no outcome, or the record uses other fingerprint settings than
                 // this call was compared with. Start again and compare with the record itself.
-                Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((call, None)),
+                Phase::Finished(_) | Phase::EndedWithoutOutcome => return FollowResult::Restart(call),
                 _ => {}
             }
             let wake_at = if is_transactional { deadline.min(Instant::now() + check_delay) } else { deadline };
             tokio::select! {
                 biased;
-                guard = &mut waiter.promotion => return Continue((call, guard.ok())),
+                promotion = &mut waiter.promotion => return match promotion {
+                    Ok(guard) => FollowResult::Promoted(call, guard),
+                    Err(_) => FollowResult::Restart(call),
+                },
                 // The channel closes only after the flight has finished, which the check above handles.
                 _ = phase.changed() => continue,
-                () = &mut evicted => return Break(SharedOutcome::InProgress.into()),
+                () = &mut evicted => return FollowResult::Finished(SharedOutcome::InProgress),
                 () = sleep_until(wake_at) => {}
             }
-            if is_transactional && let Some(outcome) = self.committed(id, &compared_with).await {
-                return Break(outcome.into());
+            if is_transactional && let Some(outcome) = self.find_committed_response(id, &initial_fingerprint).await {
+                return FollowResult::Finished(outcome);
             }
             if Instant::now() >= deadline {
-                return Break(SharedOutcome::InProgress.into());
+                return FollowResult::Finished(SharedOutcome::InProgress);
             }
             check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);
         }
@@ -198,16 +206,16 @@ async fn follow_until_claimed<A>(flight: &Flight<A>, call: Box<Call<A>>, deadlin
         let current = phase.borrow_and_update().clone();
         match current {
             Phase::Running | Phase::FailOpen if !call.matcher().matches(&flight.fingerprint()) => {
-                return Break(SharedOutcome::Mismatch.into());
+                return FollowResult::Finished(SharedOutcome::Mismatch);
             }
             Phase::Running if matches!(call.mode, ExecutionMode::Enqueue(_)) => {
-                return Break(SharedOutcome::Accepted { newly_queued: false }.into());
+                return FollowResult::Finished(SharedOutcome::Accepted { newly_queued: false });
             }
             Phase::AwaitingPermit | Phase::Claiming | Phase::Running | Phase::FailOpen => {}
-            Phase::Finished(_) | Phase::EndedWithoutOutcome => return Continue((call, None)),
+            Phase::Finished(_) | Phase::EndedWithoutOutcome => return FollowResult::Restart(call),
         }
         if timeout_at(deadline, phase.changed()).await.is_err() {
-            return Break(SharedOutcome::InProgress.into());
+            return FollowResult::Finished(SharedOutcome::InProgress);
         }
     }
 }

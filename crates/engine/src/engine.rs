@@ -83,12 +83,13 @@ impl<A: Send + 'static> Engine<A> {
     ) -> Result<Option<RecordSnapshot>, StoreError> {
         let node = self.node();
         let snapshot = node.read(id).await?;
-        if snapshot.as_ref().is_none_or(&is_done) || Instant::now() >= deadline {
+        let Some(found) = &snapshot else { return Ok(None) };
+        if is_done(found) || Instant::now() >= deadline {
             return Ok(snapshot);
         }
-        let slot =
-            snapshot.as_ref().and_then(|found| node.waiters.try_acquire(found.record.identity.scope().into(), None));
-        let Some(slot) = slot else { return Ok(snapshot) };
+        let Some(slot) = node.waiters.try_acquire(found.record.identity.scope().into(), None) else {
+            return Ok(snapshot);
+        };
         let mut evicted = std::pin::pin!(slot.evicted());
         loop {
             let polled = tokio::select! {

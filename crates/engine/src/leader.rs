@@ -12,8 +12,8 @@
 //! There are two kinds of transactions. With `Call::transactions`, the engine opens one around the
 //! handler. With `Policy::transactional`, the application records the outcome in its own.
 //!
-//! Steps that a first execution does not take are boxed. A future is as large as its largest step, and
-//! one is allocated and copied for every request.
+//! The leader's future is allocated for every request, and is as large as the largest future that it
+//! awaits. To keep it small, the leader boxes the steps that an ordinary first execution does not need.
 //!
 //! `fault::broken` is false except in tests, which use it to inject a named bug.
 
@@ -72,6 +72,13 @@ pub(crate) struct Reservation {
     pub(crate) snapshot: Box<RecordSnapshot>,
     /// This node's elapsed time from before the record was read.
     pub(crate) requested_at: Duration,
+}
+
+/// Whether the leader read a record before or after waiting for another node's execution.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReadTime {
+    BeforeWait,
+    AfterWait,
 }
 
 /// State carried over from earlier claim attempts.
@@ -152,7 +159,8 @@ impl<A: Send + 'static> Leader<A> {
             Next::TryFailOpen => Break(Box::pin(fail_open::run_if_allowed(&self.cx, self.call())).await),
             Next::WaitForTransaction => {
                 drop(permit);
-                retry.claims -= 1; // Nothing was claimed. The waiters' timeouts limit these rounds.
+                // This round does not count towards `MAX_CLAIMS`. The wait ends when the callers time out.
+                retry.claims -= 1;
                 retry.contention.wait_for_transaction(&mut self.cx).await
             }
             Next::RetryConflict => {
@@ -194,7 +202,7 @@ impl<A: Send + 'static> Leader<A> {
         }
         let requested_at = node.clock.elapsed();
         if let Ok(Ok(Some(snapshot))) = timeout_at(deadline, node.read(self.cx.id())).await {
-            match self.decide_and_cache(&snapshot, requested_at, false) {
+            match self.decide_and_cache(&snapshot, requested_at, ReadTime::BeforeWait) {
                 Decision::Reply(outcome) => return Break(outcome.into()),
                 Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
                 decision => retry.may_have_run |= decision.may_have_run(),
@@ -223,8 +231,8 @@ impl<A: Send + 'static> Leader<A> {
         // If this node's lease has expired, `oncekey copy` may have moved the records to another store,
         // and a write to the old store would be lost. An ordinary execution checks the lease in
         // `Attempt::begin`. Enqueuing and transactions do not, so they are checked here.
-        let is_unleased = matches!(call.mode, ExecutionMode::Enqueue(_)) || call.transactions.is_some();
-        if is_unleased && !self.cx.node.confirm_store_in_service().await {
+        let needs_lease_check = matches!(call.mode, ExecutionMode::Enqueue(_)) || call.transactions.is_some();
+        if needs_lease_check && !self.cx.node.confirm_store_in_service().await {
             return if call.transactions.is_some() {
                 Next::reply(SharedOutcome::StoreUnavailable)
             } else {
@@ -352,7 +360,7 @@ impl<A: Send + 'static> Leader<A> {
 
     /// Frees the request after its execution, and its share of the quota if the key is being released.
     fn drop_call(&mut self, is_released: bool) {
-        if let Some(quota) = self.cx.node.quota.as_ref().filter(|_| is_released) {
+        if is_released && let Some(quota) = &self.cx.node.quota {
             quota.add(&self.call().identity, -1);
         }
         self.call = None;
@@ -423,7 +431,13 @@ impl<A: Send + 'static> Leader<A> {
             // operation was waiting in the queue, or this claim has stopped the previous transaction
             // from committing. So report how the previous attempt ended, and do not warn about an
             // unknown outcome.
-            previous_state = (number > 1).then_some(if retry.cause.is_some() { State::Unknown } else { State::Failed });
+            previous_state = if number <= 1 {
+                None
+            } else if retry.cause.is_some() {
+                Some(State::Unknown)
+            } else {
+                Some(State::Failed)
+            };
         } else if retry.replaces.as_ref().is_some_and(is_takeover) {
             self.cx.node.takeovers.increment(1);
             tracing::warn!(
@@ -437,7 +451,7 @@ impl<A: Send + 'static> Leader<A> {
         Attempt { id, number, previous_state, policy: Arc::clone(&self.cx.policy), transaction: None, claim: None }
     }
 
-    /// Gives the flight a new record's fingerprint. A retried record retains its original one.
+    /// Sets the flight's fingerprint if the claim created a record. A retried record keeps its original one.
     fn publish_fingerprint(&self, retry: &RetryState) {
         if retry.creates_record() {
             self.cx.guard.flight.set_fingerprint(&self.call().fingerprint);
@@ -467,7 +481,7 @@ impl<A: Send + 'static> Leader<A> {
         if retry.reserved.is_some_and(|token| token != snapshot.record.token) {
             return Break(SharedOutcome::InProgress.into());
         }
-        let decision = self.decide_and_cache(snapshot, requested_at, false);
+        let decision = self.decide_and_cache(snapshot, requested_at, ReadTime::BeforeWait);
         retry.may_have_run |= decision.may_have_run();
         retry.was_queued = snapshot.record.is_queued();
         retry.was_safe_to_retry = snapshot.record.is_safe_to_retry();
@@ -476,7 +490,7 @@ impl<A: Send + 'static> Leader<A> {
         // failed retry would turn an `unknown` record into a `failed` one. This does not apply if the
         // record has expired, or if a probe finds that the operation did not run.
         let is_retry = matches!(decision, Decision::Reclaim(ExpectedRecord { expired: false, .. }));
-        retry.cause = snapshot.record.uncertainty().filter(|_| is_retry);
+        retry.cause = if is_retry { snapshot.record.uncertainty() } else { None };
         retry.replaces = match decision {
             Decision::Reply(outcome) => return Break(outcome.into()),
             Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
@@ -486,7 +500,8 @@ impl<A: Send + 'static> Leader<A> {
                 if snapshot.record.transactional && retry.replaces == Some(expected) =>
             {
                 drop(permit);
-                retry.claims -= 1; // The caller's timeout limits these rounds.
+                // This round does not count towards `MAX_CLAIMS`. The wait ends when the caller times out.
+                retry.claims -= 1;
                 self.wait_for_application().await?;
                 Some(expected)
             }
@@ -509,11 +524,12 @@ impl<A: Send + 'static> Leader<A> {
 
     /// Calls [`decide`] and updates the flight and the replay cache from the record.
     /// `requested_at` is this node's elapsed time from before the record was read.
-    fn decide_and_cache(&self, snapshot: &RecordSnapshot, requested_at: Duration, waited: bool) -> Decision {
+    fn decide_and_cache(&self, snapshot: &RecordSnapshot, requested_at: Duration, read_time: ReadTime) -> Decision {
         let Context { node, guard, policy, .. } = &self.cx;
         let call = self.call();
         let record = &snapshot.record;
         let trust_clock = node.store_time.observe(snapshot.now, requested_at);
+        let waited = read_time == ReadTime::AfterWait;
         let facts = DecisionContext { request: call.matcher(), mode: &call.mode, trust_clock, waited };
         let decision = decide(snapshot, &facts, policy);
         match &decision {
@@ -580,10 +596,12 @@ impl<A: Send + 'static> Leader<A> {
             match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
                 Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
                 Ok(PollResult::Missing) => return None,
-                Ok(PollResult::Found(snapshot)) => match self.decide_and_cache(&snapshot, requested_at, true) {
-                    Decision::WaitForOwner => {}
-                    _ => return self.read_final_outcome().await,
-                },
+                Ok(PollResult::Found(snapshot)) => {
+                    match self.decide_and_cache(&snapshot, requested_at, ReadTime::AfterWait) {
+                        Decision::WaitForOwner => {}
+                        _ => return self.read_final_outcome().await,
+                    }
+                }
             }
             if self.cx.expire_caller() {
                 drop(timer.take());
@@ -599,7 +617,7 @@ impl<A: Send + 'static> Leader<A> {
     async fn read_final_outcome(&self) -> Option<SharedOutcome> {
         let requested_at = self.cx.node.clock.elapsed();
         match self.cx.node.read(self.cx.id()).await {
-            Ok(snapshot) => match self.decide_and_cache(&snapshot?, requested_at, true) {
+            Ok(snapshot) => match self.decide_and_cache(&snapshot?, requested_at, ReadTime::AfterWait) {
                 Decision::Reply(outcome) => Some(outcome),
                 Decision::Mismatch { recipe_differs: false } => Some(SharedOutcome::Mismatch),
                 Decision::Mismatch { recipe_differs: true }

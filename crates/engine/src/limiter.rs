@@ -33,7 +33,8 @@ impl From<&Scope> for ScopeId {
 
 /// A resizable semaphore that one scope cannot monopolize. Clones share their capacity.
 ///
-/// Released units go to the waiting scope that holds the fewest. Scopes that hold equally many take turns.
+/// Released units go to the waiting scope that holds the fewest. If several hold the same
+/// number, they take turns.
 #[derive(Clone, Debug)]
 pub struct FairLimiter(Arc<Shared>);
 
@@ -78,8 +79,15 @@ impl FairLimiter {
     /// Creates a limiter. `scope_limit` computes from the capacity how many units one scope may
     /// hold, and `gauge` tracks the units in use.
     pub fn new(capacity: u64, scope_limit: fn(u64) -> u64, gauge: Gauge) -> Self {
-        let (used_by_scope, queues) = (HashMap::default(), HashMap::default());
-        let state = State { capacity, scope_limit, used: 0, used_by_scope, queues, sequence: 0, gauge };
+        let state = State {
+            capacity,
+            scope_limit,
+            used: 0,
+            used_by_scope: HashMap::default(),
+            queues: HashMap::default(),
+            sequence: 0,
+            gauge,
+        };
         Self(Arc::new(Shared { state: Mutex::new(state), closed: ShutdownSignal::default() }))
     }
 
@@ -168,6 +176,8 @@ impl State {
         }
     }
 
+    /// Chooses among the first waiters of all scopes whose requests fit. The scope that holds the fewest
+    /// units wins, and then the one that was served least recently.
     fn next_waiter(&self) -> Option<(ScopeId, Ticket)> {
         self.queues
             .iter()
@@ -197,9 +207,9 @@ impl FairPermit {
             return true;
         }
         let mut state = self.shared.state.lock();
-        let added = self.missing(units, &state);
-        let fits =
-            !self.shared.closed.is_cancelled() && state.fits(self.scope, self.missing(eventual, &state).max(added));
+        let added = self.missing_units(units, &state);
+        let required_room = self.missing_units(eventual, &state).max(added);
+        let fits = !self.shared.closed.is_cancelled() && state.fits(self.scope, required_room);
         if fits {
             state.charge(self.scope, added);
             self.units += added;
@@ -216,7 +226,7 @@ impl FairPermit {
         let (sender, granted) = oneshot::channel();
         let ticket = {
             let mut state = self.shared.state.lock();
-            let missing = self.missing(units, &state);
+            let missing = self.missing_units(units, &state);
             state.enqueue(self.scope, missing, sender)
         };
         let waiter = QueueGuard { permit: self, ticket };
@@ -236,7 +246,7 @@ impl FairPermit {
         self.units == 0
     }
 
-    fn missing(&self, units: u64, state: &State) -> u64 {
+    fn missing_units(&self, units: u64, state: &State) -> u64 {
         units.min(state.max_per_scope()).saturating_sub(self.units)
     }
 }

@@ -61,7 +61,7 @@ pub(crate) struct Node {
     pub(crate) takeovers: Counter,
     pub(crate) integration_errors: Counter,
     /// Whether the last heartbeat succeeded.
-    up: Gauge,
+    store_up: Gauge,
     /// [`Clock::elapsed`] just before the last successful heartbeat.
     last_heartbeat: Mutex<Duration>,
     background: Background,
@@ -80,12 +80,12 @@ impl Node {
         settings: Settings,
     ) -> Result<Arc<Self>, StoreError> {
         let store = StoreHandle::from(MeteredStore::new(store));
-        let up = gauge!("oncekey_store_up");
+        let store_up = gauge!("oncekey_store_up");
         gauge!("oncekey_store_clock_ahead").set(0.0);
         let owner = OwnerId::from_bytes(random::bits());
         let requested_at = clock.elapsed();
         let now = store.heartbeat(owner, settings.lease).await?;
-        up.set(1.0);
+        store_up.set(1.0);
         if let Some(limit) = settings.max_records_per_scope {
             // The first count may build an index, which could make a request time out. Count an
             // arbitrary scope now, before serving requests.
@@ -119,7 +119,7 @@ impl Node {
             store_time,
             takeovers: counter!("oncekey_takeovers_total"),
             integration_errors: counter!("oncekey_integration_errors_total"),
-            up,
+            store_up,
             last_heartbeat: Mutex::new(requested_at),
             settings,
             store,
@@ -160,23 +160,27 @@ impl Node {
         self.backlog.set_limit(settings.max_queued);
         self.cache.set_ttl(settings.cache_for);
         let sweep_config = (settings.sweep_every, settings.sweep_batch);
-        self.sweep_config.send_if_modified(|current| std::mem::replace(current, sweep_config) != sweep_config);
+        self.sweep_config.send_if_modified(|current| {
+            let is_changed = *current != sweep_config;
+            *current = sweep_config;
+            is_changed
+        });
     }
 
     /// Sends a heartbeat. Returns the store's time if it can be trusted for expiry.
     async fn heartbeat(&self) -> Option<Timestamp> {
         let requested_at = self.clock.elapsed();
         // Time out well within the lease, so that one lost reply does not expire the claims.
-        match timeout(self.settings.lease / 3, self.store.heartbeat(self.owner, self.settings.lease)).await {
+        match timeout(self.settings.heartbeat_interval(), self.store.heartbeat(self.owner, self.settings.lease)).await {
             Ok(Ok(now)) => {
-                self.up.set(1.0);
+                self.store_up.set(1.0);
                 *self.last_heartbeat.lock() = requested_at;
                 return self.store_time.observe(now, requested_at).then_some(now);
             }
             Ok(Err(error)) => tracing::warn!(%error, "heartbeat failed"),
             Err(_) => tracing::warn!("heartbeat timed out after a third of the lease"),
         }
-        self.up.set(0.0);
+        self.store_up.set(0.0);
         None
     }
 
@@ -200,7 +204,7 @@ impl Node {
     /// Renews the lease (protocol rule E4). A failed heartbeat does not stop running executions,
     /// whose outcomes can still be recorded.
     async fn run_heartbeats(self: Arc<Self>) {
-        let mut ticks = interval(self.settings.lease / 3);
+        let mut ticks = interval(self.settings.heartbeat_interval());
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;

@@ -51,7 +51,9 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
         let watched: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
         match store.watch_completion(&watched) {
             // Notifications can be lost, so the interval still applies.
-            Some(notification) => _ = timeout(POLL_INTERVAL, notification).await,
+            Some(notification) => {
+                let _ = timeout(POLL_INTERVAL, notification).await;
+            }
             None => tokio::time::sleep(POLL_INTERVAL).await,
         }
         while batch.len() < BATCH_SIZE
@@ -60,16 +62,22 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
             batch.push(request);
         }
         let ids: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
-        let records = timeout(QUERY_TIMEOUT, store.get_metadata(&ids)).await.ok().and_then(Result::ok);
-        let records: Option<HashMap<_, _>> =
-            records.map(|all| all.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect());
+        let records = read_records(&store, &ids).await;
         for (id, reply) in batch.drain(..) {
-            let result = match records.as_ref().map(|records| records.get(&id)) {
-                Some(Some(snapshot)) => PollResult::Found(Box::new(snapshot.clone())),
-                Some(None) => PollResult::Missing,
+            let result = match &records {
+                Some(records) => match records.get(&id) {
+                    Some(snapshot) => PollResult::Found(Box::new(snapshot.clone())),
+                    None => PollResult::Missing,
+                },
                 None => PollResult::Unavailable,
             };
             let _ = reply.send(result); // The receiver may be gone.
         }
     }
+}
+
+/// Returns the records that exist, or `None` if the query fails or times out.
+async fn read_records(store: &StoreHandle, ids: &[RecordId]) -> Option<HashMap<RecordId, RecordSnapshot>> {
+    let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_metadata(ids)).await else { return None };
+    Some(snapshots.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect())
 }

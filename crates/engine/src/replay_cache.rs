@@ -25,10 +25,13 @@ pub(crate) struct CachedRecord {
 }
 
 /// Bytes per record in addition to its body and headers.
-const OVERHEAD: usize = 1024;
+const RECORD_OVERHEAD: usize = 1024;
 
 /// Bytes per header in addition to its name and value. A 150-byte header measured about 340 bytes.
 const HEADER_OVERHEAD: usize = 200;
+
+/// Used to estimate the number of entries, which the cache needs to size its tables.
+const TYPICAL_RECORD_BYTES: usize = 4 * 1024;
 
 /// Weighs records by their memory use in bytes.
 #[derive(Clone)]
@@ -40,15 +43,14 @@ impl Weighter<RecordId, Arc<CachedRecord>> for Weight {
         let headers = cached.response.headers.iter().chain(&cached.response.trailers);
         let header_bytes: usize =
             headers.map(|(name, value)| name.as_str().len() + value.len() + HEADER_OVERHEAD).sum();
-        (body + header_bytes + OVERHEAD) as u64
+        (body + header_bytes + RECORD_OVERHEAD) as u64
     }
 }
 
 impl ReplayCache {
     pub(crate) fn new(ttl: Duration, bytes: u64) -> Self {
-        // The cache needs an estimate of its entry count. Assume 4 KiB per record.
-        let records = usize::try_from(bytes).unwrap_or(usize::MAX) / (4 * OVERHEAD);
-        Self { records: Cache::with_weighter(records, bytes, Weight), ttl: Mutex::new(ttl) }
+        let estimated_records = usize::try_from(bytes).unwrap_or(usize::MAX) / TYPICAL_RECORD_BYTES;
+        Self { records: Cache::with_weighter(estimated_records, bytes, Weight), ttl: Mutex::new(ttl) }
     }
 
     /// Changes the TTL for future entries only.

@@ -33,6 +33,11 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Returns the time between heartbeats. The lease outlasts one failed heartbeat.
+    pub(crate) fn heartbeat_interval(&self) -> Duration {
+        self.lease / 3
+    }
+
     /// Returns how long an outcome write may take with its retries. Even if `record_retry` is zero,
     /// the first write gets the time of any other store call.
     pub(crate) fn record_time_limit(&self) -> Duration {

@@ -45,8 +45,8 @@ const MAX_CLAIMS: u32 = 5;
 
 /// The statuses that mark a shadow record's outcome as known or unknown. Both kinds are stored as
 /// `completed`, because an `unknown` record would alert operators.
-const KNOWN: StatusCode = StatusCode::OK;
-const UNKNOWN: StatusCode = StatusCode::GATEWAY_TIMEOUT;
+const KNOWN_STATUS: StatusCode = StatusCode::OK;
+const UNKNOWN_STATUS: StatusCode = StatusCode::GATEWAY_TIMEOUT;
 
 /// The outcome that a request would have had outside shadow mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +127,7 @@ impl PendingObservation {
 
     fn submit(&mut self, class: ResponseClass) {
         if let Some((slot, permit)) = self.state.take() {
-            self.shadow.push(self.id, ShadowEvent::Finished(slot, class, permit));
+            self.shadow.push(self.id, ShadowEvent::Finished { slot, class, permit });
         }
     }
 }
@@ -149,8 +149,16 @@ struct ShadowClaim {
 }
 
 enum ShadowEvent {
-    Started(Box<ShadowRequest>, ClaimSlot),
-    Finished(ClaimSlot, ResponseClass, OwnedSemaphorePermit),
+    Started {
+        request: Box<ShadowRequest>,
+        slot: ClaimSlot,
+    },
+    /// The request counts towards `MAX_PENDING` until `permit` is dropped.
+    Finished {
+        slot: ClaimSlot,
+        class: ResponseClass,
+        permit: OwnedSemaphorePermit,
+    },
 }
 
 /// The pending events and counters of this process.
@@ -183,8 +191,9 @@ impl Shadow {
         settings: Settings,
     ) -> Arc<Self> {
         let tasks = TaskTracker::new();
+        let max_unrecorded_bytes = 0; // Shadow records have no bodies.
         Arc::new(Self {
-            recorder: Recorder::new(store.clone(), tasks.clone(), settings.record_time_limit(), 0),
+            recorder: Recorder::new(store.clone(), tasks.clone(), settings.record_time_limit(), max_unrecorded_bytes),
             store,
             clock,
             store_time,
@@ -239,7 +248,7 @@ impl Shadow {
         };
         let id = request.identity.id();
         let slot = ClaimSlot::default();
-        self.push(id, ShadowEvent::Started(Box::new(request), Arc::clone(&slot)));
+        self.push(id, ShadowEvent::Started { request: Box::new(request), slot: Arc::clone(&slot) });
         Some(PendingObservation { shadow: Arc::clone(self), id, state: Some((slot, permit)) })
     }
 
@@ -258,8 +267,8 @@ impl Shadow {
         while let Some(event) = queue.next() {
             let _permit = self.concurrency.acquire().await;
             match event {
-                ShadowEvent::Started(request, slot) => self.evaluate(*request, &slot).await,
-                ShadowEvent::Finished(slot, class, _pending) => {
+                ShadowEvent::Started { request, slot } => self.evaluate(*request, &slot).await,
+                ShadowEvent::Finished { slot, class, permit: _pending } => {
                     let claim = slot.lock().take();
                     if let Some(claim) = claim {
                         self.finish(claim, class).await;
@@ -328,7 +337,7 @@ impl Shadow {
                 trust_clock: self.store_time.observe(found.now, requested_at),
                 waited: false,
             };
-            let is_known = found.record.response_status != Some(UNKNOWN.as_u16());
+            let is_known = found.record.response_status != Some(UNKNOWN_STATUS.as_u16());
             let outcome = match decide(&found, &facts, &self.hold_policy) {
                 Decision::Reclaim(expected) => {
                     claim.replaces = Some(expected);
@@ -351,7 +360,7 @@ impl Shadow {
     async fn finish(&self, claim: ShadowClaim, class: ResponseClass) {
         let ShadowClaim { id, token, policy, on_outcome } = claim;
         let (predicted, outcome) = match class {
-            ResponseClass::Completed | ResponseClass::Declined => (ShadowOutcome::Execute, completed(KNOWN)),
+            ResponseClass::Completed | ResponseClass::Declined => (ShadowOutcome::Execute, completed(KNOWN_STATUS)),
             ResponseClass::Failed => (ShadowOutcome::Fail, failed()),
             ResponseClass::Released => (ShadowOutcome::Fail, Outcome { event: Event::Release, response: None }),
             // Under `on_unknown = "retry"`, the next request would execute again. Storing the shadow
@@ -359,7 +368,7 @@ impl Shadow {
             ResponseClass::Unknown if matches!(policy.on_unknown, OnUnknown::Retry) => {
                 (ShadowOutcome::Unknown, failed())
             }
-            ResponseClass::Unknown => (ShadowOutcome::Unknown, completed(UNKNOWN)),
+            ResponseClass::Unknown => (ShadowOutcome::Unknown, completed(UNKNOWN_STATUS)),
         };
         let predicted = if self.record(id, token, outcome).await { predicted } else { ShadowOutcome::StoreError };
         self.count(&policy.route, predicted.kind());
@@ -383,7 +392,9 @@ impl Shadow {
             ..granted
         };
         match self.acquire(&mut claim, &fingerprint).await {
-            Ok(_) => _ = self.record(claim.identity.id(), claim.token, completed(KNOWN)).await,
+            Ok(_) => {
+                self.record(claim.identity.id(), claim.token, completed(KNOWN_STATUS)).await;
+            }
             Err(ShadowOutcome::Mismatch) => self.count(&claim.origin.route, OTHER_SCOPE),
             Err(_) => {}
         }

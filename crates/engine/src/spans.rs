@@ -9,6 +9,7 @@
 //! - `busy`: another open transaction holds the claim.
 //! - `lost`: the claim expired before the store's acknowledgement arrived.
 //! - `again`: the call will try to claim again.
+//! - `inherited`: a waiting call has become the leader.
 //! - `answered`, `unanswered`: a wait ended with or without a response to replay.
 //! - `declined`: the response is recorded, but the handler's writes are rolled back.
 //! - `released`: the response frees the key.
@@ -27,8 +28,9 @@ use crate::claim::ClaimError;
 /// level `INFO` and cost almost nothing when disabled.
 pub const SPAN_TARGET: &str = "oncekey::spans";
 
-macro_rules! step {
-    ($name:literal of $id:expr, in $parent:expr $(, $($field:tt)*)?) => {
+/// Creates a span with the fields that all steps share, followed by any extra fields.
+macro_rules! step_span {
+    ($parent:expr, $name:literal, $id:expr $(, $($field:tt)*)?) => {
         tracing::info_span!(
             target: SPAN_TARGET,
             parent: $parent,
@@ -43,22 +45,22 @@ macro_rules! step {
 
 /// Covers a claim or the start of a transaction.
 pub(crate) fn claim(parent: &Span, id: RecordId) -> Span {
-    step!("claim" of id, in parent, oncekey.attempt = Empty)
+    step_span!(parent, "claim", id, oncekey.attempt = Empty)
 }
 
 /// Covers a wait for another call's execution on any node.
 pub(crate) fn wait(parent: &Span, id: RecordId) -> Span {
-    step!("wait" of id, in parent)
+    step_span!(parent, "wait", id)
 }
 
 /// Covers the handler, which runs inside this span.
 pub(crate) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) -> Span {
-    step!("execute" of id, in parent, oncekey.route = route, oncekey.attempt = attempt)
+    step_span!(parent, "execute", id, oncekey.route = route, oncekey.attempt = attempt)
 }
 
 /// Covers a handler that runs without a claim because the store is unavailable.
 pub(crate) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
-    step!("pass" of id, in parent, oncekey.route = route)
+    step_span!(parent, "pass", id, oncekey.route = route)
 }
 
 /// Covers the write of an outcome. `oncekey.event` names the requested change to the record.
@@ -70,11 +72,11 @@ pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
         // The other outcome events leave the record unknown.
         _ => "write_off",
     };
-    step!("record" of id, in parent, oncekey.event = event)
+    step_span!(parent, "record", id, oncekey.event = event)
 }
 
 pub(crate) fn finish_transaction(parent: &Span, id: RecordId) -> Span {
-    step!("record" of id, in parent, oncekey.event = Empty)
+    step_span!(parent, "record", id, oncekey.event = Empty)
 }
 
 pub(crate) fn set_outcome(span: &Span, outcome: &'static str) {

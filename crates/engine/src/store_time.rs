@@ -22,7 +22,7 @@ pub(crate) struct StoreTime(Mutex<Readings>);
 #[derive(Debug, Default)]
 struct Readings {
     /// The smallest difference ever seen between the store's clock and elapsed time, in microseconds.
-    base: Option<i64>,
+    baseline: Option<i64>,
     ahead: bool,
 }
 
@@ -35,7 +35,7 @@ impl StoreTime {
     /// Checks a reading without recording it.
     pub(crate) fn would_trust(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
-        self.0.lock().base.is_none_or(|base| !is_ahead(offset, base))
+        self.0.lock().baseline.is_none_or(|baseline| !is_ahead(offset, baseline))
     }
 
     /// Records a reading and returns whether it can be trusted for expiry.
@@ -45,12 +45,12 @@ impl StoreTime {
     pub(crate) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         let mut readings = self.0.lock();
-        let base = readings.base.map_or(offset, |base| base.min(offset));
-        readings.base = Some(base);
-        let ahead = is_ahead(offset, base);
+        let baseline = readings.baseline.map_or(offset, |baseline| baseline.min(offset));
+        readings.baseline = Some(baseline);
+        let ahead = is_ahead(offset, baseline);
         if ahead != readings.ahead {
             readings.ahead = ahead;
-            metrics::gauge!("oncekey_store_clock_ahead").set(f64::from(u8::from(ahead)));
+            metrics::gauge!("oncekey_store_clock_ahead").set(if ahead { 1.0 } else { 0.0 });
             if ahead {
                 tracing::error!("the store's clock is more than a minute ahead; expiry and sweeping are suspended");
             } else {
@@ -66,8 +66,8 @@ fn offset(now: Timestamp, elapsed: Duration) -> i64 {
     now.as_micros().saturating_sub(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX))
 }
 
-fn is_ahead(offset: i64, base: i64) -> bool {
-    u128::try_from(offset.saturating_sub(base)).unwrap_or(0) > TOLERANCE.as_micros()
+fn is_ahead(offset: i64, baseline: i64) -> bool {
+    u128::try_from(offset.saturating_sub(baseline)).unwrap_or(0) > TOLERANCE.as_micros()
 }
 
 #[cfg(test)]

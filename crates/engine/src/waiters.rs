@@ -66,11 +66,14 @@ impl WaiterLimit {
             return None;
         }
         if slots.count >= slots.max {
-            let own = slots.by_scope.get(&scope).map_or(0, BTreeMap::len);
-            let (&largest, waiters) = slots.by_scope.iter().max_by_key(|(_, waiters)| waiters.len())?;
+            let own_slots = slots.by_scope.get(&scope).map_or(0, BTreeMap::len);
+            let (&largest_scope, waiters) = slots.by_scope.iter().max_by_key(|(_, waiters)| waiters.len())?;
             // With a difference of only one slot, the two scopes would just keep evicting each other.
-            let newest = *waiters.keys().next_back().filter(|_| waiters.len() > own + 1)?;
-            slots.remove(largest, newest);
+            if waiters.len() <= own_slots + 1 {
+                return None;
+            }
+            let newest = *waiters.keys().next_back()?;
+            slots.remove(largest_scope, newest);
         }
         let (eviction, evicted) = oneshot::channel();
         let arrival = slots.insert(scope, WaiterEntry { duplicate_of: per_key.map(|(id, _)| id), _eviction: eviction });
@@ -96,7 +99,9 @@ impl Slots {
         if waiters.is_empty() {
             self.by_scope.remove(&scope);
         }
-        if let Some(Entry::Occupied(mut count)) = waiter.duplicate_of.map(|id| self.duplicates.entry(id)) {
+        if let Some(id) = waiter.duplicate_of
+            && let Entry::Occupied(mut count) = self.duplicates.entry(id)
+        {
             *count.get_mut() -= 1;
             if *count.get() == 0 {
                 count.remove();
@@ -146,7 +151,7 @@ tokio::task_local! {
 /// connections must keep the call, and uses this signal to free its waiter slot.
 #[derive(Debug, Default)]
 pub struct DisconnectSignal {
-    wanted: AtomicBool,
+    needs_watch: AtomicBool,
     disconnected: AtomicBool,
     waker: AtomicWaker,
 }
@@ -161,7 +166,7 @@ impl DisconnectSignal {
     /// Returns whether a waiting call has been polled since the last check. Only then does the
     /// server have to watch its socket.
     pub fn take_needs_watch(&self) -> bool {
-        self.wanted.swap(false, Ordering::AcqRel)
+        self.needs_watch.swap(false, Ordering::AcqRel)
     }
 
     /// Reports that the client has closed or reset the connection.
@@ -177,7 +182,7 @@ impl DisconnectSignal {
             if signal.disconnected.load(Ordering::Acquire) {
                 return Poll::Ready(());
             }
-            signal.wanted.store(true, Ordering::Release);
+            signal.needs_watch.store(true, Ordering::Release);
             Poll::Pending
         })
         .await;

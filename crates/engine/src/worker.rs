@@ -51,7 +51,7 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
         let workers = node.workers.load(Ordering::Relaxed);
         // Note the busiest scope before waiting. If all its operations end at once, it will hold no
         // workers, but other scopes should still go first.
-        let previous = running.scope_with(workers / 2 + 1);
+        let previously_busy = running.scope_occupying(workers / 2 + 1);
         let free = running.wait_for_free_workers(workers).await;
         // Make shutdown wait until the reserved operations have started. Otherwise they would stay
         // hidden from other nodes for a lease.
@@ -63,31 +63,32 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
             continue;
         }
         let requested_at = node.clock.elapsed();
-        let limit = |reserved: usize| u32::try_from(free - reserved).unwrap_or(u32::MAX);
         let mut reserved = Vec::new();
         // `reserve_except` skips the busy scope, and `reserve_due` fills the remaining workers from
         // any scope. Do not skip two different scopes in consecutive rounds. Two busy scopes could
         // otherwise take every worker in turn, and starve the retries that only `reserve_due`
         // returns.
-        let busy = running.scope_with(workers.div_ceil(2)).or(previous);
-        skipped_scope =
-            busy.filter(|busy| Instant::now() >= next_search && skipped_scope.as_ref().is_none_or(|last| last == busy));
+        let busy = running.scope_occupying(workers.div_ceil(2)).or(previously_busy);
+        let may_skip = |busy: &Scope| {
+            let skipped_another_scope = skipped_scope.as_ref().is_some_and(|skipped| skipped != busy);
+            !skipped_another_scope && Instant::now() >= next_search
+        };
+        skipped_scope = busy.filter(may_skip);
         if let Some(busy) = &skipped_scope {
-            reserved = reserve(node, queue.reserve_except(busy, limit(0), lease)).await;
+            reserved = reserve(node, queue.reserve_except(busy, to_limit(free), lease)).await;
             if reserved.is_empty() {
                 next_search = Instant::now() + SEARCH_INTERVAL;
             }
         }
         if reserved.len() < free {
-            reserved.extend(reserve(node, queue.reserve_due(limit(reserved.len()), lease)).await);
+            let limit = to_limit(free - reserved.len());
+            reserved.extend(reserve(node, queue.reserve_due(limit, lease)).await);
         }
         let queue_drained = reserved.len() < free;
-        for reserved in reserved {
-            let scope = reserved.snapshot.record.identity.scope().clone();
-            running.insert(
-                scope,
-                node.executions.spawn(process(dispatcher.clone(), reserved, requested_at, Arc::clone(&resume))),
-            );
+        for operation in reserved {
+            let scope = operation.snapshot.record.identity.scope().clone();
+            let task = node.executions.spawn(process(dispatcher.clone(), operation, requested_at, Arc::clone(&resume)));
+            running.insert(scope, task);
         }
         drop(reserving);
         if queue_drained {
@@ -97,6 +98,10 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
             let _ = timeout(backoff::jitter(POLL_INTERVAL), node.enqueued.notified()).await;
         }
     }
+}
+
+fn to_limit(workers: usize) -> u32 {
+    u32::try_from(workers).unwrap_or(u32::MAX)
 }
 
 /// Awaits a reservation within `store_timeout`. A failure is logged and reserves nothing.
@@ -126,7 +131,7 @@ impl Running {
     }
 
     /// Returns a scope that occupies at least this many workers.
-    fn scope_with(&self, workers: usize) -> Option<Scope> {
+    fn scope_occupying(&self, workers: usize) -> Option<Scope> {
         self.counts.iter().find(|(_, count)| **count >= workers).map(|(scope, _)| scope.clone())
     }
 
@@ -134,6 +139,7 @@ impl Running {
     async fn wait_for_free_workers(&mut self, workers: usize) -> usize {
         loop {
             let free = workers.saturating_sub(self.tasks.len());
+            // Collect all finished tasks first, and wait only if no worker is free.
             let scope = tokio::select! {
                 biased;
                 Some(scope) = self.tasks.next() => scope,
@@ -142,7 +148,9 @@ impl Running {
             };
             match self.counts.get_mut(&scope) {
                 Some(count) if *count > 1 => *count -= 1,
-                _ => _ = self.counts.remove(&scope),
+                _ => {
+                    self.counts.remove(&scope);
+                }
             }
         }
     }
@@ -189,7 +197,8 @@ async fn process<A: Send + 'static>(
             let is_final = outcome.as_ref().is_ok_and(|outcome| outcome.is_final_rejection(response));
             // A rejection such as a 401 would recur with the same stored request. An attempt limit of
             // zero makes `on_rollback` end the operation now.
-            on_rollback(node, &reserved, if is_final { 0 } else { max_attempts }, Some(Arc::clone(response))).await;
+            let attempt_limit = if is_final { 0 } else { max_attempts };
+            on_rollback(node, &reserved, attempt_limit, Some(Arc::clone(response))).await;
         }
         SharedOutcome::NotExecuted if in_transaction => on_rollback(node, &reserved, max_attempts, None).await,
         _ => {}

@@ -32,9 +32,12 @@ pub struct TlsInfo {
 
 impl TlsInfo {
     pub(crate) fn new(stream: &TlsStream<TcpStream>) -> Self {
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let name = certificate.map_or(Ok(None), tls::identity);
-        Self { client_identity: name.map(|name| name.map(Arc::from)) }
+        let (_, connection) = stream.get_ref();
+        let client_identity = match connection.peer_certificates() {
+            Some([leaf, ..]) => tls::identity(leaf).map(|name| name.map(Arc::from)),
+            _ => Ok(None),
+        };
+        Self { client_identity }
     }
 
     /// Returns the identity in the client certificate, if there is one. The handshake has already

@@ -49,7 +49,7 @@ impl ProtectedHeaders {
 
 /// Removes the hop-by-hop headers and any unprotected headers listed in `Connection`.
 pub(crate) fn strip_hop_by_hop(headers: &mut HeaderMap, protected: &ProtectedHeaders) {
-    // Most messages have none, and one scan is cheaper than hashing each name for its removal.
+    // Most messages have no hop-by-hop headers. One scan is cheaper than trying to remove each of them.
     if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
         return;
     }
@@ -62,10 +62,16 @@ pub(crate) fn strip_hop_by_hop(headers: &mut HeaderMap, protected: &ProtectedHea
 /// Returns the headers listed in `Connection`. Skips `close`, which is not a header, and
 /// `keep-alive` and `upgrade`, which are always removed.
 fn named_by_connection(headers: &HeaderMap) -> impl Iterator<Item = HeaderName> {
-    let tokens = headers.get_all(CONNECTION).into_iter().flat_map(tokens);
-    let is_option =
-        |token: &&[u8]| [&b"close"[..], b"keep-alive", b"upgrade"].iter().any(|w| token.eq_ignore_ascii_case(w));
-    tokens.filter(move |token| !is_option(token)).filter_map(|token| HeaderName::from_bytes(token).ok())
+    headers
+        .get_all(CONNECTION)
+        .into_iter()
+        .flat_map(tokens)
+        .filter(|token| !is_connection_option(token))
+        .filter_map(|token| HeaderName::from_bytes(token).ok())
+}
+
+fn is_connection_option(token: &[u8]) -> bool {
+    ["close", "keep-alive", "upgrade"].iter().any(|option| token.eq_ignore_ascii_case(option.as_bytes()))
 }
 
 /// Splits a comma-separated list and trims each member.

@@ -133,7 +133,7 @@ impl tower::Service<Request<RequestBody>> for Upstream {
         // Shadow mode attaches this flag to learn whether a failed request was never sent. Without it,
         // a refused connection would look like a request that may have executed.
         let unsent = request.extensions().get::<NotExecutedFlag>().cloned();
-        // Every future that the request passes through would hold a copy of it if it were not boxed.
+        // Box the request so that it does not enlarge the futures that it passes through.
         let request = Box::new(request);
         Box::pin(async move {
             let result = shared.exchange(request).await;
@@ -200,9 +200,13 @@ impl Shared {
             // Each address but the last gets half of the remaining time to connect. Otherwise one
             // unresponsive address would use up the timeout before the others are tried.
             let is_last = tried.len() + 1 == replicas.transports.len();
-            let limit = if is_last { deadline } else { deadline - deadline.duration_since(Instant::now()) / 2 };
-            match transport.send(transport.take_idle(offer), request, attempt, offer, limit).await {
-                Err(SendError::Unsent(unsent, reason)) => (request, last_error) = (unsent, Some(reason)),
+            let connect_deadline =
+                if is_last { deadline } else { deadline - deadline.duration_since(Instant::now()) / 2 };
+            match transport.send(transport.take_idle(offer), request, attempt, offer, connect_deadline).await {
+                Err(SendError::Unsent(unsent, reason)) => {
+                    request = unsent;
+                    last_error = Some(reason);
+                }
                 result => return Ok(result?),
             }
             tried.push(index);

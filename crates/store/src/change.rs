@@ -6,9 +6,7 @@
 //! atomic.
 //!
 //! A claim is live until its deadline passes or its node's lease expires. The lease is not part of
-//! the record, so the store looks it up and passes `owner_alive`. Only an outcome must present the
-//! record's token. All other updates pass `true` as the last argument of `transition`, which means
-//! that the token matches.
+//! the record, so the store looks it up and passes `owner_alive`.
 
 use oncekey_core::record::Times;
 use oncekey_core::{
@@ -20,6 +18,9 @@ use crate::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, Claim, Operator, Reencryption,
     Resolution, RetrySchedule,
 };
+
+/// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
+const TOKEN_ACCEPTED: bool = true;
 
 /// The change that a claim requires.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,15 +53,17 @@ pub fn on_claim(existing: Option<(&Record, bool)>, claim: &Claim, now: Timestamp
         return ClaimChange::Exists;
     }
     // After a record expires, its key starts a new operation, which inherits nothing from it.
-    put_claim(Some(record).filter(|_| !expected.expired), claim, now)
+    let previous = if expected.expired { None } else { Some(record) };
+    put_claim(previous, claim, now)
 }
 
 /// `previous` is the record of an earlier attempt at the same operation.
 fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimChange {
-    let Ok(state) = transition(previous.map(|record| record.state), Event::Claim, true) else {
+    let Ok(state) = transition(previous.map(|record| record.state), Event::Claim, TOKEN_ACCEPTED) else {
         return ClaimChange::Exists;
     };
     let is_queued = claim.owner == OwnerId::UNASSIGNED;
+    let previous_attempts = previous.map_or(0, |record| record.attempts);
     ClaimChange::Put(Box::new(Record {
         identity: claim.identity.clone(),
         state,
@@ -80,7 +83,7 @@ fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimC
         },
         response_status: None,
         // Enqueuing does not count as an attempt.
-        attempts: previous.map_or(0, |record| record.attempts).saturating_add(u32::from(!is_queued)),
+        attempts: if is_queued { previous_attempts } else { previous_attempts.saturating_add(1) },
         replays: previous.map_or(0, |record| record.replays),
         cause: claim.cause,
         transactional: claim.transactional,
@@ -125,7 +128,9 @@ fn finish(record: &Record, event: Event, state: State, status: Option<u16>, now:
     ended.state = state;
     ended.cause = event.cause();
     // `Revert` undoes a claim whose request was not executed, so that attempt does not count.
-    ended.attempts = record.attempts.saturating_sub(u32::from(matches!(event, Event::Revert(_))));
+    if matches!(event, Event::Revert(_)) {
+        ended.attempts = record.attempts.saturating_sub(1);
+    }
     ended.response_status = status;
     ended.times.ended = Some(now);
     ended.times.expires = Some(now.after(ttl));
@@ -152,7 +157,8 @@ pub fn on_reschedule(record: &Record, token: Token, schedule: RetrySchedule, now
 /// `None` if the record has. A clock that jumped ahead would make valid records look expired, so the
 /// caller must be able to trust `now`.
 pub fn current_state(record: &Record, owner_alive: bool, now: Timestamp) -> Option<State> {
-    match effective_state(record, now, owner_alive, true) {
+    let trust_clock = true;
+    match effective_state(record, now, owner_alive, trust_clock) {
         EffectiveState::Absent => None,
         EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
         EffectiveState::Completed => Some(State::Completed),
@@ -164,7 +170,8 @@ pub fn current_state(record: &Record, owner_alive: bool, now: Timestamp) -> Opti
 /// Returns whether the record is `processing` under a claim that is valid at `now`. Queued
 /// operations have no live claim.
 pub fn is_live(record: &Record, owner_alive: bool, now: Timestamp) -> bool {
-    effective_state(record, now, owner_alive, false) == EffectiveState::Processing
+    let trust_clock = false; // Record expiry is irrelevant here.
+    effective_state(record, now, owner_alive, trust_clock) == EffectiveState::Processing
 }
 
 /// Marks the record unknown, or failed if it is safe to retry. Returns `None` if the claim is valid at
@@ -178,7 +185,7 @@ pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Op
     }
     let event =
         if record.state == State::Processing && record.is_safe_to_retry() { Event::Fail } else { Event::ExpireClaim };
-    let state = transition(Some(record.state), event, true).ok()?;
+    let state = transition(Some(record.state), event, TOKEN_ACCEPTED).ok()?;
     // Use the deadline if it has passed, so that the TTL does not depend on when the sweep ran.
     let expired_at = now.min(record.times.deadline);
     Some(finish(record, event, state, None, expired_at))
@@ -252,7 +259,7 @@ fn on_resolution(
     // allow resolving that state. Apply the expiry first, as the sweep would.
     let expired = on_claim_expiry(record, owner_alive, now);
     let record = expired.as_ref().unwrap_or(record);
-    match transition(Some(record.state), event, true) {
+    match transition(Some(record.state), event, TOKEN_ACCEPTED) {
         Ok(state) => {
             let resolved = Record { token, ..finish(record, event, state, status, now) };
             let entry = audit_entry(&resolved, operator, before, Some(state), now);

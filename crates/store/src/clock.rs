@@ -39,34 +39,40 @@ impl Clock for SystemClock {
 
 /// A clock for tests that moves only when advanced.
 #[derive(Debug)]
-pub struct ManualClock(Mutex<(Timestamp, Duration)>);
+pub struct ManualClock(Mutex<Readings>);
+
+#[derive(Debug)]
+struct Readings {
+    now: Timestamp,
+    elapsed: Duration,
+}
 
 impl ManualClock {
     /// Creates a clock with the wall-clock time `now` and no elapsed time.
     pub fn at(now: Timestamp) -> Self {
-        Self(Mutex::new((now, Duration::ZERO)))
+        Self(Mutex::new(Readings { now, elapsed: Duration::ZERO }))
     }
 
     /// Advances both the wall-clock time and the elapsed time.
     pub fn advance(&self, duration: Duration) {
         let mut clock = self.0.lock();
-        clock.0 = clock.0.after(duration);
-        clock.1 += duration;
+        clock.now = clock.now.after(duration);
+        clock.elapsed += duration;
     }
 
     /// Advances only the wall-clock time, as a faulty time server would.
     pub fn jump(&self, duration: Duration) {
         let mut clock = self.0.lock();
-        clock.0 = clock.0.after(duration);
+        clock.now = clock.now.after(duration);
     }
 }
 
 impl Clock for ManualClock {
     fn now(&self) -> Timestamp {
-        self.0.lock().0
+        self.0.lock().now
     }
 
     fn elapsed(&self) -> Duration {
-        self.0.lock().1
+        self.0.lock().elapsed
     }
 }

@@ -50,7 +50,8 @@ impl RequestBody {
     }
 }
 
-macro_rules! body {
+/// Implements the methods and traits that `RequestBody` and `ResponseBody` share.
+macro_rules! impl_body {
     ($name:ident) => {
         impl $name {
             /// Creates a body from bytes in memory.
@@ -122,8 +123,8 @@ macro_rules! body {
     };
 }
 
-body!(RequestBody);
-body!(ResponseBody);
+impl_body!(RequestBody);
+impl_body!(ResponseBody);
 
 impl ResponseBody {
     pub(crate) fn is_whole(&self) -> bool {

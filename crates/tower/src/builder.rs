@@ -23,6 +23,9 @@ use crate::route::scope::ScopeExtractor;
 use crate::route::table::{RouteError, Routes};
 use crate::service::{EnqueueHook, operations};
 
+const DEFAULT_MAX_BUFFERED: u64 = 256 * 1024 * 1024;
+const DEFAULT_DRAIN_TIMEOUT: Duration = Duration::from_secs(70);
+
 /// A running oncekey instance. Clones share it.
 ///
 /// Dropping it does not stop anything: its layers and the heartbeat keep working until the runtime
@@ -67,8 +70,8 @@ impl Oncekey {
             auth: None,
             routes: Vec::new(),
             settings: Settings::default(),
-            max_buffered: 256 * 1024 * 1024,
-            drain_timeout: Duration::from_secs(70),
+            max_buffered: DEFAULT_MAX_BUFFERED,
+            drain_timeout: DEFAULT_DRAIN_TIMEOUT,
             cors: None,
             workers: Workers::Unset,
             operations_path: operations::DEFAULT_PATH.to_owned(),

@@ -98,11 +98,15 @@ impl KeyedRequest {
         }
         head.headers.remove(grpc::TIMEOUT);
         match attempt.transaction.take() {
-            Some(transaction) => _ = head.extensions.insert(transaction),
+            Some(transaction) => {
+                head.extensions.insert(transaction);
+            }
             // Omit `DeferredResponse`, which would let the handler respond before its transaction
             // commits.
             None if attempt.policy.transactional => {}
-            None => _ = head.extensions.insert(deferred),
+            None => {
+                head.extensions.insert(deferred);
+            }
         }
         if let Some(fence) = attempt.fence() {
             if attempt.policy.transactional {
@@ -154,7 +158,7 @@ pub(crate) async fn compute_fingerprint(
     }
     let request = Arc::clone(request);
     let recipe = recipe.clone();
-    // Boxed because large bodies are rare, and every request's future would have to make room for this.
+    // Box this rarely needed future so that it does not enlarge the future of every request.
     Box::pin(parse_in_background(budget, move || {
         let _memory_permit = memory_permit;
         request.fingerprint(&recipe)

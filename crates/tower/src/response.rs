@@ -47,7 +47,9 @@ impl SentKey {
     /// Copies the headers to a response.
     pub(crate) fn echo(&self, headers: &mut HeaderMap) {
         match self {
-            Self::Header(name, value) => _ = headers.insert(name, value.clone()),
+            Self::Header(name, value) => {
+                headers.insert(name, value.clone());
+            }
             Self::Sources(sent) => {
                 for (name, value) in sent {
                     headers.insert(name, value.clone());
@@ -71,7 +73,9 @@ pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
 /// a waiter that takes over may have spelled the key differently.
 pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -> Response<ResponseBody> {
     // For a buffered body, the server sets `Content-Length` and `trailers::announce` sets `Trailer`.
-    retain(&mut head.headers, |name| !(body.is_whole() && (*name == TRAILER || *name == CONTENT_LENGTH)));
+    if body.is_whole() {
+        retain(&mut head.headers, |name| *name != TRAILER && *name != CONTENT_LENGTH);
+    }
     head.version = Version::default(); // The upstream's version applies only to its connection.
     Response::from_parts(head, body)
 }
@@ -92,8 +96,8 @@ pub(crate) fn replay_response(
         }
         RecordedBody::Encrypted(_) => return Err(Problem::new(Code::RecordUnreadable)),
     };
-    // The body is already in memory, so replays that waited for a permit would hold uncharged memory.
-    // Rejecting the replay lets it be freed.
+    // Do not wait for a permit. The body is already in memory, so a waiting replay would use memory
+    // outside the budget. Rejecting the replay frees the body.
     let permit = pool
         .try_acquire_shared(scope, &body)
         .map_err(|BudgetExceeded| Problem::with_detail(Code::Overloaded, OVERLOADED_DETAIL))?;
@@ -102,7 +106,9 @@ pub(crate) fn replay_response(
     *response.headers_mut() = recorded.headers.clone();
     match sent {
         Some(sent) => add_identity_headers(response.headers_mut(), sent, id),
-        None => _ = response.headers_mut().insert(OPERATION_ID, id.into()),
+        None => {
+            response.headers_mut().insert(OPERATION_ID, id.into());
+        }
     }
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)

@@ -16,6 +16,8 @@ use oncekey_store::TransactionalStore;
 
 use crate::route::scope::ScopeExtractor;
 
+const DEFAULT_MAX_REQUEST: u64 = 1024 * 1024;
+
 /// Selects requests to protect and configures how they are handled.
 ///
 /// In a path pattern, `{name}` matches one segment and `{*rest}` matches the remainder. If the
@@ -70,7 +72,7 @@ impl Route {
             key_format: KeyFormat::Any,
             scope: ScopeExtractor::UNSET,
             recipe: Recipe::default(),
-            max_request: 1024 * 1024,
+            max_request: DEFAULT_MAX_REQUEST,
             forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
@@ -298,6 +300,9 @@ impl Route {
 
     /// Returns the first setting that conflicts with [`complete_in_sql`](Self::complete_in_sql), if that is enabled.
     fn sql_completion_conflict(&self) -> Option<&'static str> {
+        if !self.policy.transactional {
+            return None;
+        }
         let conflicts = [
             (!self.key_required, "key = \"optional\""),
             (self.transactions.is_some(), "Route::transactional"),
@@ -306,7 +311,7 @@ impl Route {
             (self.policy.recording.stream, "stream = true"),
             (self.policy.recording.trust_outcome, "trust_outcome = true"),
         ];
-        conflicts.into_iter().find_map(|(is_set, setting)| (is_set && self.policy.transactional).then_some(setting))
+        conflicts.into_iter().find_map(|(is_set, setting)| is_set.then_some(setting))
     }
 
     /// Returns whether this route is in shadow mode.

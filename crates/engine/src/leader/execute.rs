@@ -88,7 +88,8 @@ impl<A> Completion<A> {
             (ResponseClass::Unknown, _) => Some(Cause::Reported),
             // If an earlier attempt may have taken effect, an error response to this one does not
             // disprove that. The record stays unknown (protocol rule E14).
-            _ => granted.cause.filter(|_| !conclusive),
+            _ if !conclusive => granted.cause,
+            _ => None,
         };
         if let Some(cause) = cause {
             let mut unknown = Self::unknown(cx, cause, "the response does not show whether the operation took effect");
@@ -139,9 +140,13 @@ impl<A> Completion<A> {
     /// The status has already shown that the operation completed, so a failure only loses the body.
     async fn capture_stream(&mut self, cx: &mut Context<A>, capture: StreamCapture, deadline: Instant) {
         let StreamCapture { response, recorded } = capture;
-        if let Some(stream) = self.continuation.replace(Box::pin(async move { drop(recorded) })) {
+        // Start the stream now. The stream holds back its end until `recorded` is dropped, so that is
+        // all that remains to do once the outcome is recorded.
+        let release_stream_end: BoxFuture<'static, ()> = Box::pin(async move { drop(recorded) });
+        if let Some(stream) = self.continuation.replace(release_stream_end) {
             cx.node.spawn_abortable(stream);
         }
+        // The caller gets its response now. The value left in `self.caller` is never sent.
         cx.caller.send(std::mem::replace(&mut self.caller, self.waiters.clone().into()));
         if let Ok(Ok(response)) = cx.supervise(deadline, response).await {
             let response = Arc::new(response);
@@ -213,7 +218,9 @@ pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion:
     let id = cx.id();
     let recorder = &cx.node.recorder;
     let span = spans::record(&cx.span, id, event);
-    if let Some(reply) = caller.take_if(|_| fault::broken("respond_before_record")) {
+    if fault::broken("respond_before_record")
+        && let Some(reply) = caller.take()
+    {
         cx.caller.send(reply);
     }
     fault::point("before_record").await;
@@ -278,11 +285,12 @@ fn outcome_after_fencing<A>(cx: &Context<A>, snapshot: RecordSnapshot, token: To
     if record.token == token || record.fingerprint != cx.guard.flight.fingerprint() {
         return None;
     }
-    let recorded = |retryable| move |response| SharedOutcome::Replayed { response, waited: true, retryable };
+    let retryable = record.state == State::Failed;
+    let replay = response.map(|response| SharedOutcome::Replayed { response, waited: true, retryable });
     match record.state {
-        State::Completed => response.map(recorded(false)),
+        State::Completed => replay,
         State::Processing => Some(SharedOutcome::InProgress),
-        State::Failed => Some(response.map_or(SharedOutcome::InProgress, recorded(true))),
+        State::Failed => Some(replay.unwrap_or(SharedOutcome::InProgress)),
         State::Unknown => Some(SharedOutcome::Unknown { recoverable: cx.policy.can_recover(record.attempts) }),
     }
 }

@@ -25,6 +25,9 @@ use super::context::Context;
 use crate::call::{Call, ProbeResult, SharedOutcome};
 use crate::random;
 
+/// How many times to send the write that records a probe's response.
+const MAX_WRITE_ATTEMPTS: u32 = 2;
+
 /// Probes the upstream and records the outcome if the operation took effect. `may_execute` is
 /// whether a "not found" result can be trusted.
 ///
@@ -71,7 +74,7 @@ async fn record_response<A>(
 ) -> ControlFlow<SharedOutcome, Option<ExpectedRecord>> {
     let id = cx.id();
     let token = random::token();
-    for _ in 0..2 {
+    for _ in 0..MAX_WRITE_ATTEMPTS {
         let resolution = Resolution::Completed { response: Arc::clone(&response), token };
         match timeout(cx.node.settings.store_timeout, cx.node.store.resolve(id, resolution)).await {
             Ok(Ok(ResolveResult::Done)) => {

@@ -174,7 +174,10 @@ pub(super) async fn begin<A>(
 ) -> Result<BeginResult, ClaimError> {
     let id = cx.id();
     let pending = timeout(cx.node.settings.store_timeout, transactions.begin(claim));
-    let span = contention.busy.as_ref().map_or_else(|| spans::claim(&cx.span, id), |busy| busy.span.clone());
+    let span = match &contention.busy {
+        Some(busy) => busy.span.clone(),
+        None => spans::claim(&cx.span, id),
+    };
     let result = match pending.instrument(span.clone()).await {
         Ok(Ok(result)) => Ok(result),
         Ok(Err(error)) if error.is_record_missing() => Err(ClaimError::Cancelled),
@@ -211,7 +214,7 @@ pub(super) async fn run<A: Send + 'static>(
     attempt.transaction = Some(TransactionHandle(transaction.handle()));
     let span = spans::execute(&cx.span, id, &cx.policy.route, attempt.number);
     let result = cx.run_handler(handler, attempt, cx.execution_deadline()).instrument(span.clone()).await;
-    let slot = Slot::default();
+    let slot = OutcomeSlot::default();
     let action = choose_action(result, id, is_uncertain, span, Arc::clone(&slot));
     if fault::broken("respond_before_record")
         && let Some(HandlerOutcome::Responded { original, class, .. }) = slot.lock().take()
@@ -271,7 +274,7 @@ pub(super) async fn run<A: Send + 'static>(
 }
 
 /// Receives the handler's outcome, which a deferred handler produces only just before the commit.
-type Slot<A> = Arc<Mutex<Option<HandlerOutcome<A>>>>;
+type OutcomeSlot<A> = Arc<Mutex<Option<HandlerOutcome<A>>>>;
 
 /// Chooses how to finish the transaction. Ends the execution `span` once `slot` is filled.
 fn choose_action<A: Send + 'static>(
@@ -279,18 +282,21 @@ fn choose_action<A: Send + 'static>(
     id: RecordId,
     is_uncertain: bool,
     span: Span,
-    slot: Slot<A>,
+    slot: OutcomeSlot<A>,
 ) -> TransactionAction {
-    let conclude = move |result, span: Span| {
+    let save_outcome = move |result, span: Span| {
         let outcome = HandlerOutcome::new(result, id, is_uncertain);
         outcome.record_in_span(&span);
-        slot.lock().insert(outcome).action()
+        let action = outcome.action();
+        *slot.lock() = Some(outcome);
+        action
     };
     match result {
         ExecutionResult::Deferred(deferred) => TransactionAction::BeforeCommit(Box::new(move |connection| {
-            conclude(span.in_scope(|| deferred(connection)), span)
+            let result = span.in_scope(|| deferred(connection));
+            save_outcome(result, span)
         })),
-        result => conclude(result, span),
+        result => save_outcome(result, span),
     }
 }
 
@@ -343,7 +349,7 @@ fn respond<A>(
         cx.node.spawn_abortable(continuation);
     }
     let hand_over = class == ResponseClass::Released;
-    let waiters =
-        SharedOutcome::Replayed { response, waited: true, retryable: hand_over || class == ResponseClass::Failed };
+    let retryable = matches!(class, ResponseClass::Released | ResponseClass::Failed);
+    let waiters = SharedOutcome::Replayed { response, waited: true, retryable };
     Next::Finish(Replies { caller: Some(CallOutcome::Executed { original, class }), waiters, hand_over })
 }

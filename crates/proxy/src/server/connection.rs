@@ -120,29 +120,30 @@ impl<S: HttpService> Server<S> {
         let activity = Arc::new(ActivityTracker::default());
         let timeout = self.options.write_timeout;
         let mut socket = Socket::new(client.stream, Arc::clone(&state), Arc::clone(&activity), timeout);
-        let http2 = match client.protocol {
+        let is_http2 = match client.protocol {
             Protocol::Http1 => false,
             Protocol::Http2 => true,
             Protocol::Detect => {
+                // No request has started, so there is nothing to shut down gracefully or to wait for.
                 let signals = self.close_signals(Some(self.options.head_timeout), Duration::ZERO);
                 match drive(pin!(socket.begins_with_preface()), |_| {}, &activity, signals).await {
-                    Some(Ok(preface)) => preface,
+                    Some(Ok(has_preface)) => has_preface,
                     Some(Err(_)) | None => return,
                 }
             }
         };
-        if http2 {
+        if is_http2 {
             // The client replies to our GOAWAY with its own. Closing with that frame unread would reset
             // the connection and destroy responses that the client has not read yet. The socket
             // therefore lingers: it discards input for a while before it closes.
             state.set_linger();
-            self.http2(socket, client.extensions, &activity).await;
+            self.serve_http2(socket, client.extensions, &activity).await;
         } else {
-            self.http1(socket, client.extensions, state, activity).await;
+            self.serve_http1(socket, client.extensions, state, activity).await;
         }
     }
 
-    async fn http1<T: Transport>(
+    async fn serve_http1<T: Transport>(
         &self,
         socket: Socket<T>,
         extensions: Extensions,
@@ -150,12 +151,12 @@ impl<S: HttpService> Server<S> {
         activity: Arc<ActivityTracker>,
     ) {
         let dispatcher = self.dispatcher(extensions);
-        let shared = Arc::clone(&state);
+        let service_state = Arc::clone(&state);
         let tracker = Arc::clone(&activity);
         let service = service_fn(move |request: Request<Incoming>| {
             Arc::clone(&dispatcher).dispatch_http1(
                 Box::new(request),
-                Arc::clone(&shared),
+                Arc::clone(&service_state),
                 WriteProgress::new(tracker.begin_request()),
             )
         });
@@ -181,7 +182,12 @@ impl<S: HttpService> Server<S> {
         state.close_unused_upgrade().await;
     }
 
-    async fn http2<T: Transport>(&self, socket: Socket<T>, extensions: Extensions, activity: &Arc<ActivityTracker>) {
+    async fn serve_http2<T: Transport>(
+        &self,
+        socket: Socket<T>,
+        extensions: Extensions,
+        activity: &Arc<ActivityTracker>,
+    ) {
         let options = &self.options;
         let streams = StreamExecutor::new(options.write_timeout, options.max_streams);
         let dispatcher = self.dispatcher(extensions);

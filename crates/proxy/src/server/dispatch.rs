@@ -32,8 +32,8 @@ const MAX_DRAIN_BYTES: u64 = 64 * 1024;
 /// Maximum time that draining may delay the response.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Dispatches the requests of one connection. They are boxed because every future that a request
-/// passes through would otherwise hold a copy.
+/// Dispatches the requests of one connection. Each request is boxed so that it does not enlarge the
+/// futures that it passes through.
 pub(super) struct Dispatcher<S> {
     pub(super) handler: SharedHandler<S>,
     /// Client information added to every request.
@@ -67,7 +67,8 @@ impl<S: HttpService> Dispatcher<S> {
             if let Some(upgrade) = request.extensions_mut().remove::<OnUpgrade>() {
                 state.set_unused_upgrade(upgrade);
             }
-            return respond(finish(handler.errors.for_request(&request).request_invalid(reason), version, true));
+            let response = handler.errors.for_request(&request).request_invalid(reason);
+            return respond(prepare_http1(response, version, Persistence::Close));
         }
         let awaits_continue = request.headers().contains_key(EXPECT);
         let is_head = request.method() == Method::HEAD;
@@ -87,9 +88,10 @@ impl<S: HttpService> Dispatcher<S> {
         // HTTP/1.0 has no chunked encoding, so only closing can end a body of unknown length.
         if version == Version::HTTP_10 && !is_head && response.body().size_hint().exact().is_none() {
             state.set_close_delimited();
-            return respond(finish(response, version, true));
+            return respond(prepare_http1(response, version, Persistence::Close));
         }
-        respond(finish(response, version, close))
+        let persistence = if close { Persistence::Close } else { Persistence::KeepAlive };
+        respond(prepare_http1(response, version, persistence))
     }
 
     /// Handles an HTTP/2 request.
@@ -124,7 +126,7 @@ impl<S: HttpService> Dispatcher<S> {
         mut request: Box<Request<Incoming>>,
         state: &Arc<ConnectionState>,
     ) -> ServiceOutput {
-        let safe = [Method::GET, Method::HEAD, Method::OPTIONS, Method::TRACE].contains(request.method());
+        let is_safe_method = [Method::GET, Method::HEAD, Method::OPTIONS, Method::TRACE].contains(request.method());
         let version = request.version();
         let has_body = !request.body().is_end_stream();
         let upgrade = request.extensions().get::<OnUpgrade>().cloned();
@@ -133,7 +135,8 @@ impl<S: HttpService> Dispatcher<S> {
         let request = Box::new(request.map(|incoming| ClientBody::new(incoming, version, state, self.body_timeout)));
         let output = call_when_ready(handler.service.clone(), request).await;
         let body_failed = has_body && state.has_body_failed();
-        let response = output.unwrap_or_else(|error| error_response(&errors, &*error.into(), body_failed, safe));
+        let response =
+            output.unwrap_or_else(|error| error_response(&errors, &*error.into(), body_failed, is_safe_method));
         ServiceOutput { response, has_body, body_failed, upgrade }
     }
 }
@@ -147,13 +150,25 @@ async fn call_when_ready<S: HttpService>(
     service.call(*request).await
 }
 
-/// Sets the HTTP version of a response, and makes it close the connection if `close` is set. `version`
-/// is the version of the request.
+/// Whether an HTTP/1 connection may stay open after a response.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Persistence {
+    KeepAlive,
+    Close,
+}
+
+/// Sets the HTTP version of a response, and makes it close the connection if required. `version` is the
+/// version of the request.
 ///
 /// Responses are marked as HTTP/1.1, which hyper lowers for an HTTP/1.0 client. To close such a
 /// client's connection, the response is marked as HTTP/1.0 instead, where closing is the default. An
 /// explicit `Connection: close` would not work, because hyper would add `keep-alive` next to it.
-fn finish(mut response: Response<ResponseBody>, version: Version, close: bool) -> Response<ResponseBody> {
+fn prepare_http1(
+    mut response: Response<ResponseBody>,
+    version: Version,
+    persistence: Persistence,
+) -> Response<ResponseBody> {
+    let close = persistence == Persistence::Close;
     *response.version_mut() = Version::HTTP_11;
     if close && version == Version::HTTP_10 {
         *response.version_mut() = Version::HTTP_10;
@@ -186,12 +201,11 @@ async fn drain_body(unread: Option<UnreadBody>, awaits_continue: bool) -> bool {
 
 /// Converts a service error to a problem response. This only applies to requests without a key,
 /// because the layer handles errors for keyed requests.
-/// `safe` means that the method, such as GET, has no side effects.
 fn error_response(
     errors: &RequestErrors<'_>,
     error: &(dyn Error + 'static),
     body_failed: bool,
-    safe: bool,
+    is_safe_method: bool,
 ) -> Response<ResponseBody> {
     if body_failed {
         return errors.body_incomplete();
@@ -200,5 +214,5 @@ fn error_response(
     let causes: Vec<String> =
         std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect();
     tracing::debug!(error = causes.join(": "), proven = not_executed, "upstream request failed");
-    if not_executed || safe { errors.upstream_unreachable() } else { errors.outcome_unknown() }
+    if not_executed || is_safe_method { errors.upstream_unreachable() } else { errors.outcome_unknown() }
 }

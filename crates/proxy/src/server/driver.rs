@@ -41,11 +41,11 @@ pub(super) struct CloseSignals<'a> {
 /// Calls `graceful_shutdown` at most once: when the gateway shuts down, or when an idle connection
 /// times out or is evicted. In-flight requests continue. Returns `None` if the head or shutdown
 /// timeout expires.
-pub(super) async fn drive<'e, H: Future>(
+pub(super) async fn drive<'conn, H: Future>(
     http: Pin<&mut H>,
     graceful_shutdown: fn(Pin<&mut H>),
-    activity: &'e ActivityTracker,
-    signals: CloseSignals<'e>,
+    activity: &'conn ActivityTracker,
+    signals: CloseSignals<'conn>,
 ) -> Option<H::Output> {
     let stopping = pin!(signals.stopping.cancelled());
     let eviction = pin!(signals.limiter.eviction());
@@ -58,26 +58,26 @@ pub(super) async fn drive<'e, H: Future>(
         stopping,
         eviction,
         timer,
-        idle_before: None,
-        in_head: false,
+        idle_before_request: None,
+        reading_head: false,
         closing: false,
     };
     std::future::poll_fn(|cx| driver.poll(cx)).await
 }
 
-struct Driver<'p, 'e, H> {
-    http: Pin<&'p mut H>,
+struct Driver<'pin, 'conn, H> {
+    http: Pin<&'pin mut H>,
     graceful_shutdown: fn(Pin<&mut H>),
-    activity: &'e ActivityTracker,
-    signals: CloseSignals<'e>,
-    stopping: Pin<&'p mut (dyn Future<Output = ()> + Send)>,
-    eviction: Pin<&'p mut Notified<'e>>,
-    timer: Pin<&'p mut Sleep>,
+    activity: &'conn ActivityTracker,
+    signals: CloseSignals<'conn>,
+    stopping: Pin<&'pin mut (dyn Future<Output = ()> + Send)>,
+    eviction: Pin<&'pin mut Notified<'conn>>,
+    timer: Pin<&'pin mut Sleep>,
     /// The sequence number of the next request while idle, or `None` while busy. A new number reveals
     /// that a request started and finished between two polls, so the idle timer must restart.
-    idle_before: Option<u64>,
+    idle_before_request: Option<u64>,
     /// Part of a request head has arrived, so `timer` measures the head timeout.
-    in_head: bool,
+    reading_head: bool,
     /// `graceful_shutdown` has been called.
     closing: bool,
 }
@@ -95,7 +95,7 @@ impl<H: Future> Driver<'_, '_, H> {
                     // Replacing the future takes this connection out of the eviction queue. If it
                     // stayed, it could receive an eviction that it cannot act on, while an idle
                     // connection stays open.
-                    if self.idle_before.take().is_some() {
+                    if self.idle_before_request.take().is_some() {
                         self.eviction.set(self.signals.limiter.eviction());
                     }
                     if !should_stop {
@@ -104,7 +104,7 @@ impl<H: Future> Driver<'_, '_, H> {
                 }
                 Activity::Idle(next) => {
                     self.update_idle_timer(next);
-                    if self.timer.as_mut().poll(cx).is_ready() && (self.closing || self.in_head) {
+                    if self.timer.as_mut().poll(cx).is_ready() && (self.closing || self.reading_head) {
                         return Poll::Ready(None);
                     }
                     let timed_out = self.timer.is_elapsed();
@@ -116,22 +116,26 @@ impl<H: Future> Driver<'_, '_, H> {
             }
             (self.graceful_shutdown)(self.http.as_mut());
             self.closing = true;
-            self.idle_before = None;
+            self.idle_before_request = None;
         }
     }
 
     /// Starts the idle timer before request `next` and switches to the head timeout when data arrives.
     fn update_idle_timer(&mut self, next: u64) {
         let timeouts = self.signals.timeouts;
-        if self.idle_before != Some(next) {
-            self.idle_before = Some(next);
-            self.in_head = false;
+        if self.idle_before_request != Some(next) {
+            self.idle_before_request = Some(next);
+            self.reading_head = false;
             self.eviction.set(self.signals.limiter.eviction());
             let limit = if self.closing { timeouts.shutdown } else { timeouts.idle };
             self.timer.as_mut().reset(Instant::now() + limit);
         }
-        if let Some(limit) = timeouts.head.filter(|_| !self.closing && !self.in_head && self.activity.has_received()) {
-            self.in_head = true;
+        if let Some(limit) = timeouts.head
+            && !self.closing
+            && !self.reading_head
+            && self.activity.has_received()
+        {
+            self.reading_head = true;
             self.timer.as_mut().reset(Instant::now() + limit);
         }
     }

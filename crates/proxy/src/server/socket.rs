@@ -24,6 +24,9 @@ use super::state::ConnectionState;
 const LINGER_TIMEOUT: Duration = Duration::from_secs(10);
 const LINGER_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How many bytes of unwanted input to read at a time.
+const DISCARD_BUFFER_SIZE: usize = 4096;
+
 /// The HTTP/2 connection preface (RFC 9113, section 3.4). It is never a valid HTTP/1.1 request.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -127,7 +130,7 @@ impl<T: Transport> Socket<T> {
 
     /// Reads once and discards the data. `Ok(0)` means EOF.
     fn poll_discard(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut bytes = [0; 4096];
+        let mut bytes = [0; DISCARD_BUFFER_SIZE];
         let mut bytes = ReadBuf::new(&mut bytes);
         ready!(Pin::new(&mut self.stream).poll_read(cx, &mut bytes))?;
         Poll::Ready(Ok(bytes.filled().len()))
@@ -168,7 +171,8 @@ impl StallTimer {
     fn poll_expired(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let deadline = Instant::now() + self.timeout;
         let timer = self.timer.get_or_insert_with(|| Box::pin(tokio::time::sleep_until(deadline)));
-        if !std::mem::replace(&mut self.stalled, true) {
+        if !self.stalled {
+            self.stalled = true;
             timer.as_mut().reset(deadline);
         }
         timer.as_mut().poll(cx)
@@ -184,9 +188,9 @@ impl<T: Transport> AsyncRead for Socket<T> {
             this.peeked.advance(count);
             return Poll::Ready(Ok(()));
         }
-        let read = buffer.filled().len();
+        let already_filled = buffer.filled().len();
         ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
-        inject_framing_fault(&mut buffer.filled_mut()[read..]);
+        inject_framing_fault(&mut buffer.filled_mut()[already_filled..]);
         this.activity.mark_received();
         Poll::Ready(Ok(()))
     }

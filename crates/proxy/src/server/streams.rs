@@ -117,6 +117,7 @@ impl Shared {
         }
     }
 
+    /// Counts a finished stream, and closes the connection if too many streams have ended early.
     fn update_resets(&self, progress: &WriteProgress) {
         let update = |resets: u32| {
             Some(if progress.is_complete() { resets.saturating_sub(1) } else { resets.saturating_add(1) })

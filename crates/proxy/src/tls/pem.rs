@@ -18,6 +18,8 @@ use x509_parser::prelude::FromDer;
 /// The size limit for a PEM file, about four times the size of a system CA bundle.
 const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
+const MICROS_PER_SECOND: i64 = 1_000_000;
+
 /// An error or warning about a TLS file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsDiagnostic {
@@ -141,13 +143,13 @@ impl Pem {
         provider().key_provider.load_private_key(key).map_err(unusable)
     }
 
-    /// Warns about validity periods. If `chain` is set, also checks that each certificate is issued
+    /// Warns about validity periods. If `is_chain` is set, also checks that each certificate is issued
     /// by the next.
-    pub(super) fn warnings(&self, chain: bool) -> Vec<TlsDiagnostic> {
+    pub(super) fn warnings(&self, is_chain: bool) -> Vec<TlsDiagnostic> {
         let Ok(certificates) = self.certificates() else { return Vec::new() };
         let parsed = certificates.iter().filter_map(|der| X509Certificate::from_der(der).ok());
         let parsed: Vec<_> = parsed.map(|(_, certificate)| certificate).collect();
-        let now = SystemClock.now().as_micros() / 1_000_000;
+        let now = SystemClock.now().as_micros() / MICROS_PER_SECOND;
         let mut warnings = Vec::new();
         for (number, certificate) in (1..).zip(&parsed) {
             let validity = certificate.validity();
@@ -158,7 +160,10 @@ impl Pem {
                 warnings.push(self.diagnostic(text));
             }
         }
-        for (number, pair) in (1..).zip(parsed.windows(2)).filter(|_| chain) {
+        if !is_chain {
+            return warnings;
+        }
+        for (number, pair) in (1..).zip(parsed.windows(2)) {
             if pair[0].issuer() != pair[1].subject() {
                 let text =
                     format_args!("certificate {number} is not issued by the next one; clients may reject the chain");

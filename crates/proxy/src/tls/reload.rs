@@ -36,8 +36,13 @@ impl Sources {
 
 impl PemFiles {
     fn warnings(&self) -> Vec<TlsDiagnostic> {
-        let warnings_for = |pem: &Option<Pem>, chain| pem.as_ref().map(|pem| pem.warnings(chain)).unwrap_or_default();
-        [warnings_for(&self.cert, true), warnings_for(&self.ca, false)].concat()
+        let mut warnings = Vec::new();
+        for (pem, is_chain) in [(&self.cert, true), (&self.ca, false)] {
+            if let Some(pem) = pem {
+                warnings.extend(pem.warnings(is_chain));
+            }
+        }
+        warnings
     }
 }
 

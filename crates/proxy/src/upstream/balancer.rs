@@ -92,7 +92,11 @@ impl Balancer {
         let mut healthy = untried.clone().filter(|index| !transports[*index].is_avoided(now));
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
         let position = turn % healthy.clone().count().max(1);
-        healthy.nth(position).or_else(|| untried.cycle().nth(turn % transports.len().max(1)))
+        if let Some(index) = healthy.nth(position) {
+            return Some(index);
+        }
+        // Every remaining transport has failed recently, so take turns among those.
+        untried.cycle().nth(turn % transports.len().max(1))
     }
 
     fn age(&self, replicas: &Replicas) -> Duration {
@@ -113,7 +117,8 @@ impl Balancer {
             let results = join_all(endpoints.iter().map(|endpoint| resolve(endpoint, *connect_timeout))).await;
             this.update(&mut by_endpoint, results);
         });
-        let _ = timeout(if must_wait { Duration::MAX } else { REFRESH_WAIT }, lookup).await;
+        let max_wait = if must_wait { Duration::MAX } else { REFRESH_WAIT };
+        let _ = timeout(max_wait, lookup).await;
     }
 
     /// Applies one lookup result per endpoint. Addresses that remain keep their connections.

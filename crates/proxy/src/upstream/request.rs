@@ -30,7 +30,7 @@ pub(super) fn prepare(mut request: Box<Request<RequestBody>>, protected: &Protec
 
     let version = request.version();
     // Keyed requests always ask for trailers, since the record may be replayed to a client that accepts them.
-    let trailers = attempt.is_some() || headers::has_token(request.headers(), TE, "trailers");
+    let wants_trailers = attempt.is_some() || headers::has_token(request.headers(), TE, "trailers");
     headers::strip_hop_by_hop(request.headers_mut(), protected);
     request.headers_mut().remove(EXPECT);
     set_framing(&mut request);
@@ -39,7 +39,7 @@ pub(super) fn prepare(mut request: Box<Request<RequestBody>>, protected: &Protec
     let scheme = if is_tls { "https" } else { "http" };
     headers::add_forwarded(headers, client.as_ref().map(ClientAddress::as_value), scheme);
     headers::add_via(headers, version);
-    if trailers {
+    if wants_trailers {
         headers.insert(TE, HeaderValue::from_static("trailers"));
         headers.append(CONNECTION, HeaderValue::from_static("te"));
     }
@@ -74,14 +74,17 @@ fn requested_upgrade(request: &Request<RequestBody>, extensions: &mut Extensions
     {
         return None;
     }
-    let has_prefix = |token: &[u8], prefix: &str| {
-        token.get(..prefix.len()).is_some_and(|s| s.eq_ignore_ascii_case(prefix.as_bytes()))
-    };
-    let is_http = |token: &[u8]| ["h2c", "http", "tls"].iter().any(|prefix| has_prefix(token, prefix));
-    if headers::tokens(protocol).any(is_http) {
+    if headers::tokens(protocol).any(carries_http) {
         return None;
     }
     Some((protocol.clone(), extensions.remove::<OnUpgrade>()?))
+}
+
+/// Returns whether a client could send more HTTP requests after upgrading to `protocol`.
+fn carries_http(protocol: &[u8]) -> bool {
+    ["h2c", "http", "tls"]
+        .iter()
+        .any(|prefix| protocol.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes())))
 }
 
 /// Derives the framing headers from the body, ignoring the client's. `chunked` is set explicitly

@@ -14,6 +14,13 @@ struct QueueEntry {
     position: QueuePosition,
 }
 
+impl QueueEntry {
+    fn is_in(&self, scope: &Scope) -> bool {
+        let (_, own_scope) = &self.scope;
+        own_scope == scope
+    }
+}
+
 #[derive(Clone, Copy)]
 enum QueuePosition {
     /// Ready to run, with this turn number.
@@ -31,8 +38,16 @@ pub(super) struct Queue {
     requests: HashMap<RecordId, QueueEntry>,
     ready: BTreeSet<(u64, RecordId)>,
     delayed: BTreeSet<(Timestamp, RecordId)>,
-    /// The number of ready operations and the last turn of each scope.
-    scopes: HashMap<(Namespace, Scope), (usize, u64)>,
+    /// The scopes that have ready operations.
+    scopes: HashMap<(Namespace, Scope), ScopeTurns>,
+}
+
+#[derive(Default)]
+struct ScopeTurns {
+    /// The number of ready operations.
+    ready: usize,
+    /// The turn number of the operation that was added last.
+    last_turn: u64,
 }
 
 impl Queue {
@@ -46,10 +61,11 @@ impl Queue {
         now: Timestamp,
     ) {
         self.remove(id);
-        let next = self.ready.first().map_or(0, |(turn, _)| *turn);
-        let (waiting, last) = self.scopes.entry(scope.clone()).or_default();
-        let turn = if *waiting == 0 { next } else { next.max(*last + 1) };
-        (*waiting, *last) = (*waiting + 1, turn);
+        let head_turn = self.ready.first().map_or(0, |(turn, _)| *turn);
+        let turns = self.scopes.entry(scope.clone()).or_default();
+        let turn = if turns.ready == 0 { head_turn } else { head_turn.max(turns.last_turn + 1) };
+        turns.ready += 1;
+        turns.last_turn = turn;
         self.ready.insert((turn, id));
         self.requests.insert(
             id,
@@ -67,9 +83,9 @@ impl Queue {
         match position {
             QueuePosition::Ready(turn) => {
                 self.ready.remove(&(turn, id));
-                if let Some((waiting, _)) = self.scopes.get_mut(scope) {
-                    *waiting -= 1;
-                    if *waiting == 0 {
+                if let Some(turns) = self.scopes.get_mut(scope) {
+                    turns.ready -= 1;
+                    if turns.ready == 0 {
                         self.scopes.remove(scope);
                     }
                 }
@@ -98,10 +114,10 @@ impl Queue {
     /// Returns the next ready operation of another scope.
     pub(super) fn next_except(&self, scope: &Scope) -> Option<RecordId> {
         // Avoid scanning the whole queue when all of it belongs to the skipped scope.
-        if self.scopes.keys().all(|(_, waiting)| waiting == scope) {
+        if self.scopes.keys().all(|(_, ready_scope)| ready_scope == scope) {
             return None;
         }
-        self.ready.iter().map(|(_, id)| *id).find(|id| self.requests[id].scope.1 != *scope)
+        self.ready.iter().map(|(_, id)| *id).find(|id| !self.requests[id].is_in(scope))
     }
 
     pub(super) fn get(&self, id: RecordId) -> Option<(Token, &QueuedRequest)> {
@@ -121,7 +137,7 @@ impl Queue {
     }
 
     pub(super) fn bytes(&self, scope: Option<&Scope>) -> u64 {
-        let entries = self.requests.values().filter(|entry| scope.is_none_or(|scope| *scope == entry.scope.1));
+        let entries = self.requests.values().filter(|entry| scope.is_none_or(|scope| entry.is_in(scope)));
         entries.map(|entry| entry.request.0.len() as u64).sum()
     }
 

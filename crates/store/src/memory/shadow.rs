@@ -12,32 +12,37 @@ use crate::shadow::first_retained_day;
 
 /// Totals by day, route, kind and owner.
 #[derive(Default)]
-pub(super) struct Counts(HashMap<(u32, String, String, OwnerId), u64>);
+pub(super) struct Counts(HashMap<Key, u64>);
+
+#[derive(PartialEq, Eq, Hash)]
+struct Key {
+    day: u32,
+    route: String,
+    kind: String,
+    owner: OwnerId,
+}
 
 impl Counts {
     pub(super) fn put(&mut self, owner: OwnerId, counts: &[ShadowCount]) {
         for ShadowCount { route, kind, day, count } in counts {
-            let total = self.0.entry((*day, route.clone(), kind.clone(), owner)).or_default();
+            let key = Key { day: *day, route: route.clone(), kind: kind.clone(), owner };
+            let total = self.0.entry(key).or_default();
             *total = (*total).max(*count);
         }
         if let Some(first) = first_retained_day(counts) {
-            self.0.retain(|(day, ..), _| *day >= first);
+            self.0.retain(|key, _| key.day >= first);
         }
     }
 
     pub(super) fn sums(&self, since: u32) -> Vec<ShadowCount> {
         let mut sums = BTreeMap::<_, u64>::new();
-        for ((day, route, kind, _), count) in &self.0 {
+        for (Key { day, route, kind, .. }, count) in &self.0 {
             if *day >= since {
                 *sums.entry((*day, route, kind)).or_default() += count;
             }
         }
-        let count = |((day, route, kind), count): ((u32, &String, &String), u64)| ShadowCount {
-            route: route.clone(),
-            kind: kind.clone(),
-            day,
-            count,
-        };
-        sums.into_iter().map(count).collect()
+        sums.into_iter()
+            .map(|((day, route, kind), count)| ShadowCount { route: route.clone(), kind: kind.clone(), day, count })
+            .collect()
     }
 }

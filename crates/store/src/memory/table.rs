@@ -14,7 +14,7 @@ use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, Reencryption, Re
 
 /// A record with its response.
 pub(super) struct Entry {
-    /// Boxed so that growing the table copies little.
+    /// Boxed to keep entries small, because the table moves all of them when it grows.
     pub(super) record: Box<Record>,
     pub(super) response: Option<EncodedResponse>,
     /// The sequence number of the current claim, which orders listings.
@@ -34,6 +34,10 @@ impl EncodedResponse {
         Self { head: response.encode_head()[..].into(), body: response.body.stored_bytes().cloned() }
     }
 
+    fn size(&self) -> usize {
+        self.head.len() + self.body.as_ref().map_or(0, Bytes::len)
+    }
+
     pub(super) fn decode(&self) -> RecordedResponse {
         RecordedResponse::decode(&self.head, self.body.clone()).expect("this process encoded the response")
     }
@@ -47,11 +51,8 @@ impl Entry {
             + identity.scope().source().len()
             + identity.scope().value().len()
             + identity.key().as_str().len();
-        let response = self
-            .response
-            .as_ref()
-            .map_or(0, |response| response.head.len() + response.body.as_ref().map_or(0, Bytes::len));
-        (size_of::<Self>() + identity_len + response) as u64
+        let response_len = self.response.as_ref().map_or(0, EncodedResponse::size);
+        (size_of::<Self>() + identity_len + response_len) as u64
     }
 }
 
@@ -67,7 +68,8 @@ pub(super) struct Table {
     /// The lease expiry of each owner.
     pub(super) owners: HashMap<OwnerId, Timestamp>,
     /// The sequence number of the latest claim.
-    claims: u64,
+    last_seq: u64,
+    /// The records by the sequence number of their current claim.
     by_claim: BTreeMap<u64, RecordId>,
     pub(super) audit_log: AuditLog,
     pub(super) queue: Queue,
@@ -130,8 +132,8 @@ impl Table {
 
     /// Inserts or replaces a record and makes it the newest claim.
     pub(super) fn put_claim(&mut self, id: RecordId, record: Box<Record>) {
-        self.claims += 1;
-        let entry = Entry { record, response: None, seq: self.claims };
+        self.last_seq += 1;
+        let entry = Entry { record, response: None, seq: self.last_seq };
         self.remove(id);
         self.by_claim.insert(entry.seq, id);
         self.indexes.add(id, &entry);

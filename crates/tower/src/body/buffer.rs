@@ -96,8 +96,9 @@ async fn reserve(permit: &mut FairPermit, bytes: u64, eventual: u64, deadline: I
     if permit.try_grow(bytes, eventual) {
         return Ok(());
     }
-    // Boxed because waiting is rare, and every request's future would have to make room for it.
-    match Box::pin(timeout_at(deadline.min(Instant::now() + OVERLOAD_TIMEOUT), permit.grow(eventual))).await {
+    let deadline = deadline.min(Instant::now() + OVERLOAD_TIMEOUT);
+    // Box this rarely needed future so that it does not enlarge the future of every request.
+    match Box::pin(timeout_at(deadline, permit.grow(eventual))).await {
         Ok(true) => Ok(()),
         Ok(false) | Err(_) => Err(Problem::new(Code::Overloaded)),
     }

@@ -75,7 +75,8 @@ pub(crate) fn stream<R: InnerBody>(
     deadline: Instant,
 ) -> (ResponseBody, impl Future<Output = ()> + Send) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
-    (ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false }), pump(sender, prefix, body, deadline))
+    let client_body = ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false });
+    (client_body, pump(sender, prefix, body, deadline))
 }
 
 /// The limits for copying a streamed response into its record.
@@ -166,14 +167,14 @@ async fn capture(
     let end = loop {
         // With `Content-Length`, the client treats the response as complete at its last byte, which
         // must not happen before the outcome is recorded. So sending pauses once all declared bytes are
-        // in the buffer, when `is_partial` is `Some(false)`.
-        let is_partial = limits.declared.map(|declared| buffer.len() < declared);
+        // in the buffer.
+        let has_declared_bytes = limits.declared.is_some_and(|declared| buffer.len() >= declared);
         let unsent = &buffer.as_slice()[delivered..];
         let frame = tokio::select! {
             biased;
             () = &mut stop => break CaptureEnd::Abandoned(None),
             frame = body.frame() => frame,
-            Ok(slot) = client.reserve(), if !unsent.is_empty() && is_partial != Some(false) => {
+            Ok(slot) = client.reserve(), if !unsent.is_empty() && !has_declared_bytes => {
                 let chunk = Bytes::copy_from_slice(&unsent[..unsent.len().min(CHUNK_SIZE)]);
                 delivered += chunk.len();
                 slot.send(Message::Frame(Ok(Frame::data(chunk)), None));
@@ -194,7 +195,7 @@ async fn capture(
             None => HeaderMap::new(),
             Some(Err(error)) => break CaptureEnd::Failed(error),
         };
-        break if is_partial == Some(true) {
+        break if limits.declared.is_some() && !has_declared_bytes {
             CaptureEnd::Failed("the response is shorter than its declared length".into())
         } else if buffer.len() + trailers::len(&trailers) > limits.max {
             CaptureEnd::Abandoned(Some(Frame::trailers(trailers)))
@@ -253,8 +254,9 @@ mod tests {
 
     #[tokio::test]
     async fn complete_stream_ends_cleanly() {
-        let (mut body, rest) = stream(BufferedPrefix::default(), Full::new(Bytes::from_static(b"all")), far_deadline());
-        let (frame, ()) = tokio::join!(body.frame(), rest);
+        let (mut body, continuation) =
+            stream(BufferedPrefix::default(), Full::new(Bytes::from_static(b"all")), far_deadline());
+        let (frame, ()) = tokio::join!(body.frame(), continuation);
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "all");
         assert!(body.frame().await.is_none());
     }
@@ -265,10 +267,10 @@ mod tests {
     async fn abandoned_stream_ends_with_error() {
         let endless = StreamBody::new(futures_util::stream::pending::<Result<Frame<Bytes>, Infallible>>());
         let prefix = BufferedPrefix { frames: vec![Frame::data(Bytes::from_static(b"some"))], permit: None };
-        let (mut body, rest) = stream(prefix, endless, far_deadline());
+        let (mut body, continuation) = stream(prefix, endless, far_deadline());
         let frame = tokio::select! {
             frame = body.frame() => frame,
-            () = rest => unreachable!("the upstream body never ends"),
+            () = continuation => unreachable!("the upstream body never ends"),
         };
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "some");
         assert!(body.frame().await.unwrap().is_err());

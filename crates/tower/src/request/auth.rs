@@ -193,11 +193,11 @@ fn with_stripe_error(body: Bytes) -> Bytes {
 ///
 /// Punctuation is not compared, because WSGI and CGI servers may read `X_User_Id` as `X-User-Id`.
 pub(crate) fn remove_forged_headers(headers: &mut HeaderMap, reserved: &[HeaderName]) {
-    fn fold(name: &HeaderName) -> impl Iterator<Item = u8> {
+    fn normalized(name: &HeaderName) -> impl Iterator<Item = u8> {
         name.as_str().bytes().map(|byte| if byte.is_ascii_alphanumeric() { byte } else { b'-' })
     }
     for reserved in reserved {
-        retain(headers, |name| !fold(name).eq(fold(reserved)));
+        retain(headers, |name| !normalized(name).eq(normalized(reserved)));
     }
 }
 

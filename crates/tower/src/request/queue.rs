@@ -28,10 +28,15 @@ pub(crate) fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a
 
 /// Splits a `Prefer` line at the commas outside quoted strings.
 fn split_preferences(line: &HeaderValue) -> impl Iterator<Item = &[u8]> {
-    let (mut quoted, mut escaped) = (false, false);
+    let mut quoted = false;
+    let mut escaped = false;
     let is_separator = move |byte: &u8| {
-        quoted ^= *byte == b'"' && !escaped;
-        escaped = quoted && *byte == b'\\' && !escaped;
+        match *byte {
+            _ if escaped => escaped = false,
+            b'\\' if quoted => escaped = true,
+            b'"' => quoted = !quoted,
+            _ => {}
+        }
         *byte == b',' && !quoted
     };
     line.as_bytes().split(is_separator).map(<[u8]>::trim_ascii).filter(|member| !member.is_empty())
@@ -57,6 +62,11 @@ const FORMAT_ONE_URI: u8 = 1;
 /// Stores the rewritten URI, then the client's original URI.
 const FORMAT_TWO_URIS: u8 = 2;
 
+/// The size of the length that precedes each string.
+const LENGTH_BYTES: usize = size_of::<u32>();
+/// The bytes to preallocate for the method and the URIs.
+const REQUEST_LINE_ESTIMATE: usize = 256;
+
 /// Encodes a request for the queue, without the preferences that oncekey has handled.
 pub(crate) fn encode_request(head: &request::Parts, body: &Bytes) -> QueuedRequest {
     let preferences: Vec<_> = head.headers.get_all(PREFER).iter().filter_map(remaining_preferences).collect();
@@ -64,10 +74,8 @@ pub(crate) fn encode_request(head: &request::Parts, body: &Bytes) -> QueuedReque
     let lines = || {
         head.headers.iter().filter(|(name, _)| **name != prefer).chain(preferences.iter().map(|line| (&prefer, line)))
     };
-    // Estimate the capacity: each header has two 4-byte lengths, and 256 bytes allow for the method and
-    // URI.
-    let size = lines().map(|(name, value)| name.as_str().len() + value.len() + 8).sum::<usize>();
-    let mut bytes = Vec::with_capacity(size + body.len() + 256);
+    let header_bytes: usize = lines().map(|(name, value)| name.as_str().len() + value.len() + 2 * LENGTH_BYTES).sum();
+    let mut bytes = Vec::with_capacity(REQUEST_LINE_ESTIMATE + header_bytes + body.len());
     let original = Some(original_uri(head)).filter(|uri| **uri != head.uri);
     bytes.put_u8(if original.is_some() { FORMAT_TWO_URIS } else { FORMAT_ONE_URI });
     bytes.put_u8(if head.version == Version::HTTP_2 { 2 } else { 1 });

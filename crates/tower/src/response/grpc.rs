@@ -25,6 +25,27 @@ pub(crate) const TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
 const PUSHBACK: HeaderName = HeaderName::from_static("grpc-retry-pushback-ms");
 const PROBLEM_JSON: HeaderName = HeaderName::from_static("oncekey-problem-json");
 
+/// The gRPC status codes, as defined in <https://grpc.io/docs/guides/status-codes/>.
+mod grpc_code {
+    pub(super) const OK: u16 = 0;
+    pub(super) const CANCELLED: u16 = 1;
+    pub(super) const UNKNOWN: u16 = 2;
+    pub(super) const INVALID_ARGUMENT: u16 = 3;
+    pub(super) const DEADLINE_EXCEEDED: u16 = 4;
+    pub(super) const NOT_FOUND: u16 = 5;
+    pub(super) const ALREADY_EXISTS: u16 = 6;
+    pub(super) const PERMISSION_DENIED: u16 = 7;
+    pub(super) const RESOURCE_EXHAUSTED: u16 = 8;
+    pub(super) const FAILED_PRECONDITION: u16 = 9;
+    pub(super) const ABORTED: u16 = 10;
+    pub(super) const OUT_OF_RANGE: u16 = 11;
+    pub(super) const UNIMPLEMENTED: u16 = 12;
+    pub(super) const INTERNAL: u16 = 13;
+    pub(super) const UNAVAILABLE: u16 = 14;
+    pub(super) const DATA_LOSS: u16 = 15;
+    pub(super) const UNAUTHENTICATED: u16 = 16;
+}
+
 pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
     let Some(media_type) = headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes) else { return false };
     let prefix = b"application/grpc";
@@ -33,13 +54,18 @@ pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
 }
 
 /// Returns a problem unless `body` is exactly one message, since a keyed request must be complete
-/// before it executes. A message consists of a flag byte, a four-byte length and the payload.
+/// before it executes.
 pub(crate) fn check_single_message(body: &[u8]) -> Option<Problem> {
-    let length = body.get(1..5).and_then(|length| <[u8; 4]>::try_from(length).ok()).map(u32::from_be_bytes);
-    let is_single = length.is_some_and(|length| body.len() as u64 - 5 == u64::from(length));
     let detail =
         "A call with an idempotency key cannot stream its request; send exactly one complete message or omit the key.";
-    (!is_single).then(|| Problem::with_detail(Code::RequestInvalid, detail))
+    (!is_single_message(body)).then(|| Problem::with_detail(Code::RequestInvalid, detail))
+}
+
+/// A message consists of a flag byte, a four-byte length and the payload.
+fn is_single_message(body: &[u8]) -> bool {
+    let Some((_flag, rest)) = body.split_first() else { return false };
+    let Some((length, payload)) = rest.split_first_chunk::<4>() else { return false };
+    payload.len() as u64 == u64::from(u32::from_be_bytes(*length))
 }
 
 /// Classifies a gRPC or plain HTTP response.
@@ -54,9 +80,7 @@ pub(crate) fn classify(
 ) -> ResponseClass {
     let header = |name: &HeaderName| trailers.and_then(|trailers| trailers.get(name)).or_else(|| headers.get(name));
     // Use the HTTP status if this is not a gRPC response or the stream has no status yet.
-    let use_http_status =
-        status != StatusCode::OK || !is_grpc(headers) || trailers.is_none() && header(&STATUS).is_none();
-    if use_http_status {
+    if status != StatusCode::OK || !is_grpc(headers) || (trailers.is_none() && header(&STATUS).is_none()) {
         return classify_status(status, headers.contains_key(RETRY_AFTER));
     }
     let grpc_status = header(&STATUS).and_then(|code| code.to_str().ok()).and_then(|code| code.parse().ok());
@@ -71,44 +95,38 @@ pub(crate) fn classify(
 
 /// Maps a gRPC status to HTTP like `google.rpc.Code`, with two exceptions:
 ///
-/// - `CANCELLED` (1) is treated like `DEADLINE_EXCEEDED`, because the call may have taken effect.
-/// - `RESOURCE_EXHAUSTED` (8) is also returned after execution if the response is too large, so it
+/// - `CANCELLED` is treated like `DEADLINE_EXCEEDED`, because the call may have taken effect.
+/// - `RESOURCE_EXHAUSTED` is also returned after execution if the response is too large, so it
 ///   is only retryable with a pushback.
-///
-/// The numbers are defined in <https://grpc.io/docs/guides/status-codes/>.
 fn to_http_status(code: u16) -> Option<StatusCode> {
     Some(match code {
-        0 => StatusCode::OK,
-        1 | 4 => StatusCode::GATEWAY_TIMEOUT,
-        2 | 13 | 15 => StatusCode::INTERNAL_SERVER_ERROR,
-        3 | 9 | 11 => StatusCode::BAD_REQUEST,
-        5 => StatusCode::NOT_FOUND,
-        6 | 10 => StatusCode::CONFLICT,
-        7 => StatusCode::FORBIDDEN,
-        12 => StatusCode::NOT_IMPLEMENTED,
-        8 | 14 => StatusCode::SERVICE_UNAVAILABLE,
-        16 => StatusCode::UNAUTHORIZED,
+        grpc_code::OK => StatusCode::OK,
+        grpc_code::CANCELLED | grpc_code::DEADLINE_EXCEEDED => StatusCode::GATEWAY_TIMEOUT,
+        grpc_code::UNKNOWN | grpc_code::INTERNAL | grpc_code::DATA_LOSS => StatusCode::INTERNAL_SERVER_ERROR,
+        grpc_code::INVALID_ARGUMENT | grpc_code::FAILED_PRECONDITION | grpc_code::OUT_OF_RANGE => {
+            StatusCode::BAD_REQUEST
+        }
+        grpc_code::NOT_FOUND => StatusCode::NOT_FOUND,
+        grpc_code::ALREADY_EXISTS | grpc_code::ABORTED => StatusCode::CONFLICT,
+        grpc_code::PERMISSION_DENIED => StatusCode::FORBIDDEN,
+        grpc_code::UNIMPLEMENTED => StatusCode::NOT_IMPLEMENTED,
+        grpc_code::RESOURCE_EXHAUSTED | grpc_code::UNAVAILABLE => StatusCode::SERVICE_UNAVAILABLE,
+        grpc_code::UNAUTHENTICATED => StatusCode::UNAUTHORIZED,
         _ => return None,
     })
 }
 
 /// Maps a problem to its gRPC status.
 const fn problem_status(problem: &Problem) -> u16 {
-    const UNKNOWN: u16 = 2;
-    const INVALID_ARGUMENT: u16 = 3;
-    const RESOURCE_EXHAUSTED: u16 = 8;
-    const FAILED_PRECONDITION: u16 = 9;
-    const UNAVAILABLE: u16 = 14;
-    const DATA_LOSS: u16 = 15;
     match problem.code {
-        Code::OutcomeUnknown => UNKNOWN,
-        Code::KeyReused => FAILED_PRECONDITION,
-        Code::BodyTooLarge | Code::QuotaExceeded => RESOURCE_EXHAUSTED,
-        Code::RecordUnreadable => DATA_LOSS,
+        Code::OutcomeUnknown => grpc_code::UNKNOWN,
+        Code::KeyReused => grpc_code::FAILED_PRECONDITION,
+        Code::BodyTooLarge | Code::QuotaExceeded => grpc_code::RESOURCE_EXHAUSTED,
+        Code::RecordUnreadable => grpc_code::DATA_LOSS,
         _ => match problem.retry {
-            Retry::SameKey => UNAVAILABLE,
-            Retry::NewKey => INVALID_ARGUMENT,
-            Retry::Never => FAILED_PRECONDITION,
+            Retry::SameKey => grpc_code::UNAVAILABLE,
+            Retry::NewKey => grpc_code::INVALID_ARGUMENT,
+            Retry::Never => grpc_code::FAILED_PRECONDITION,
         },
     }
 }

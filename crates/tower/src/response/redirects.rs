@@ -33,7 +33,7 @@ impl RecentRedirects {
 
     /// Remembers `response` if it redirects to a path that is equivalent to `path`.
     pub(crate) fn remember<B>(&self, request: RequestId, path: &str, response: &Response<B>, policy: &RecordingPolicy) {
-        if let Some(location) = respelled_location(response, path) {
+        if let Some(location) = equivalent_location(response, path) {
             let headers = HeaderMap::from_iter([(LOCATION, location)]);
             let body = RecordedBody::Stored(Bytes::new());
             self.0.insert(request, Arc::new(RecordedResponse::new(response.status(), &headers, body, policy)));
@@ -45,7 +45,8 @@ impl RecentRedirects {
     }
 }
 
-fn respelled_location<B>(response: &Response<B>, path: &str) -> Option<HeaderValue> {
+/// Returns the `Location` of a 307 or 308 redirect to a different but equivalent path.
+fn equivalent_location<B>(response: &Response<B>, path: &str) -> Option<HeaderValue> {
     let location = response.headers().get(LOCATION)?.as_bytes();
     let keeps_method = matches!(response.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
     if !keeps_method || location.len() > MAX_LOCATION_BYTES {

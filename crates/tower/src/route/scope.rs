@@ -277,11 +277,14 @@ fn stripe_account(head: &request::Parts) -> Result<Option<String>, InvalidScope>
         let value = single_header(&head.headers, &HeaderName::from_static(name))?;
         Ok(value.map(|value| value.as_bytes().trim_ascii()).unwrap_or_default())
     };
-    Ok(match [value("authorization")?, value("stripe-account")?, value("stripe-context")?] {
-        [b"", _, _] | [_, b"", b""] => None,
-        // Header values cannot contain the separator.
-        values => Some(Scope::digest(&values.join(&b'\n'))),
-    })
+    let authorization = value("authorization")?;
+    let account = value("stripe-account")?;
+    let context = value("stripe-context")?;
+    if authorization.is_empty() || (account.is_empty() && context.is_empty()) {
+        return Ok(None);
+    }
+    // Header values cannot contain the separator.
+    Ok(Some(Scope::digest(&[authorization, account, context].join(&b'\n'))))
 }
 
 /// Rejects a repeated header, even if the values are equal.

@@ -89,15 +89,17 @@ impl<S: InnerService> Executor<S> {
             return ExecutionResult::NotExecuted(proof);
         }
         let deferred_response = DeferredResponse::default();
-        let responding = service.call(self.request.build(attempt, deferred_response.clone()));
+        let response_future = service.call(self.request.build(attempt, deferred_response.clone()));
+        // The block drops its variables before the next `await`, which keeps this future small.
         let (response_head, mut body) = {
-            let response = match responding.await {
+            let response = match response_future.await {
                 Ok(response) => response,
                 Err(error) => return classify_error(&*error.into()),
             };
             let context = self.response_context(in_transaction);
             if let Some(deferred) = response.extensions().get::<BeforeCommitHandler>() {
-                return self.defer(deferred, response.extensions().get().copied(), context);
+                let trace = response.extensions().get::<TraceContext>().copied();
+                return self.defer(deferred, trace, context);
             }
             let (head, body) = response.into_parts();
             if let Some(completion) = deferred_response.take() {
@@ -228,7 +230,7 @@ impl<S: InnerService> Executor<S> {
         let mut buffer = BodyBuffer::new(exact, max);
         let mut trailer_map = HeaderMap::new();
         let wait_deadline = response_head.buffer_deadline(deadline);
-        let prefix =
+        let into_prefix =
             |buffer: BodyBuffer, permit| BufferedPrefix { frames: vec![Frame::data(buffer.into_bytes())], permit };
         loop {
             let next_frame = body.frame().map(|next| next.map(|frame| frame.map_err(Into::into)));
@@ -239,10 +241,10 @@ impl<S: InnerService> Executor<S> {
             let frame = match next {
                 Ok(Some(Ok(frame))) => frame,
                 Ok(None) => break,
-                Ok(Some(Err(error))) => return Buffered::Truncated(prefix(buffer, permit), error),
+                Ok(Some(Err(error))) => return Buffered::Truncated(into_prefix(buffer, permit), error),
                 // `buffer_deadline` has passed. The head already determines the outcome, so record it
                 // now and stream the rest of the body.
-                Err(_) => return Buffered::Partial(prefix(buffer, permit)),
+                Err(_) => return Buffered::Partial(into_prefix(buffer, permit)),
             };
             let frame = match frame.into_trailers() {
                 Ok(trailers) => Frame::trailers(trailers::filter(&trailers, &response_head.context.key_header)),
@@ -252,7 +254,7 @@ impl<S: InnerService> Executor<S> {
                 frame.data_ref().map_or(0, Bytes::len) as u64 + frame.trailers_ref().map_or(0, trailers::len);
             let len = buffer.len() + trailers::len(&trailer_map) + frame_len;
             if len > max || !self.ensure_permit(&mut permit, len, max, deadline).await {
-                let mut prefix = prefix(buffer, permit);
+                let mut prefix = into_prefix(buffer, permit);
                 prefix.frames.push(frame);
                 return Buffered::Partial(prefix);
             }
@@ -266,8 +268,8 @@ impl<S: InnerService> Executor<S> {
         Buffered::Complete { bytes, trailers: trailer_map, permit }
     }
 
-    /// Returns whether `len` bytes may be buffered. Once they exceed `SMALL_BODY_LIMIT`, it reserves
-    /// `reserve` bytes, waiting at most half the time until `deadline`.
+    /// Returns whether `len` bytes may be buffered. If `len` exceeds `SMALL_BODY_LIMIT` and there is no
+    /// permit yet, acquires one for `permit_bytes`, waiting at most half the time until `deadline`.
     ///
     /// If the wait times out, the response is streamed to the client and is not stored. Missing the
     /// deadline would make the outcome unknown, which is worse than `response-not-stored`.
@@ -275,7 +277,7 @@ impl<S: InnerService> Executor<S> {
         &self,
         permit: &mut Option<MemoryPermit>,
         len: u64,
-        reserve: u64,
+        permit_bytes: u64,
         deadline: Instant,
     ) -> bool {
         if permit.is_some() || len <= SMALL_BODY_LIMIT {
@@ -284,8 +286,8 @@ impl<S: InnerService> Executor<S> {
         let now = Instant::now();
         let wait_deadline = now + deadline.saturating_duration_since(now) / 2;
         let pool = self.memory_pool();
-        // Boxed because large bodies are rare, and every execution's future would have to make room for this.
-        let Ok(acquired) = Box::pin(timeout_at(wait_deadline, pool.acquire(reserve))).await else { return false };
+        // Box this rarely needed future so that it does not enlarge the future of every execution.
+        let Ok(acquired) = Box::pin(timeout_at(wait_deadline, pool.acquire(permit_bytes))).await else { return false };
         *permit = acquired;
         true
     }
@@ -323,7 +325,7 @@ pub(crate) fn should_stream(recording: &RecordingPolicy, headers: &HeaderMap, bo
     recording.stream || body.size_hint().lower() > recording.max_response || is_event_stream
 }
 
-/// Returns whether a response head shows that the request had no effect, even if the body is cut
+/// Returns whether a response head shows that the request had no effect, even if the body is truncated
 /// (protocol rule E15).
 pub(crate) fn is_rejection(status: StatusCode, class: ResponseClass) -> bool {
     !status.is_success() && matches!(class, ResponseClass::Failed | ResponseClass::Released)
@@ -403,6 +405,7 @@ impl ResponseHead {
     fn buffer_deadline(&self, deadline: Instant) -> Option<Instant> {
         (self.has_declared_outcome() || self.is_rejection()).then(|| {
             let remaining = deadline.saturating_duration_since(Instant::now());
+            // Reduce the margin for a short timeout, so that the body still gets most of the time.
             deadline - DEADLINE_MARGIN.min(remaining / 10)
         })
     }

@@ -1,7 +1,7 @@
 //! Handles a keyed request: buffers and fingerprints it, runs it through the engine, and builds the response.
 //!
-//! The future that does this is allocated and copied for every request, so it is kept small: the request
-//! head is boxed, and steps that need not wait are ordinary functions.
+//! Every keyed request allocates a future for these steps, so its size matters. To keep it small, the
+//! request head is boxed, and steps that never wait are synchronous functions.
 
 use std::sync::Arc;
 
@@ -87,7 +87,7 @@ impl RequestContext {
         &self.shared.metrics[self.route_index]
     }
 
-    /// Handles a request whose key was found in its head. It never fails: errors become problems.
+    /// Handles a request whose key was found in its head. Errors are returned as problem responses.
     pub(crate) async fn handle<S: InnerService>(
         self,
         inner: S,
@@ -127,13 +127,13 @@ impl RequestContext {
         // Parsing a large body here would block the other tasks on this runtime thread.
         let is_small = request.decode_bytes.max(request.body.bytes.len() as u64) <= INLINE_LIMIT;
         let (shared, route_index) = (Arc::clone(&self.shared), self.route_index);
-        let resolve = move || {
+        let read_key = move || {
             let route = shared.routes.get(route_index);
             (read_body_key(&request.head, &request.body.bytes, route), request)
         };
-        let (resolved, mut request) =
-            if is_small { resolve() } else { parse_in_background(&self.shared.budget, resolve).await };
-        match resolved {
+        let (key_result, mut request) =
+            if is_small { read_key() } else { parse_in_background(&self.shared.budget, read_key).await };
+        match key_result {
             Ok(Some((key, sent_key))) => match self.identify(&mut request.head, key, &sent_key).await {
                 Ok(identity) => Ok(self.run(inner, request, identity, &sent_key, &mut metrics_guard).await),
                 Err(rejection) => Ok(*rejection),
@@ -222,8 +222,8 @@ impl RequestContext {
             event.set_stopwatches(&wait_timer, &execution_timer);
         }
         let forwarded = forwarded_key_headers(&route.forward_key_as, &identity);
-        // While `_offer` is alive, concurrent duplicates can share this body instead of keeping a copy.
-        let (request, _offer) =
+        // While the guard is alive, concurrent duplicates can share this body instead of keeping a copy.
+        let (request, _sharing_guard) =
             self.shared.bodies.share(identity.id(), KeyedRequest { head, body, max_decoded: max, forwarded });
         let Ok(fingerprint) =
             compute_fingerprint(&request, &route.recipe, decode_bytes, decode_permit, &self.shared.budget).await
@@ -233,7 +233,8 @@ impl RequestContext {
         // If the client disconnects while the engine runs, the request is counted with this label.
         metrics_guard.outcome = OutcomeLabel::InProgress;
         self.span.record_operation(identity.id());
-        let (inputs, running) = {
+        // The block drops its variables before the next `await`, which keeps this future small.
+        let (inputs, engine_future) = {
             let is_nested = outer_uri(&request.head).is_some();
             let announce_trailers = trailers::needs_announcement(&request.head);
             let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
@@ -253,7 +254,7 @@ impl RequestContext {
             };
             (inputs, self.shared.engine.run(Call { mode, ..call }))
         };
-        let (outcome, response) = self.respond(running.await, &inputs);
+        let (outcome, response) = self.respond(engine_future.await, &inputs);
         metrics_guard.outcome = outcome;
         self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
         response
@@ -287,7 +288,8 @@ impl RequestContext {
                 let location = self.shared.status_url(inputs.is_nested.then_some(path), id);
                 let mut response = accepted_response(route, &location, id, inputs.prefers_async);
                 add_identity_headers(response.headers_mut(), sent_key, id);
-                (if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress }, response)
+                let outcome = if newly_queued { OutcomeLabel::Accepted } else { OutcomeLabel::InProgress };
+                (outcome, response)
             }
             result => self.build_response(result, sent_key, id, identity.scope()),
         };

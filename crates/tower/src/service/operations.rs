@@ -34,7 +34,7 @@ const QUERY_PREFIX: &str = "oncekey-operation=";
 
 /// The `Cache-Control` value for polls. A shared cache could show the result to another account, and
 /// any cache could serve a stale one.
-const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
+const PRIVATE_NO_CACHE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
 /// Returns whether `path` can be the prefix of the endpoints.
 pub(crate) fn is_valid_path(path: &str) -> bool {
@@ -45,7 +45,7 @@ pub(crate) struct OperationQuery {
     id: Option<RecordId>,
     wants_response: bool,
     /// The index of the first asynchronous route. Its settings apply until the record's route is known.
-    route: usize,
+    default_route_index: usize,
 }
 
 impl OperationQuery {
@@ -57,12 +57,12 @@ impl OperationQuery {
         let from_path = || original_uri(head).path().strip_prefix(&*shared.operations_path)?.strip_prefix('/');
         let from_query = || outer_uri(head)?.query()?.strip_prefix(QUERY_PREFIX);
         let rest = from_query().or_else(from_path)?;
-        let route = shared.routes.iter().position(Route::is_async)?;
+        let default_route_index = shared.routes.iter().position(Route::is_async)?;
         let (id, wants_response) = match rest.strip_suffix("/response") {
             Some(id) => (id, true),
             None => (rest, false),
         };
-        Some(Self { id: id.parse().ok(), wants_response, route })
+        Some(Self { id: id.parse().ok(), wants_response, default_route_index })
     }
 }
 
@@ -85,7 +85,7 @@ impl LayerState {
         mut head: request::Parts,
         query: OperationQuery,
     ) -> Response<ResponseBody> {
-        let default_route = self.routes.get(query.route);
+        let default_route = self.routes.get(query.default_route_index);
         let authorized = match self.authorize_poll(&mut head, &query).await {
             Ok(authorized) => authorized,
             Err(rejection) => return *rejection,
@@ -104,7 +104,7 @@ impl LayerState {
         let wait = preferred_wait(&head.headers, default_route);
         let if_none_match = head.headers.get(IF_NONE_MATCH).filter(|_| !query.wants_response);
         let snapshot = match query.id {
-            Some(id) => self.find(id, wait, if_none_match, is_visible).await,
+            Some(id) => self.find_record(id, wait, if_none_match, is_visible).await,
             None => Ok(None),
         };
         let snapshot = match snapshot {
@@ -139,7 +139,7 @@ impl LayerState {
         query: &OperationQuery,
     ) -> Result<Option<Origin>, Box<Response<ResponseBody>>> {
         let Some(auth) = &self.auth else { return Ok(None) };
-        let route = self.routes.get(query.route);
+        let route = self.routes.get(query.default_route_index);
         let problem = |code| {
             problem_response(&Problem::new(code), &route.response_options, Some(route.policy.timing.retry_after))
         };
@@ -149,7 +149,7 @@ impl LayerState {
         };
         let origin = match query.id {
             Some(id) => {
-                self.find(id, None, None, can_be_polled).await.map_err(problem)?.map(|found| found.record.origin)
+                self.find_record(id, None, None, can_be_polled).await.map_err(problem)?.map(|found| found.record.origin)
             }
             None => None,
         };
@@ -209,7 +209,7 @@ impl LayerState {
     ///
     /// With `wait`, long-polls until the operation ends or stops matching `if_none_match`. Never
     /// waits for another scope's record, because the delay would reveal that it exists.
-    async fn find(
+    async fn find_record(
         &self,
         id: RecordId,
         wait: Option<Duration>,
@@ -221,9 +221,7 @@ impl LayerState {
             let state = self.effective_state(snapshot);
             let changed =
                 if_none_match.is_some_and(|if_none_match| !etag_matches(if_none_match, &etag(snapshot, state)));
-            changed
-                || !matches!(state, EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned)
-                || !is_visible(snapshot)
+            changed || !is_in_progress(state) || !is_visible(snapshot)
         };
         let snapshot = self.engine.wait_for_record(id, deadline, should_return).await.map_err(|error| match error {
             StoreError::Corrupt(_) => Code::RecordUnreadable,
@@ -256,7 +254,7 @@ impl LayerState {
                     // because the admin API does not know that header's name.
                     response.headers_mut().remove(&route.key_header);
                     // The application wrote this response for a POST, which caches do not store.
-                    response.headers_mut().entry(CACHE_CONTROL).or_insert(PRIVATE);
+                    response.headers_mut().entry(CACHE_CONTROL).or_insert(PRIVATE_NO_CACHE);
                     return response;
                 }
                 Err(problem) => problem,
@@ -328,9 +326,9 @@ fn status_response(
 ) -> Response<ResponseBody> {
     let record = &snapshot.record;
     let times = &record.times;
-    let in_progress = matches!(state, EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned);
+    let in_progress = is_in_progress(state);
     let ended = times.ended.filter(|_| matches!(state, EffectiveState::Completed | EffectiveState::Failed));
-    let view = OperationStatus {
+    let status = OperationStatus {
         operation_id: record.identity.id().to_string(),
         status: status_label(state),
         created_at: times.created.to_string(),
@@ -343,7 +341,7 @@ fn status_response(
     let body = if not_modified {
         Vec::new()
     } else {
-        serde_json::to_vec(&view).expect("strings and numbers serialize to JSON")
+        serde_json::to_vec(&status).expect("strings and numbers serialize to JSON")
     };
     let mut response = Response::new(ResponseBody::whole(body.into()));
     if not_modified {
@@ -355,13 +353,17 @@ fn status_response(
     if !not_modified {
         response_headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
-    response_headers.insert(CACHE_CONTROL, PRIVATE);
+    response_headers.insert(CACHE_CONTROL, PRIVATE_NO_CACHE);
     response_headers.insert(ETAG, header_value(&tag));
     response_headers.insert(OPERATION_ID, record.identity.id().into());
     if in_progress {
         response_headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
     }
     response
+}
+
+const fn is_in_progress(state: EffectiveState) -> bool {
+    matches!(state, EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned)
 }
 
 const fn status_label(state: EffectiveState) -> &'static str {
